@@ -18,6 +18,8 @@ from cluster.storage.worker_calls import ROOT
 PING_S = 3
 UNFROZEN = Message("The captured disks are only crash-consistent.")
 NO_AGENT = Message("The guest agent is not responding. {unfrozen}", unfrozen=UNFROZEN)
+NO_FREEZE = Message("The guest agent cannot freeze file systems. {unfrozen}", unfrozen=UNFROZEN)
+UNSUPPORTED = ("has been disabled", "has not been found", "not currently supported")  # in the agent's error
 SYSTEMD = Path("/run/systemd/system")
 APART = ("systemd-run", "--quiet", "--collect", "--scope")  # systemd kills what a dead daemon leaves in its service
 
@@ -42,17 +44,19 @@ async def frozen(
         *apart, *timer, stdin=asyncio.subprocess.PIPE, env=environment, start_new_session=True
     )
     assert process.stdin is not None
-    count = 0
+    count, needs_thaw = 0, True
     try:
         try:
             count = await shielded(ask("guest-fsfreeze-freeze", FREEZE_S))
             process.stdin.write(FROZEN)
         except QuireError as error:
-            warn(f"The guest agent failed to freeze the file systems: {error.message.rstrip('.')}. {UNFROZEN}")
+            needs_thaw = not any(each in error.message for each in UNSUPPORTED)
+            failure = f"The guest agent failed to freeze the file systems: {error.message.rstrip('.')}. {UNFROZEN}"
+            warn(failure if needs_thaw else NO_FREEZE)
         yield
     finally:
         try:
-            if not await ask("guest-fsfreeze-thaw", THAW_S) and count:
+            if needs_thaw and not await ask("guest-fsfreeze-thaw", THAW_S) and count:
                 warn(Message("The guest's file systems were thawed after a timeout. {unfrozen}", unfrozen=UNFROZEN))
             process.stdin.write(THAWED)
         except QuireError as error:

@@ -6,12 +6,14 @@ import asyncio
 import os
 import sys
 from pathlib import Path
+from unittest.mock import Mock
 
 import pytest
 
-from cluster.errors import Unavailable
+from cluster.errors import TaskFailed, Unavailable
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.thaw_timer import FROZEN, THAWED, guard
+from cluster.node.guests.quiescing import reporter
 
 
 @pytest.mark.parametrize(
@@ -73,3 +75,18 @@ async def test_a_cancellation_during_the_freeze_thaws_after_the_freeze_has_ended
     may_end.set()
     await asyncio.wait([task])
     assert task.cancelled() and completed[-2:] == ["guest-fsfreeze-freeze", "guest-fsfreeze-thaw"]
+
+
+@pytest.mark.parametrize("reason", ["has been disabled", "has not been found"])
+async def test_an_agent_that_cannot_freeze_causes_no_warning_and_no_retries(tmp_path: Path, reason: str) -> None:
+    async def ask(command: str, wait_s: int) -> None:
+        if command != "guest-ping":
+            raise TaskFailed(f"unable to execute QEMU agent command '{command}': The command {command} {reason}")
+
+    task = Mock()
+    timer = (sys.executable, "-S", "-c", f"import sys; open('{tmp_path}/heard', 'w').write(sys.stdin.read(1))")
+    async with frozen(ask, timer, reporter(task)):
+        pass
+    task.warn.assert_not_called()
+    assert "crash-consistent" in task.log.call_args.args[0]
+    assert (tmp_path / "heard").read_bytes() == THAWED

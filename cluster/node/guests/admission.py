@@ -20,7 +20,7 @@ from cluster.guests.ownership import own_volumes
 from cluster.guests.privileges import NETWORK, privileges_for
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.restrictions import Download, Origin, Privilege, Requirement, Restriction, Root, Volume, effective
-from cluster.guests.snapshots import settings_of, volumes
+from cluster.guests.snapshots import settings_of
 from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
@@ -31,7 +31,7 @@ from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.foreign_ids import ForeignIds
 from cluster.node.outgoing.permission import demand_network
 from cluster.replication.records import jobs_of
-from cluster.replication.volumes import check_replicates
+from cluster.replication.volumes import LocalDisk, check_replicates, local_disks, zfs_storage
 from cluster.storage.definition import Storage
 
 
@@ -197,23 +197,25 @@ class Admission:
             _check_content(proposal, self._storage(name))
         if old and proposal.guest_id and is_true(old.main.get("template")) and not is_true(new.main.get("template")):
             self._check_writable(proposal.guest_id, old)
-        if old and proposal.guest_id and proposal.origin is Origin.REQUEST:
-            self._check_replicable(proposal, proposal.guest_id, old)
+        if proposal.origin is Origin.REQUEST:
+            self.check_replicable(proposal)
         if new is not old:
             refuse = ANY if proposal.origin is Origin.REQUEST else FULL
             self._files.addresses.check_room(proposal.guest_id or 0, new, refuse)
 
-    def _check_replicable(self, proposal: Proposal, guest_id: int, old: GuestConfig) -> None:
+    def check_replicable(self, proposal: Proposal) -> None:
         """One disk that cannot be replicated would stop the replication of all the others."""
-        if not jobs_of(self._ownership.store.tree, guest_id):
+        old = proposal.old
+        if not old or not proposal.guest_id or not jobs_of(self._ownership.store.tree, proposal.guest_id):
             return
-        before = _replicated(old)
-        targets = {storage_of(each) for each in _replicated(proposal.new) - before}
-        if proposal.new is old and (moved := before.intersection(proposal.sources)):
-            targets = {*proposal.storages} - {storage_of(each) for each in moved}
-        for storage in self._ownership.storages():
-            if storage.name in targets:
-                check_replicates(storage)
+        local = {each.name: each for each in self._ownership.storages() if not each.shared}
+        before, after = _replicated(old, local), _replicated(proposal.new, local)
+        if after.keys() - before.keys():
+            zfs_storage([*after.values()], self._storage)
+        # Disks move one at a time, so a move may leave them on several storages.
+        if proposal.new is old and (moved := before.keys() & proposal.sources):
+            for name in (local.keys() & proposal.storages) - {storage_of(each) for each in moved}:
+                check_replicates(local[name])
 
     def _check_writable(self, guest_id: int, template: GuestConfig) -> None:
         """Linked clones and running copies rely on a template's disks not changing."""
@@ -235,13 +237,9 @@ def _requested_values(proposal: Proposal) -> dict[str, str]:
     return {key: values[key] for key in proposal.requested if key in values and values[key] != stored.get(key)}
 
 
-def _replicated(config: GuestConfig) -> set[str]:
-    values = effective(config)
-    return {
-        volume
-        for key, volume in volumes(config, values)
-        if is_true(parse_properties(values[key], "file").get("replicate"), True)
-    }
+def _replicated(config: GuestConfig, storages: Collection[str]) -> dict[str, LocalDisk]:
+    disks = local_disks(GuestConfig(config.kind, effective(config)), ())
+    return {each.volume: each for each in disks if each.is_wanted and storage_of(each.volume) in storages}
 
 
 def _filtering(config: GuestConfig | None) -> dict[str, bool]:

@@ -161,7 +161,9 @@ class Guests(NodeService):
         )
         self.adoption = Adoption(files, operations, hypervisor, disks, self.power, self.provisioning)
         self.agent = GuestAgent(files, hypervisor)
-        self.disk_moves = DiskMoves(files, operations, hypervisor, disks, live_copies, self.power.firmware)
+        self.disk_moves = DiskMoves(
+            files, operations, hypervisor, disks, live_copies, self.power.firmware, self.containers.power
+        )
         power: dict[Kind, Power] = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = BulkActions(
             files,

@@ -8,6 +8,7 @@ from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests import snapshots
+from cluster.guests.drives import owner_of
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor
@@ -20,6 +21,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.disk_moves import DiskMoves
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
 
@@ -30,11 +32,13 @@ class DiskHandlers:
     settings: Settings
     moves: DiskMoves
     container_volumes: ContainerVolumes
-    container_power: ContainerPower
+    ownership: Ownership
 
     @handles(requests.ResizeDisk, require.on_guest("VM.Config.Disk"))
     async def resize(self, request: requests.ResizeDisk) -> TaskStarted:
         self.files.check_native(request.vmid)
+        if self.files.is_container(request.vmid):
+            self._check_resizable(request.vmid, request.disk)
         service = self.container_volumes if self.files.is_container(request.vmid) else self.settings
         return {"upid": service.resize(request.vmid, request.disk, request.size, request.user, request.digest)}
 
@@ -74,10 +78,15 @@ class DiskHandlers:
             supported = snapshots.has_feature(config, request.feature, request.snapshot)
         return {"has": supported, "nodes": [self.files.node]}
 
+    def _check_resizable(self, guest_id: int, key: str) -> None:
+        """A resize also changes the file system. A renumbered container is the only user of its volumes."""
+        volume = images_of(self.files.settings(guest_id)).get(key, "")
+        owner = owner_of(volume)
+        if owner not in (None, guest_id) and any(each.guest_id == owner for each in self.ownership.references(volume)):
+            raise Conflict(Message("{volume} belongs to guest {owner}. Resize it there.", volume=volume, owner=owner))
+
     async def _check_reassignment(self, guest_id: int, key: str, other_id: int, other_key: str) -> None:
-        for container_id, its_key in ((guest_id, key), (other_id, other_key)):
-            if "mp" in its_key and await self.container_power.is_up(container_id):
-                raise Conflict(Message("cannot move volumes of a running container"))
+        await self.moves.check_unmounted({guest_id: key, other_id: other_key})
         if key.startswith("unused") and not other_key.startswith("unused"):
             reason = Message("must be like {example}", example="unused0")
             raise InvalidInput(Message("An unused volume has no mount point."), fields={"target-volume": reason})

@@ -7,6 +7,7 @@ switches to it. So after any interruption, the config names an image that has al
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 from dataclasses import replace
 
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError
@@ -20,6 +21,7 @@ from cluster.guests.properties import parse_properties, render_properties, size_
 from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.hypervisor.base import Hypervisor, writes_to
 from cluster.message import Message
+from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles
@@ -41,8 +43,9 @@ class DiskMoves:
         disks: Disks,
         live_copies: LiveCopies,
         firmware: FirmwareState,
+        containers: ContainerPower,
     ) -> None:
-        self._live_copies, self._firmware = live_copies, firmware
+        self._live_copies, self._firmware, self._containers = live_copies, firmware, containers
         self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
 
     def to_storage(
@@ -166,6 +169,9 @@ class DiskMoves:
         self._operations.admission.admit(replace(disk_work(user, target), requested=[key]))
         if key in target.config.main or key in target.config.pending:
             raise Conflict(Message("VM {other} already has {key}.", other=other, key=key))
+        with_disk = target.config.copy()
+        with_disk.main[key] = found.config.main[disk]
+        self._operations.admission.check_replicable(replace(disk_work(user, target), new=with_disk))
         if _is_in_snapshots(found.config, volume):
             raise Conflict(Message("A disk with snapshots cannot be reassigned."))
 
@@ -200,6 +206,7 @@ class DiskMoves:
                 task, guest_id, DISK_LOCK, [volume], record={unfinished.COPIES: renamed}, prepare=check
             )
             try:
+                await self.check_unmounted({guest_id: disk, other: key})
                 running = await self._hypervisor.running()
                 if not disk.startswith("unused") and guest_id in running:
                     raise Conflict(
@@ -220,6 +227,12 @@ class DiskMoves:
 
         subject = f"{guest_id}-{disk}>{other}-{key}"
         return self._operations.start("qmmove", guest_id, user, work, also=[other], subject=subject)
+
+    async def check_unmounted(self, keys: Mapping[int, str]) -> None:
+        """Raises Conflict if one of these config keys, by guest, is a mount point of a running container."""
+        for guest_id, key in keys.items():
+            if series_name(key) == "mp" and await self._containers.is_up(guest_id):
+                raise Conflict(Message("cannot move volumes of a running container"))
 
     async def _undo_reassignment(self, guest_id: int, volume: str, renamed: str) -> None:
         """The config still has the old name, so a volume that was already renamed gets that name back."""

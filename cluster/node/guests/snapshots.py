@@ -71,11 +71,14 @@ class GuestSnapshots:
                 for key, volume in states.items()
             }
             kept = {snapshots.COPY_KEYS[key]: copy for key, copy in copies.items()}
-            if memory and disks and (await self._hypervisor.running()).get(guest_id) is Run.RUNNING:
+            run = (await self._hypervisor.running()).get(guest_id) if memory and disks else None
+            if run is Run.RUNNING:
                 check_savable(found.config.main)
                 storage = storage_for_memory(self._disks, found.config, found.node)
                 kept["vmstate"] = self._disks.state_volume(storage, guest_id, unique)
                 kept["runningmachine"] = found.config.main.get("machine", "pc")
+            elif run is not None:  # saving the RAM would leave its disks unusable until it is resumed
+                task.warn("The snapshot has no RAM, because the VM is paused. Resume the VM to include its RAM.")
             elif memory:
                 task.log("RAM is only saved for a running VM that has a disk.")
 

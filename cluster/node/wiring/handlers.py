@@ -280,7 +280,7 @@ def _guests(node: Services) -> list[object]:
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
         PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent),
-        DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, containers.power),
+        DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
         ContainerHandlers(files, containers.host, containers.provisioning, catalog),
         FileSystemHandlers(files, guests.operations, containers.power, containers.volumes, guests.disks),

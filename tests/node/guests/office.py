@@ -141,13 +141,19 @@ class Office:
             bytes,
         )
         self.agent = GuestAgent(self.files, self.hypervisor)
-        self.disk_moves = DiskMoves(
-            self.files, self.operations, self.hypervisor, self.disks, self.live_copies, self.power.firmware
-        )
         self.containers = Containers(
             self.files, self.operations, lxc, self.disks, self.provisioning,
             self.deleted, ANY_ROOM, AsyncMock(), folder, self.guard,
         )  # fmt: skip
+        self.disk_moves = DiskMoves(
+            self.files,
+            self.operations,
+            self.hypervisor,
+            self.disks,
+            self.live_copies,
+            self.power.firmware,
+            self.containers.power,
+        )
         power = {Kind.MACHINE: self.power, Kind.CONTAINER: self.containers.power}
         self.together = BulkActions(self.files, self.tasks, power, lambda user, guest_id: user == "root@pam")
 

@@ -51,7 +51,9 @@ async def test_a_disk_that_would_stop_replication_is_refused(office: Office, mon
 async def test_a_disk_is_not_reassigned_to_a_guest_that_has_changed(office: Office) -> None:
     await office.files.create(101, parse(b"name: other\n"), ROOT)
     containers = office.containers
-    handlers = DiskHandlers(office.files, office.settings, office.disk_moves, containers.volumes, containers.power)
+    handlers = DiskHandlers(
+        office.files, office.settings, office.disk_moves, containers.volumes, office.disks.ownership
+    )
     with pytest.raises(Changed):
         await handlers.move(MoveDisk(100, "scsi0", other=101, other_digest="0" * 40))
     await handlers.move(MoveDisk(100, "scsi0", other=101, other_digest=office.files.here(101).digest))
