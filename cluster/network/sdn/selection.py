@@ -12,8 +12,10 @@ from dataclasses import dataclass, replace
 from cluster.message import Message, joined
 from cluster.network.sdn import support, validation
 from cluster.network.sdn.files import KINDS, Config, Kind
+from cluster.network.sdn.identifiers import network_in
 from cluster.network.sdn.usage import Usage, conflicts
 from cluster.network.sdn.validation import Hosts, Problem
+from cluster.network.sdn.values import address_of, faults_of
 
 ROUNDS_MAX = 12  # holding one object back can invalidate another one's change
 Key = tuple[Kind, str]
@@ -45,7 +47,8 @@ def select(running: Config, pending: Config, hosts: Hosts, usage: Usage) -> Sele
             break
         found = validation.problems(config, hosts)
         errors = [each for each in validation.introduced(running, existing, config, found) if not each.is_warning]
-        if not (errors := errors or conflicts(running, config, usage) or _mixed(running, config, pending)):
+        errors = errors or conflicts(running, config, usage)
+        if not (errors := errors or _mixed(running, config, pending) or _merged(running, config, pending)):
             break
         blamed = _blamed(errors, changed, running, config) if number < ROUNDS_MAX else {}
         for (kind, name), error in (blamed or dict.fromkeys(changed, errors[0])).items():
@@ -70,6 +73,26 @@ def _mixed(running: Config, config: Config, pending: Config) -> list[Problem]:
         for name in config.vnets
         if _segment(config, name) not in (_segment(running, name), _segment(pending, name))
     ]
+
+
+def _merged(running: Config, config: Config, pending: Config) -> list[Problem]:
+    """The VNets that would enter a VLAN that another VNet has not left, because its change is held back."""
+    old, new, wanted = map(_vlans, (running, config, pending))
+    staying = {vlan: name for name, vlan in new.items() if vlan != wanted.get(name)}
+    return [
+        Problem("vnets", name, "tag", Message("is already used by VNet {vnet}", vnet=staying[vlan]))
+        for name, vlan in new.items()
+        if vlan in staying and vlan != old.get(name)
+    ]
+
+
+def _vlans(config: Config) -> dict[str, tuple[str | None, str | None]]:
+    """The bridge and the tag of each VNet in a VLAN zone."""
+    return {
+        name: (zone.get("bridge"), vnet.get("tag"))
+        for name, vnet in config.vnets.items()
+        if (zone := config.zones.get(config.zone_of(name))) and zone["type"] == "vlan"
+    }
 
 
 def _segment(config: Config, vnet: str) -> tuple[str | None, ...]:
@@ -103,8 +126,11 @@ def _dependencies(error: Problem, running: Config, config: Config) -> Iterator[l
         yield [("subnets", name) for name, subnet in subnets if subnet.get("vnet") == vnet]
     yield [("vnets", vnet)]
     yield [("zones", config.zone_of(vnet))]
-    if error.key == "gateway":
-        yield [("subnets", name) for name in config.subnets]
+    if error.key == "gateway" and "gateway" in settings and not faults_of(settings):
+        gateway = address_of(settings["gateway"])
+        around = [name for name in config.subnets if gateway in (network_in(name) or ())]
+        yield [("subnets", name) for name in around]
+        yield [("zones", config.zone_of(config.subnets[name].get("vnet", ""))) for name in around]
 
 
 def _explained(key: Key, error: Problem, config: Config, pending: Config) -> Problem:
