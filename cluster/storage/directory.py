@@ -95,6 +95,8 @@ class DirectoryVolumes:
 
     def _files(self, content: str) -> Iterator[Volume]:
         for entry in _entries(names.folder_of(self._storage, content)):
+            if names.is_backup_or_disk(self._storage, content, entry.name):
+                continue
             found = names.name_of_file(content, entry.name)
             with contextlib.suppress(FileNotFoundError, PermissionError):
                 if found is not None and (entry.is_dir() if found[1] == "disks" else entry.is_file()):
@@ -364,6 +366,10 @@ class DirectoryVolumes:
 
     def _path(self, name: str) -> Path:
         place = names.place_of(name)
+        if names.is_backup_or_disk(self._storage, place.content, place.file):
+            raise InvalidInput(
+                Message("{name} refers to a backup or a disk. Use separate directories in content-dirs.", name=name)
+            )
         return Path(names.folder_of(self._storage, place.content), place.file)
 
     def _missing(self, name: str) -> NotFound:

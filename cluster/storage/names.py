@@ -15,6 +15,7 @@ from cluster.formats.paths import normal_path
 from cluster.formats.pool_names import pool_name
 from cluster.message import Message
 from cluster.storage.definition import Storage, content_dirs
+from cluster.storage.kinds import DISKS
 
 FOLDERS = {
     "backup": "dump",
@@ -43,6 +44,7 @@ _FILES = {
     "import": re.compile(rf"{_PART}\.((?:qcow2|raw|img|vmdk|vdi|vhdx?)(?:{_COMPRESSED})?|ova|ovf|vmx)", re.IGNORECASE),
 }
 _BACKUP = re.compile(r"vzdump-(lxc|openvz|qemu)-([1-9][0-9]{0,8})-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\..+")
+_BACKUP_FILE = re.compile(rf"\.?{_BACKUP.pattern}|quire-store-")  # also a partial one, or one of the cluster config
 _ENDINGS = {
     "iso": Message(".iso or .img"),
     "vztmpl": Message(".tar, .tar.gz, .tar.xz, .tar.zst or .tar.bz2"),
@@ -67,6 +69,19 @@ class Place:
 def folder_of(storage: Storage, content: str) -> str:
     folder = dict(content_dirs(storage.properties.get("content-dirs", ""))).get(content, FOLDERS[content])
     return normal_path(f"{storage.path}/{folder}")
+
+
+def is_backup_or_disk(storage: Storage, content: str, file: str) -> bool:
+    """Whether `content-dirs` makes a backup or a disk appear as this other content type, which has weaker checks."""
+    if content in ("backup", *DISKS):
+        return False
+    path = f"{folder_of(storage, content)}/{file}"
+    backup, image = (path.removeprefix(f"{folder_of(storage, each)}/").split("/") for each in ("backup", "images"))
+    archive = backup[0].removesuffix(".notes").removesuffix(".protected")
+    # Only its name distinguishes a container's backup from a template.
+    is_backup = _BACKUP_FILE.match(archive) or (content == "snippets" and _FILES["backup"].fullmatch(archive))
+    holds_disks = any(each in storage.content for each in DISKS)
+    return bool(is_backup and "backup" in storage.content) or (holds_disks and is_image("/".join(image[:2])))
 
 
 def parse(name: str) -> Place:

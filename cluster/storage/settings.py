@@ -122,7 +122,7 @@ def forbidding(text: str) -> str:
 _TRUTH = _fits("[01]")
 _FLAG = Setting("0 or 1", _TRUTH)
 _PATH_SETTING = Setting(
-    Message("an absolute path of letters, digits and . _ @ -"),
+    Message("an absolute path below / of letters, digits and . _ @ -"),
     _is_path,
     fixed=True,
     forbidden=f"[^/A-Za-z0-9_.@-]|{_PARENT}",
