@@ -160,6 +160,8 @@ class Placing:
             return Choice(
                 max(nodes, key=lambda node: copies.get(node, 0)), Message("This node has the newest replica.")
             )
+        unfit = {node for each in self.bundle(sid) for node in self._now.guests[each].without_cpu}
+        nodes = [node for node in nodes if node not in unfit] or nodes
         nodes = self.accelerated(sid, nodes) or nodes
         fewest = Message("This node has the fewest HA guests.") if self.loads.scheduler == "basic" else ""
         return Choice(self.loads.ranked(sid, nodes)[0], fewest or Message("This node gives the best load balance."))

@@ -41,7 +41,7 @@ def at_next_start(config: GuestConfig, models: Mapping[str, Properties]) -> Requ
     """None if the node's CPU does not decide whether the guest starts."""
     if config.kind is not Kind.MACHINE or is_true(config.main.get("template")):
         return None
-    if config.pending:
+    if config.pending and config.main.get("lock") != "suspended":  # resuming applies no pending changes
         config = GuestConfig(main=_cpu_settings(config.main), pending=_cpu_settings(config.pending))
         changes.apply_pending(config)
     values = _cpu_settings(config.main)

@@ -18,6 +18,7 @@ from cluster.node.guests.files import GuestFiles, path_of
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 
 KEEP_S = 600.0  # an update of QEMU can change a result
+KEEP_REFUSAL_S = 30.0  # it blocks a failover, and may come from a temporary error
 BATCH = 50
 
 log = logging.getLogger(__name__)
@@ -32,7 +33,7 @@ class CpuWatch:
         publish: Callable[[tuple[int, ...]], None],
     ) -> None:
         self._files, self._hypervisor, self._is_protected, self._publish = files, hypervisor, is_protected, publish
-        self._refusals: dict[str, str] = {}
+        self._refusals: dict[str, tuple[str, float]] = {}  # each with the time of its check
         self._valid_for: tuple[Abilities, float] | None = None
 
     async def watch(self, is_ready: Callable[[], bool]) -> None:
@@ -61,9 +62,11 @@ class CpuWatch:
         return tuple(found)
 
     async def _refusal(self, cpu: RequiredCpu) -> str:
-        if (key := cpu.key) not in self._refusals:
-            self._refusals[key] = await self._hypervisor.cpus.refusal(cpu)
-        return self._refusals[key]
+        reason, checked_s = self._refusals.get(key := cpu.key, (None, 0.0))
+        if reason is None or (reason and time.monotonic() >= checked_s + KEEP_REFUSAL_S):
+            reason = await self._hypervisor.cpus.refusal(cpu)
+            self._refusals[key] = reason, time.monotonic()
+        return reason
 
 
 @lru_cache(maxsize=8192)

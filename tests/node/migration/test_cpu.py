@@ -1,5 +1,7 @@
 """The target decides whether it can provide a VM's CPU, for migration, maintenance mode and HA alike."""
 
+from types import SimpleNamespace
+
 import msgspec
 import pytest
 
@@ -16,7 +18,7 @@ from cluster.model import NodeState
 from cluster.node.availability.survey import survey
 from cluster.node.guests.cpu_watch import CpuWatch
 from tests.node.migration.hall import ROOT
-from tests.node.migration.test_ha_rules import protect, write
+from tests.node.migration.test_ha_rules import TOGETHER, protect, write
 from tests.translatable import is_translatable
 
 
@@ -63,13 +65,44 @@ async def test_maintenance_mode_places_running_vms_by_their_live_cpu(hall, monke
 async def test_failover_needs_the_cpu_and_prefers_kvm(hall, old, emulating, target):
     await protect(hall, "", hall.alpha)
     await hall.alpha.files.change(100, lambda config: config.main.update(cpu="x86-64-v3", scsi0="none"), ROOT)
+    (prediction,) = await failover(hall, old, emulating)
+    assert prediction.target == target and (target or "provide the VM's CPU" in prediction.reason)
+
+
+async def test_failover_keeps_guests_together_on_a_node_that_suits_them_all(hall):
+    await protect(hall, TOGETHER, hall.alpha, hall.alpha)
+    await hall.alpha.files.change(100, lambda config: config.main.update(scsi0="none"), ROOT)
+    await hall.alpha.files.change(101, lambda config: config.main.update(cpu="x86-64-v3", scsi0="none"), ROOT)
+    assert [each.target for each in await failover(hall, "beta")] == ["gamma", "gamma"]
+
+
+async def test_a_refusal_expires_before_a_failover_could_end(hall, monkeypatch):
+    await hall.alpha.make(more="cpu: x86-64-v3", runs=False)
+    clock = SimpleNamespace(monotonic=lambda: 0.0)
+    monkeypatch.setattr("cluster.node.guests.cpu_watch.time", clock)
+    watch, hall.beta.hypervisor.cpus = watch_of(hall.beta), WithoutAvx2()
+    assert await watch.unsupported() == (100,)
+    clock.monotonic, hall.beta.hypervisor.cpus = lambda: 30.0, SimulatedCpus()
+    assert await watch.unsupported() == ()
+
+
+async def test_a_hibernated_vm_does_not_need_its_pending_cpu(hall):
+    await hall.alpha.make(more="lock: suspended\n[PENDING]\ncpu: x86-64-v3", runs=False)
+    hall.beta.hypervisor.cpus = WithoutAvx2()
+    assert await watch_of(hall.beta).unsupported() == ()
+
+
+def watch_of(node):
+    return CpuWatch(node.files, node.hypervisor, lambda guest_id: True, pytest.fail)
+
+
+async def failover(hall, old, emulating=""):
     nodes = []
     for number, (name, node) in enumerate(hall.nodes.items(), 1):
         node.hypervisor.cpus = WithoutAvx2() if name in old else SimulatedCpus()
-        lacks = await CpuWatch(node.files, node.hypervisor, lambda guest_id: True, pytest.fail).unsupported()
+        lacks = await watch_of(node).unsupported()
         nodes.append(NodeState(name=name, node_id=number, votes=1, lacks_cpu_for=lacks, emulates=name in emulating))
     files = Files(lambda: hall.store.tree)
-    agents = dict.fromkeys(hall.nodes, AgentStatus(ACTIVE, "active", guards=("vm:100",)))
+    agents = dict.fromkeys(hall.nodes, AgentStatus(ACTIVE, "active", guards=("vm:100", "vm:101")))
     now = Situation("beta", 1000, files.status, *survey(files, nodes, set(hall.nodes)), files.resources, agents)
-    (prediction,) = predict(now, {"alpha"}, {"alpha"}, has_majority=True)
-    assert prediction.target == target and (target or "provide the VM's CPU" in prediction.reason)
+    return predict(msgspec.structs.replace(now, rules=files.rules), {"alpha"}, {"alpha"}, has_majority=True)
