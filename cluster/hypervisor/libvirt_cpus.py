@@ -28,12 +28,16 @@ NO_KVM = Message("KVM is not available.")
 _SMALLEST_MODEL = "486"
 # QEMU provides these on request, but may omit them from the host's model. No CPU has pcommit, which it once emulated.
 _UNLISTED = (*FLAGS, "topoext", "invtsc", "pcommit")
+_OF_SVM = (
+    "npt", "lbrv", "svm-lock", "nrip-save", "tsc-scale", "vmcb-clean", "flushbyasid", "decodeassists", "pause-filter",
+    "pfthreshold", "avic", "v-vmsave-vmload", "vgif", "vnmi", "svme-addr-chk",
+)  # fmt: skip
 
 log = logging.getLogger(__name__)
 
 
 class LibvirtCpus:
-    def __init__(self, libvirt: Connection, abilities: Callable[[], Awaitable[Abilities]]) -> None:
+    def __init__(self, libvirt: Connection, abilities: Callable[..., Awaitable[Abilities]]) -> None:
         self._libvirt, self._abilities = libvirt, abilities
 
     async def of_running(self, guest_id: int) -> RequiredCpu:
@@ -48,7 +52,8 @@ class LibvirtCpus:
         return await self._libvirt.call(partial(_live_refusal if cpu.running else _start_refusal, cpu))
 
     async def restore_refusal(self, path: str) -> str:
-        return await self._libvirt.call(partial(_restore_refusal, path, (await self._abilities()).kvm))
+        abilities = await self._abilities(retest_kvm=True)
+        return await self._libvirt.call(partial(_restore_refusal, path, abilities.kvm))
 
 
 def topology_flags(lib: c.Libvirt, connection: Any) -> TopologyFlags:
@@ -103,10 +108,19 @@ def _host_model(lib: c.Libvirt, connection: Any, kvm: bool) -> RequiredCpu:
 
 
 def _live_refusal(cpu: RequiredCpu, lib: c.Libvirt, connection: Any) -> str:
-    if cpu.model == HOST and FEATURES.exists():  # QEMU also passes through features that libvirt has no name for
-        known = {each.get("name") for each in ET.parse(FEATURES).iterfind("feature")}
-        cpu = replace(cpu, features={name: is_on for name, is_on in cpu.features.items() if name in known})
-    return _explained(_compare(cpu, lib, connection))
+    features = {name: is_on and cpu.features.get(_parent(name), True) for name, is_on in cpu.features.items()}
+    if FEATURES.exists():
+        # QEMU passes through features that libvirt has no name for, and a migration omits a model's vmx-* features.
+        unknown = cpu.features.keys() - {each.get("name") for each in ET.parse(FEATURES).iterfind("feature")}
+        for name in unknown:
+            if cpu.model == HOST or _parent(name) == "vmx":
+                del features[name]
+    return _explained(_compare(replace(cpu, features=features), lib, connection))
+
+
+def _parent(feature: str) -> str:
+    """The nesting feature without which a guest cannot use this one, if any."""
+    return "vmx" if feature.startswith("vmx-") else "svm" if feature in _OF_SVM else ""
 
 
 def _compare(cpu: RequiredCpu, lib: c.Libvirt, connection: Any) -> str:
@@ -152,7 +166,7 @@ def _restore_refusal(path: str, has_kvm: bool, lib: c.Libvirt, connection: Any) 
     except (OSError, ET.ParseError) as problem:
         log.warning("Cannot read the CPU in %s: %s", path, problem)
     cpu = _parsed(element, kvm)
-    return "" if cpu.model == HOST else _live_refusal(cpu, lib, connection)
+    return "" if cpu.model == HOST else _explained(_compare(cpu, lib, connection))
 
 
 def _element(cpu: RequiredCpu) -> ET.Element:

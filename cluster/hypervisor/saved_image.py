@@ -22,18 +22,23 @@ class SavedImage:
     cookie: bytes
 
     def rewrite(self, domain: bytes, cookie: bytes) -> None:
-        """In place, like `virsh save-image-define`: libvirt leaves 64 KiB of padding for that."""
+        """A new cookie goes to the other end of libvirt's 64 KiB of padding before the header points to it, so an
+        interruption leaves the old one valid. The domain XML cannot move, and changes only if the cookie has no CPU."""
         if (domain, cookie) == (self.domain, self.cookie):
             return
-        magic, version, size, state, format_, _, reserved = _HEADER.unpack(self.header)
-        texts = b"%s\0%s\0" % (domain, cookie)
-        if len(texts) > size:
+        magic, version, size, state, format_, old, reserved = _HEADER.unpack(self.header)
+        front = len(domain) + 1
+        if front + len(self.cookie) + len(cookie) + 2 > size:
             raise TaskFailed(f"{self.path} has no room for the adapted CPU definition")
-        header = _HEADER.pack(magic, version, size, state, format_, len(domain) + 1 if cookie else 0, reserved)
+        offset = front if old > front + len(cookie) else size - len(cookie) - 1
+        header = _HEADER.pack(magic, version, size, state, format_, offset if cookie else 0, reserved)
+        start = header if domain == self.domain else header + domain + b"\0"
         with open(self.path, "r+b") as file:
-            file.write(header + texts.ljust(size, b"\0"))
-            file.flush()
-            os.fsync(file.fileno())
+            for position, data in ((_HEADER.size + offset, cookie + b"\0"), (0, start)):
+                file.seek(position)
+                file.write(data)
+                file.flush()
+                os.fsync(file.fileno())
 
 
 def read(path: str) -> SavedImage | None:

@@ -25,6 +25,14 @@ async def test_a_running_vm_needs_the_features_that_it_really_got(host, model):
     assert await cpus.refusal(more) == "Missing CPU features: avx512f."
 
 
+async def test_the_details_of_nesting_are_needed_only_if_libvirt_would_check_them(host):
+    cpus = host.hypervisor.cpus
+    of_newer_libvirt = RequiredCpu("qemu64", {"vmx-unknown": True}, kvm=False, running=True)
+    not_nested = RequiredCpu("host", {"vme": False, "svm": False, "avic": True}, kvm=False, running=True)
+    assert [await cpus.refusal(of_newer_libvirt), await cpus.refusal(not_nested)] == ["", ""]
+    assert "avic" in await cpus.refusal(replace(not_nested, features=not_nested.features | {"svm": True}))
+
+
 async def test_a_stopped_vm_needs_what_a_start_needs(host):
     assert await host.hypervisor.cpus.refusal(RequiredCpu("qemu64", {"avx512f": True}, kvm=False)) == ""
     assert "EPYC-v99" in await host.hypervisor.cpus.refusal(RequiredCpu("EPYC-v99", kvm=False))
@@ -39,10 +47,11 @@ async def test_ram_from_another_qemu_is_restored_unless_the_cpu_really_differs(h
         (image.domain, image.cookie.replace(b"'aes'", b"'avx512f'"), "features: avx512f"),
         (image.domain.replace(b"pc-i440fx-", b"pc-i440fx-9"), image.cookie, "needs QEMU 9"),
     ]:
-        image.rewrite(domain, cookie)
+        saved_image.read(path).rewrite(domain, cookie)
         assert reason in await hypervisor.cpus.restore_refusal(path)
     other = TopologyFlags((7, 2) if b"'ht'" in image.cookie else (10, 0), "")
-    image.rewrite(*other.adapt(image.domain, image.cookie))
+    saved_image.read(path).rewrite(image.domain, image.cookie)
+    saved_image.read(path).rewrite(*other.adapt(image.domain, image.cookie))
     assert saved_image.read(path).cookie != image.cookie
     assert await hypervisor.cpus.restore_refusal(path) == ""
     await hypervisor.restore(100, path)

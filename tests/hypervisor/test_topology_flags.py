@@ -1,5 +1,6 @@
 """The recorded CPU of an incoming VM gets exactly the topology flags that this node's QEMU will report."""
 
+import itertools
 import re
 import struct
 from unittest.mock import AsyncMock
@@ -68,3 +69,20 @@ async def test_only_the_preparation_of_a_migration_is_changed(step):
 def test_a_damaged_or_unknown_saved_image_is_left_to_libvirt(tmp_path, fields):
     (path := tmp_path / "ram").write_bytes(saved_image.MAGIC + struct.pack(f"<{len(fields)}I", *fields) + bytes(200))
     assert saved_image.read(str(path)) is None
+
+
+def test_a_power_loss_leaves_saved_ram_with_the_old_cpu_or_the_new_one(tmp_path, monkeypatch):
+    """Between two syncs, any of the changed sectors may reach the disk."""
+    old, path, torn = cpu(flags="avx " * 30), tmp_path / "ram", tmp_path / "torn"
+    texts = b"%s\0%s\0" % (KVM, old) + bytes(8192)
+    path.write_bytes(struct.pack("<16s5I56x", saved_image.MAGIC, 2, len(texts), 1, 0, len(KVM) + 1) + texts + b"RAM")
+    synced, cookies = [path.read_bytes()], [old]
+    monkeypatch.setattr("os.fsync", lambda _: synced.append(path.read_bytes()))
+    for node in (AMD, TopologyFlags((7, 2), "AuthenticAMD"), INTEL):
+        cookies.append(node.adapt(KVM, cookies[-1])[1])
+        saved_image.read(str(path)).rewrite(KVM, cookies[-1])
+        assert saved_image.read(str(path)).cookie == cookies[-1]
+    for (before, after), start in itertools.product(itertools.pairwise(synced), range(0, len(synced[0]), 512)):
+        torn.write_bytes(before[:start] + after[start : start + 512] + before[start + 512 :])
+        image = saved_image.read(str(torn))
+        assert image.domain == KVM and image.cookie in cookies and after.endswith(b"\0RAM")

@@ -52,3 +52,10 @@ async def test_kvm_is_tested_when_its_device_appears(tmp_path, monkeypatch, libv
     assert [(await libvirt.abilities()).kvm for _ in range(2)] == [False, False]
     (tmp_path / "kvm").touch()
     assert (await libvirt.abilities()).kvm
+
+
+async def test_the_check_of_saved_ram_repeats_a_failed_test(tmp_path, libvirt, outcomes):
+    outcomes += [False, True]
+    await libvirt.abilities()
+    await libvirt.cpus.restore_refusal(str(tmp_path / "ram"))
+    assert (await libvirt.abilities()).kvm

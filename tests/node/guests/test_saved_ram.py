@@ -19,3 +19,7 @@ async def test_a_rollback_to_ram_that_cannot_be_restored_leaves_the_vm_running(o
     office.snapshots.roll_back(100, "before", "root@pam")
     assert "cannot restore its RAM. Missing CPU features: avx2." in await office.tasks.outcome()
     assert office.files.settings(100) == before and 100 in await office.hypervisor.running()
+
+    await office.files.change(100, lambda config: config.snapshots["before"].pop("vmstate"), "root@pam")
+    office.snapshots.roll_back(100, "before", "root@pam")
+    assert await office.tasks.outcome() == "OK" and office.files.settings(100).get("name") != "later"
