@@ -56,6 +56,7 @@ def _plan_lines(plan: dict[str, Any]) -> Iterator[str]:
     yield from (f"{each['path']}: {each['what']}. {each['becomes']}" for each in plan["references"])
     if moves := plan.get("evacuation"):
         yield from (f"guest {each['vmid']}: {each['target'] or 'cannot be migrated'}" for each in moves["guests"])
+        yield from (loss["cause"] for each in moves["guests"] for loss in each.get("losses", ()))
         yield from (f"replication job {each['id']}: {each['target'] or 'ends'}" for each in moves["jobs"])
         yield from (f"stays on {plan['node']}: {each['volid']}" for each in moves["data"])
     yield from numbered(plan["order"])

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
@@ -67,6 +67,7 @@ class PlannedMigration(TypedDict):
     target: str
     size: int
     hindrances: list[Blocker]
+    losses: NotRequired[list[Blocker]]  # release 0.3.0 omits this field
 
 
 class PlanMigration(Request[MigrationPlan], tag="guest.migration-plan"):

@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from cluster.guests.routes import Hindrance
 from cluster.message import Message, listed
 
 NAMED_MAX = 10
+
+
+def deletion_notice(volume: str, parts: Sequence[str], limit: int | None = NAMED_MAX) -> str:
+    """`parts` are snapshots, as `@NAME`, and child datasets."""
+    return f"{volume} is deleted, including {listed(parts, limit)}"
 
 
 class Loss(Hindrance):

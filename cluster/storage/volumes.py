@@ -124,8 +124,10 @@ class Volumes(Protocol):
     def appliance(self, name: str) -> dict[str, Any]:
         """The VM that an OVA, OVF or VMX file describes, as `import-metadata`. Raises NotFound."""
 
-    def free(self, name: str) -> None:
-        """Raises NotFound, Conflict for one that is protected, or that others are clones of."""
+    def free(self, name: str) -> Sequence[str] | None:
+        """A pool returns the snapshots, as `@NAME`, and the child datasets that it deleted with the volume.
+
+        Raises NotFound, Conflict for one that is protected, or that others are clones of."""
 
     def describe(self, name: str, notes: str | None, protected: bool | None) -> None:
         """Of a backup; None leaves it. Raises NotFound."""

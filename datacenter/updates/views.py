@@ -46,6 +46,7 @@ async def plan(request: Any) -> HttpResponse:
         return fragment(request, "nodes/_maintenance_plan.html", problem=error.message)
     for row in rows:
         row["stays"] = [each for each in row["guests"] if not each["target"]]
+        row["has_losses"] = any(each.get("losses") for each in row["guests"])
         row["moving"] = len(row["guests"]) - len(row["stays"])
         row["reboots"] = {"always": True, "never": False}.get(request.GET.get("reboot"), row["reboot_expected"])
     return fragment(request, "updates/_plan.html", rows=rows, options=request.GET)

@@ -112,7 +112,10 @@ def test_foreign_zfs_snapshots_and_properties_migrate_or_are_named(nodes):
     alpha.shell(f"zfs set sync=always {dataset}; zfs snapshot {dataset}@autosnap_00:00")
     alpha.task(f"{path}/snapshot", snapname="own")
     alpha.run("zfs", "snapshot", f"{dataset}@manual")
+    noted = [f"{dataset}@{each}" for each in ("autosnap_00:00", "manual")]
+    alpha.run("zfs", "set", *(f"site:{key}={'x' * 3500}" for key in "ab"), *noted)  # too much for one request
     alpha.task(f"{path}/migrate", target="beta")
+    assert beta.run("zfs", "get", "-H", "-o", "value", "site:a,site:b", *noted).split() == ["x" * 3500] * 4
     assert snapshots_of(beta, dataset) == ["autosnap_00:00", "own", "manual"]
     assert "always" in beta.run("zfs", "get", "sync", dataset)
     with pytest.raises(AssertionError, match=r"(?s)WARNINGS: 2.*autosnap_00:00 and manual.*not copied: sync"):

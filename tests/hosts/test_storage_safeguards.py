@@ -68,6 +68,29 @@ def test_a_failover_keeps_the_foreign_snapshots_of_the_replica_and_of_the_stale_
     assert value(node, "refreservation", f"{name}-stale-0") == "0" != value(node, "refreservation", name)
 
 
+def test_a_stale_dataset_gives_its_mount_point_to_the_replica(node, zfs):
+    name = zfs("allocate", guest=zfs.new_guest(), size=8 * MIB, format="subvol")
+    node.shell(f"""
+        zfs set mountpoint=/run/{name} reservation=1M refreservation=1M tank/{name}; touch /run/{name}/stale
+        zfs create tank/replica_{name}; zfs snapshot tank/replica_{name}@__replica_a__
+    """)
+    zfs("defer_properties", name=name, prefix="replica_", properties=zfs("properties", name=name)[""])
+    assert zfs("activate_replica", name=name, generation="a", size=8 * MIB)[1] == []
+    assert zfs("attach", name=name)["path"] == f"/run/{name}" != value(node, "mountpoint", f"{name}-stale-0")
+    assert not node.run("ls", f"/run/{name}").strip()
+    assert (value(node, "reservation", f"{name}-stale-0"), value(node, "refreservation", name)) == ("0", str(MIB))
+
+
+def test_the_snapshots_of_a_deleted_replica_or_unused_disk_are_named(node, zfs):
+    node.task("/qemu", vmid=(vmid := zfs.new_guest()), virtio0="tank:0.004")
+    name = f"vm-{vmid}-disk-0"
+    node.shell(f"zfs create -s -V 8M tank/replica_{name}; zfs snapshot tank/replica_{name}@weekly tank/{name}@monthly")
+    assert "@weekly" in zfs("settle_replicas", guest=vmid, generation="")[1][0]
+    for key in ("virtio0", "unused0"):
+        node.api.put(f"/nodes/alpha/qemu/{vmid}/config", delete=key)
+    assert "@monthly" in str(node.api.get("/cluster/log"))
+
+
 def test_foreign_data_is_listed_and_properties_are_copied(node, zfs):
     name, twin = (zfs("allocate", guest=zfs.new_guest(), size=8 * MIB, format="subvol") for _ in range(2))
     zfs("snapshot", name=name, act="create", snapshot="own")

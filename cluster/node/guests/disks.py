@@ -12,7 +12,7 @@ import msgspec
 from cluster.errors import InvalidInput, NotFound, QuireError, wrong_field
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
-from cluster.guests.foreign_data import ForeignData
+from cluster.guests.foreign_data import ForeignData, deletion_notice
 from cluster.guests.keys import is_mount
 from cluster.guests.source import RbdImage, Source
 from cluster.guests.volume_ids import file_of, format_of, on_pool
@@ -194,8 +194,8 @@ class Disks:
                 continue
             storage, _, name = volume.partition(":")
             try:
-                await self._volumes.work(storage, "free", name=name)
-                report(f"{volume} is deleted")
+                parts = await self._volumes.work(storage, "free", name=name)
+                report(deletion_notice(volume, parts) if parts else f"{volume} is deleted")
             except NotFound:
                 report(f"{volume} does not exist")
 

@@ -21,6 +21,7 @@ from cluster.control.migration_requests import Blocker, PlannedMigration
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
+from cluster.guests.foreign_data import Loss
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Migrant, Plan
 from cluster.guests.routes import Hindrance
@@ -104,6 +105,7 @@ class Maintenance:
                 "target": "" if planned.hindrances else planned.target,
                 "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
                 "hindrances": blockers(planned.hindrances),
+                "losses": blockers(_losses(planned)),
             }
             for migrant, planned in await self._plan(selection)
         ]
@@ -138,6 +140,8 @@ class Maintenance:
                 if planned.hindrances and migrant.guest_id in selection.may_stay:
                     task.log(f"{migrant.config.kind.title} {migrant.guest_id} stays: {planned.refusal}")
                     continue
+                for loss in _losses(planned):
+                    task.log(str(loss))
                 online = selection.restart or migrant.config.kind is Kind.MACHINE
                 move = partial(
                     self.move, Wish(migrant.guest_id, planned.target, online, purpose=selection.purpose), user
@@ -252,6 +256,10 @@ class Maintenance:
 
 def blockers(hindrances: Iterable[Hindrance]) -> list[Blocker]:
     return [{"cause": each.cause, "way_out": each.way_out} for each in hindrances]
+
+
+def _losses(planned: Plan) -> list[Loss]:
+    return [] if planned.hindrances else [each for each in planned.warnings if isinstance(each, Loss)]
 
 
 async def _refuse(planned: Plan) -> None:

@@ -22,6 +22,7 @@ from cluster.node.guests.files import Found
 from cluster.node.migration.messages import Call, FetchState, FinishVolume
 from cluster.node.migration.outbound import Outbound
 from cluster.storage import streams
+from cluster.storage.pools import zfs_properties
 
 SNAPSHOTS = "__migration_"  # ZFS sends only snapshots, so the current state gets a temporary one
 
@@ -68,8 +69,11 @@ class PoolCopy:
         """Returns the target's warnings."""
         transfer, by_zfs = self._transfer, self._transfer.by_zfs
         properties = await self._disks.act(transfer.volume, "properties", with_snapshots=True) if by_zfs else {}
-        request = FinishVolume(self._found.guest_id, self._upid, transfer.to, transfer.image.size, by_zfs, properties)
-        return await self._call(request) or []
+        batches, warnings = zfs_properties.batched(transfer.volume, properties)
+        for batch in batches:
+            request = FinishVolume(self._found.guest_id, self._upid, transfer.to, transfer.image.size, by_zfs, batch)
+            warnings += await self._call(request) or []
+        return [*dict.fromkeys(warnings)]
 
     async def close(self) -> None:
         self._digests.close()

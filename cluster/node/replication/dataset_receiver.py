@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import logging
 from collections.abc import Callable, Mapping
 from functools import partial
 
@@ -14,6 +15,8 @@ from cluster.node.migration.transfers import Transfers
 from cluster.node.replication.messages import ReceiveDataset
 from cluster.storage import streams
 from cluster.storage.pools.zfs_names import INCOMING, REPLICA
+
+log = logging.getLogger(__name__)
 
 
 class DatasetReceiver:
@@ -28,8 +31,10 @@ class DatasetReceiver:
         volume, prefix = request.volume, REPLICA if request.is_incremental else INCOMING
         act, force = partial(self._disks.act, volume), request.is_incremental
         before = await act("replica_snapshots")
+        rewound = []
         if before and request.is_incremental and volume not in self._rejected:
-            newer, _ = await act("rewind_replica", generation=request.counting)
+            newer, rewound = await act("rewind_replica", generation=request.counting)
+            _log_deletion(volume, rewound)
             force = not newer
         consume = partial(streams.receive_dataset, dataset_of(self._disks, volume, prefix), force=force)
         try:
@@ -45,6 +50,8 @@ class DatasetReceiver:
         kept = await act("replica_snapshots") if before and request.is_incremental else []
         if lost := [each for each in before if each not in kept]:
             lines.append(f"WARN: {volume}: this run deletes snapshots of the replica: {listed(lost, NAMED_MAX)}")
+        if force:
+            _log_deletion(volume, [each for each in lost if each not in rewound])
         if kept:
             lines.append(
                 f"{volume}: a migration to the target, a full transfer or removing the job deletes the replica "
@@ -52,12 +59,18 @@ class DatasetReceiver:
             )
         return lines
 
-    async def activate(self, sizes: Mapping[str, int], generation: str, log: Callable[[str], None]) -> list[str]:
+    async def activate(self, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]) -> list[str]:
         """Returns the new names of the volumes that were in the way."""
         renamed = []
         for volume, size in sizes.items():
             moved, warnings = await self._disks.act(volume, "activate_replica", generation=generation, size=size)
             renamed += [moved] if moved else []
             for warning in warnings:
-                log(f"WARN: {warning}")
+                report(f"WARN: {warning}")
         return renamed
+
+
+def _log_deletion(volume: str, snapshots: list[str]) -> None:
+    """The next run replaces the job's log."""
+    if snapshots:
+        log.warning("Snapshots of the replica of %s are deleted: %s", volume, ", ".join(snapshots))

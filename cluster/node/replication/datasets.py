@@ -15,6 +15,7 @@ from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.replication.messages import CopyCall, PrepareDatasets, ReceiveDataset
 from cluster.storage import streams
+from cluster.storage.pools import zfs_properties
 from cluster.storage.pools.zfs_names import SNAPSHOTS, bookmark_of, snapshot_of
 
 
@@ -50,7 +51,10 @@ class Datasets:
 
     async def _send(self, volume: str, since: str) -> None:
         snapshot, tunnel = f"{dataset_of(self.disks, volume)}@{snapshot_of(self.generation)}", self.outbound.tunnel
-        properties = (await self.disks.act(volume, "properties")).get("", {})
+        (batch,), warnings = zfs_properties.batched(volume, await self.disks.act(volume, "properties"))
+        properties = batch.get("", {})
+        for warning in warnings:
+            self.log(f"WARN: {warning}")
         async with self.outbound.stream() as stream:
             sending = tunnel.start(streams.send_dataset(snapshot, since, stream.sink))
             request = ReceiveDataset(*self.header, volume, bool(since), stream.ticket, stream.pickup, properties)

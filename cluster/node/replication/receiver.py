@@ -97,7 +97,10 @@ class Receiver:
 
     async def _settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
         """Without a generation, the guest's replicas are deleted."""
-        return await self._disks.on_storage(storage, "settle_replicas", guest=guest_id, generation=generation)
+        kept, warnings = await self._disks.on_storage(storage, "settle_replicas", guest=guest_id, generation=generation)
+        for warning in warnings:
+            log.warning("%s", warning)
+        return kept
 
     @contextlib.asynccontextmanager
     async def _validated(self, request: messages.OfCopy) -> AsyncIterator[Copy | None]:

@@ -8,6 +8,7 @@ from dataclasses import dataclass
 from cluster.control import storage_requests as requests
 from cluster.control.storage_requests import VolumeDetails, VolumeRow
 from cluster.errors import Conflict, InvalidInput, Unavailable, wrong_field
+from cluster.guests.foreign_data import deletion_notice
 from cluster.guests.keys import Kind
 from cluster.message import Message
 from cluster.node.access import require
@@ -122,7 +123,9 @@ class VolumeHandlers:
 
         async def free(task: TaskContext) -> None:
             with self.disks.ownership.deleting(volid) if place.content == "images" else contextlib.nullcontext():
-                await self.volumes.work(request.storage, "free", name=request.volume)
+                parts = await self.volumes.work(request.storage, "free", name=request.volume)
+            if parts:
+                task.log(deletion_notice(volid, parts))
             task.log(f"Removed volume '{volid}'")
             if place.content == "backup" and "backup" in self.storages.one(request.storage).content:
                 with self.archives.open(request.storage) as archive:

@@ -7,12 +7,14 @@ be unresponsive is not accessed.
 from __future__ import annotations
 
 import asyncio
+import logging
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from typing import Any
 
+from cluster.guests.foreign_data import deletion_notice
 from cluster.node.lifecycle import NodeService
-from cluster.node.signals import AsyncSignal
+from cluster.node.signals import AsyncSignal, Signal
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import worker_calls
 from cluster.storage.definition import Storage
@@ -22,6 +24,8 @@ from cluster.storage.volumes import act
 
 LOOK_S, WORK_S = 25.0, 6 * 3600.0
 LOOKS_AT_ONCE, WORKS_AT_ONCE = 2, 4
+
+log = logging.getLogger(__name__)
 
 
 @dataclass
@@ -41,6 +45,7 @@ class NodeVolumes(NodeService):
         self._simulated: dict[str, SimulatedVolumes] = {}
         self._simulates_pools = simulates_pools
         self.freeing: AsyncSignal[[str]] = AsyncSignal()  # a volume ID; NFS and SMB cannot delete files that are open
+        self.snapshots_deleted: Signal[[str]] = Signal()  # a log line; many deletions have no task
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
         """Runs a short operation of `cluster/storage/volumes.py`. Raises its errors, NotFound and Unavailable."""
@@ -48,11 +53,17 @@ class NodeVolumes(NodeService):
 
     async def work(self, storage: str, name: str, /, **given: Any) -> Any:
         """The same, for an operation that may take hours. Once begun, it is not canceled if the storage is slow."""
-        if name != "free":  # a rollback must not give up on a storage that is only busy
-            await self._storages.check_responding(storage)
-        else:
-            await self.freeing.emit(f"{storage}:{given['name']}")
+        if name == "free":  # a rollback must not give up on a storage that is only busy
+            return await self._free(storage, given["name"])
+        await self._storages.check_responding(storage)
         return await self._ask(storage, name, given, WORK_S)
+
+    async def _free(self, storage: str, name: str) -> Any:
+        await self.freeing.emit(volume := f"{storage}:{name}")
+        if parts := await self._ask(storage, "free", {"name": name}, WORK_S):
+            log.warning("%s", deletion_notice(volume, parts, limit=None))
+            self.snapshots_deleted.emit(deletion_notice(volume, parts))
+        return parts
 
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:
         """The volumes of a storage in a simulated cluster."""

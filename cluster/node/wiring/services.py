@@ -258,6 +258,7 @@ class Services:
         self.volumes = NodeVolumes(
             self.storages, is_simulated=options.engine == "simulated", simulates_pools=options.simulated_hardware
         )
+        self.volumes.snapshots_deleted.connect(self.cluster_log.write)
         self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
         self.peer_images = PeerImages(self.volumes, self.uploads, self.peer_lines.open, self.forwarding.others)

@@ -173,14 +173,19 @@ class PoolVolumes:
         self._pool.protect(base)
         return base
 
-    def free(self, name: str) -> None:
+    def free(self, name: str) -> Sequence[str]:
         own = self._existing(name).name
         clones = self._pool.clones(own)
         if clone := next((each for each in clones if not each.startswith(VIEW)), ""):
             raise Conflict(f"volume '{self._id(name)}' is the base of {self._id(clone)}")
         for snapshot in self._pool.snapshots(own):
             self._drop_view(own, snapshot)
-        self._pool.delete(own)
+        return self._delete(own)
+
+    def _delete(self, name: str) -> Sequence[str]:
+        snapshots = [f"@{each}" for each in self._pool.snapshots(name) if not is_internal(each)]
+        self._pool.delete(name)
+        return snapshots
 
     # --- what only files support --------------------------------------------------------------------------------------
 

@@ -85,28 +85,31 @@ class ZfsVolumes(PoolVolumes):
             run("zfs", "bookmark", f"{each}@{snapshot_of(generation)}", f"{each}#{bookmark_of(job, generation)}")
         return with_base
 
-    def settle_replicas(self, guest: int, generation: str) -> Sequence[str]:
-        """Keep exactly this generation of the guest's replicas, and return the volumes that have it."""
-        wanted, kept = snapshot_of(generation), {}
+    def settle_replicas(self, guest: int, generation: str) -> tuple[Sequence[str], Sequence[str]]:
+        """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings."""
+        wanted, kept, warnings = snapshot_of(generation), {}, []
         for owner, dataset, name in self._replicas():
             if owner == guest and generation and wanted in self._zfs.snapshots(dataset):
                 kept[name] = dataset
             elif owner == guest:
-                self._zfs.delete(dataset)
+                parts = self._delete(dataset)
+                warnings += [f"{self._id(dataset)} is deleted, including {', '.join(parts)}"] if parts else []
         for name, dataset in kept.items():
             if dataset != REPLICA + name:
                 self._zfs.rename(dataset, REPLICA + name)
             for each in self._zfs.snapshots(REPLICA + name):
                 if each != wanted and is_internal(each):
                     self._zfs.delete_snapshot(REPLICA + name, each)
-        return sorted(kept)
+        return sorted(kept), warnings
 
     def activate_replica(self, name: str, generation: str, size: int) -> tuple[str, Sequence[str]]:
         """Make the replica the guest's volume. Idempotent.
 
         Returns the new name of a volume that was in its way, and warnings."""
-        own, moved, warnings = self._own(name), "", []
-        if own in self.settle_replicas(names.parse(own).guest or 0, generation):
+        own, moved = self._own(name), ""
+        kept, deletions = self.settle_replicas(names.parse(own).guest or 0, generation)
+        warnings = [*deletions]
+        if own in kept:
             moved = self.set_aside(own)
             if deleted := self.rewind_replica(own, generation)[1]:
                 warnings.append(f"Snapshots that were newer than the replica were deleted: {', '.join(deleted)}.")
@@ -122,12 +125,19 @@ class ZfsVolumes(PoolVolumes):
             return ""
         taken = {each.name for each in self._zfs.entries()}
         new = next(each for number in range(len(taken) + 1) if (each := f"{own}-stale-{number}") not in taken)
-        run("zfs", "set", "refreservation=none", self._zfs.dataset(own))  # its successor needs the space
+        # Its successor needs the space and the mount point.
+        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(own))
+        if "mountpoint" in self.properties(own).get("", ()):
+            run("zfs", "inherit", "mountpoint", self._zfs.dataset(own))
         self._zfs.rename(own, new)
         return self._id(new)
 
     def replica_guests(self) -> Sequence[int]:
         return sorted({guest for guest, _, _ in self._replicas()})
+
+    def _delete(self, name: str) -> Sequence[str]:
+        children = self._zfs.children(name) if is_file_system(name) else ()
+        return [*children, *super()._delete(name)]
 
     def _deferred(self, name: str) -> Mapping[str, str]:
         text = self._zfs.value(name, DEFERRED)
