@@ -175,3 +175,50 @@ def test_methods_that_ifupdown2_cannot_combine_are_refused(main):
     text = UP + "iface eno1 inet6 static\n  address 2001:db8::2/64\n"
     with pytest.raises(InvalidInput, match="ifupdown2 cannot start eno1 with the methods dhcp, static"):
         difference(main, text, "update eno1 method=dhcp", native=True)
+
+
+@pytest.mark.parametrize(
+    "hook", ["for nic in eno1 eno2; do ethtool -K $nic gro off; done", "ip link property add dev eno1 altname wan"]
+)
+def test_a_hardware_hook_in_another_stanza_does_not_block_a_takeover(main, hook):
+    assert not any(hook in line for line in difference(main, f"{UP}{SECOND}  up {hook}\n", TAKEOVER))
+
+
+def test_a_firewall_rule_in_a_loop_blocks_a_takeover(main):
+    with pytest.raises(InvalidInput, match="refers to eno1"):
+        difference(main, f"{UP}  up for nic in eno1 eno2; do iptables -A INPUT -i $nic -j DROP; done\n", TAKEOVER)
+
+
+@pytest.mark.parametrize("stanza", ["iface eno1 inet6 dhcp\n  autoconf 1\n", "iface eno1 inet6 auto\n  accept_ra 1\n"])
+def test_ifup_keeps_accepting_router_advertisements_on_a_host_that_forwards(main, stanza):
+    bridge = "create vmbr0 type=bridge autostart=1 cidr6=2001:db8:1::1/64"
+    assert "+  accept_ra 2" not in difference(main, UP + stanza, bridge)
+    assert "+  accept_ra 2" in difference(main, UP + stanza, f"{bridge} forwarding=1")
+
+
+def test_ifupdown2_gets_native_options_for_a_whole_stack_of_hooks(main):
+    main.write_text(UP)
+    change(main, "create bond0 type=bond slaves=eno1 bond_mode=active-backup take-over=1")
+    change(main, "create vmbr0 type=bridge bridge_ports=bond0 take-over=1 bridge_vlan_aware=1")
+    change(main, "create vlan7 type=vlan vlan-raw-device=vmbr0 autostart=1", "create vmbr9 type=bridge")
+
+    change(main, "create vmbr0.5 type=vlan autostart=1", native=True)
+
+    lines = [line.strip() for line in main.read_text().splitlines()]
+    assert {"bond-slaves eno1", "bond-mode active-backup", "bridge-ports bond0", "vlan-id 7"} <= {*lines}
+    assert sum("pre-up" in line for line in lines) == 1  # that of vmbr9
+
+
+def test_an_existing_auto_stanza_does_not_block_ipv4_changes_under_ifupdown2(main):
+    found = difference(main, UP + "iface eno1 inet6 auto\n", "update eno1 cidr=198.51.100.29/27", native=True)
+    assert found == ["-  address 198.51.100.30/27", "+  address 198.51.100.29/27"]
+
+
+def test_the_mode_of_a_bond_counts_only_in_its_own_stanza(main):
+    text = IFENSLAVE.replace("  bond_mode 1\n", "").replace("auto bond0", "  bond-mode active-backup\nauto bond0")
+    assert "+  bond-mode active-backup" in difference(main, text, "update bond0 bond_mode=active-backup")
+
+
+def test_a_removed_member_is_no_longer_the_active_one(main):
+    text = IFENSLAVE + "  bond-active-slave eno1\n"
+    assert "-  bond-active-slave eno1" in difference(main, text, "update bond0 slaves=eno2")

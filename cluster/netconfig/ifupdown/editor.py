@@ -56,6 +56,8 @@ def edit(document: Document, change: Change) -> None:
         _write_comments(document, after)
     for name in ports & change.after.keys():
         link_edits.write_port(document, name, change.after.get(topology.master(change.after, name)))
+    if not document.native and any(each.forwarding and each.ipv6.addresses for each in change.after.values()):
+        _keep_router_advertisements(document)
     dependents.check(document, change, peers)
     _verify(document, kept, change.after)
 
@@ -72,12 +74,32 @@ def _redefined(document: Document, change: Change) -> set[str]:
     names |= topology.below(change.after, names) - old.keys()
     layouts = change.before | change.after
     names = {name for name in names if name in layouts and layouts[name].type in ("bridge", "bond", "vlan")}
+    if document.native:  # ifupdown2 orders interfaces by their options, so a stack must not mix options and hooks
+        stack = _stack(change.after, names)
+        names |= {name for name in stack & old.keys() if links.is_created_by_hooks(old[name])}
     for name in names & old.keys() & change.after.keys():
         if links.read(document, name).type == "unknown":
             raise InvalidInput(
                 Message("{name} is created by a hook or script that Quire cannot change. Edit it there.", name=name)
             )
     return names
+
+
+def _stack(layout: Layout, names: set[str]) -> set[str]:
+    """These interfaces, and all that are connected to them as ports or VLANs."""
+    groups = ({name, *topology.lowers(each)} for name, each in layout.items())
+    found = names.union(*(each for each in groups if each & names))
+    return found if found == names else _stack(layout, found)
+
+
+def _keep_router_advertisements(document: Document) -> None:
+    """A host that forwards needs `accept_ra` 2. ifup overwrites that sysctl, for the method `dhcp` with 1."""
+    for stanza in (each for each in document.blocks() if each.name and each.family == "inet6"):
+        lines = stanza.find("accept-ra")
+        for line in (each for each in lines if each.first == "1"):
+            line.set_word(1, "2")
+        if stanza.method == "dhcp" and not lines:
+            stanza.add("accept_ra 2")
 
 
 def _writable(document: Document, after: Interface) -> Interface:
@@ -111,6 +133,8 @@ def _check_methods(document: Document, before: Interface | None, after: Interfac
         return
     stanzas = document.active(after.name)
     methods = {each.method for each in stanzas} | {"static" for each in stanzas if each.find("address")}
+    if before is not None and before.ipv6 == after.ipv6 and stanzas[0].method != "auto":
+        methods.discard("auto")  # ifupdown2 reports an error for that stanza, and applies the others
     if "auto" in methods or ("dhcp" in methods and len(methods) > 1):
         raise InvalidInput(
             Message(

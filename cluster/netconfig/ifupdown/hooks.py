@@ -16,6 +16,7 @@ Kind = Literal["neutral", "link", "routing", "other"]
 _OWN_NAME = re.compile(r"\$(?:IFACE\b|LOGICAL\b|\{(?:IFACE|LOGICAL)\})")
 _SILENCING = re.compile(r" ?(?:(?<= )[12&])?> ?(?:/dev/null|&[12])")
 _TOKEN = re.compile(r"""(?:"[^"]*"|'[^']*'|[^;&|])+""")
+_LOOP = re.compile(r"\bfor (\w+) in ([\w.:/ -]+);(.*)")
 _IP = r"ip (?:-[46] |-f(?:amily)? inet6? )?"
 _IP_ROUTE, _IP_ADDRESS, _IP_LINK = _IP + "r(?:o|ou|oute)?", _IP + "a(?:d|dd|ddr|ddress)?", _IP + "l(?:i|ink)?"
 _VERB = "(?P<verb>a|add|replace|del|delete)"
@@ -42,6 +43,7 @@ _KINDS: dict[Kind, re.Pattern[str]] = {
     "routing": re.compile(rf"({_IP_ROUTE}|{_IP_ADDRESS}|route) .*|ifconfig \S+ (inet6? |add |del |[1-9][0-9]*\.).*"),
     "link": re.compile(
         rf"(ethtool|mii-tool|tc|bridge|brctl|ifup|ifdown|ifconfig|ifenslave|{_IP_LINK} (s|set|show|del|delete)) .*"
+        rf"|{_IP_LINK} property .*"
         rf"|{_IP_LINK} add .* type (vlan|bridge|bond)\b.*|.*/sys/class/net/.*"
     ),
 }
@@ -66,8 +68,15 @@ def commands(stanza: Block, line: Line) -> tuple[str, ...]:
 def _commands(label: str, value: str) -> tuple[str, ...]:
     text = _SILENCING.sub("", _OWN_NAME.sub(lambda _: label, value))
     text = re.sub(r"""("[^"]*"|'[^']*')| #.*""", lambda found: found[1] or "", text)
+    text = _LOOP.sub(_loop_body, text)
     parts = (re.sub("[\"']", "", each).strip() for each in _TOKEN.findall(text))
     return tuple(re.sub(r"^((if|then|else|do|\{) )*(/(usr/)?(local/)?s?bin/)?", "", each) for each in parts if each)
+
+
+def _loop_body(loop: re.Match[str]) -> str:
+    """With the list of words in place of the variable."""
+    body, count = re.subn(rf"\$(?:{loop[1]}\b|\{{{loop[1]}\}})", loop[2], loop[3])
+    return body if count else loop[0]
 
 
 def kind(command: str) -> Kind:

@@ -29,13 +29,13 @@ _MEMBERS = ("bond-slaves", "slaves")
 def write(document: Document, link: Interface, layout: Layout) -> None:
     stanzas, old = document.active(link.name), links.read(document, link.name)
     defining = [*stanzas, *links.member_stanzas(document, link.name)]
-    parameters = _new_bond_parameters(link, links.bond_parameters(defining)) if link.type == "bond" else {}
+    parameters = _new_bond_parameters(link, links.bond_parameters(stanzas)) if link.type == "bond" else {}
     own = [
         line
         for line, kind, values in links.generated(stanzas)
         if kind in _HOOKS.get(old.type, ()) or (kind in ("start", "start_nic") and values[0] in topology.lowers(old))
     ]
-    has_options = old.type == link.type and all(kind != old.type for _, kind, _ in links.generated(stanzas))
+    has_options = old.type == link.type and not links.is_created_by_hooks(stanzas)
     if link.type == "vlan" and links.shape(old) != links.shape(link):  # the package vlan takes the ID from the name
         has_options = False
     if old.type != link.type or (link.type == "vlan" and not document.native and not has_options):
@@ -94,7 +94,7 @@ def _write_options(document: Document, link: Interface, parameters: dict[str, st
         members = [each for each in links.member_stanzas(document, link.name) if each.name in link.ports]
         listed = (port for port in link.ports if document.native or port not in old.ports)
         _write_list(stanzas, _MEMBERS, link.ports, listed)
-        held = links.bond_parameters([*stanzas, *members])
+        held = links.bond_parameters(stanzas)
         for key in (each for each in parameters | held if held.get(each) != parameters.get(each)):
             _set([*stanzas, *members], f"bond-{key.replace('_', '-')}", parameters.get(key, ""))
         if old.bond_primary != link.bond_primary:
@@ -179,7 +179,8 @@ def _new_bond_parameters(bond: Interface, old: dict[str, str]) -> dict[str, str]
     if old.get("mode", "balance-rr") != new["mode"] or not old:
         return new | {key: old[key] for key in ("updelay", "downdelay") if key in old}
     chosen = {key: new[key] for key in ("mode", "xmit_hash_policy") if key in new}
-    return chosen | {key: value for key, value in old.items() if key not in ("mode", "xmit_hash_policy")}
+    stale = {"mode", "xmit_hash_policy"} | (set() if old.get("active_slave") in bond.ports else {"active_slave"})
+    return chosen | {key: value for key, value in old.items() if key not in stale}
 
 
 def _ranges(bridge: Interface) -> str:

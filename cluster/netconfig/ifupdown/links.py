@@ -59,7 +59,7 @@ def read(document: Document, name: str) -> Interface:
         return replace(found, type="bridge", ports=_names(ports), vlan_aware=aware, vlan_ids=vlan_ids)
     if values["bond"] or members or options.keys() & {"bond-slaves", "slaves"}:
         ports = [port for port, *_ in values["member"]] or options.get("bond-slaves", options.get("slaves", "")).split()
-        parameters = bond_parameters([*members, *stanzas])
+        parameters = bond_parameters(stanzas)
         primary = values["primary"][0][0] if values["primary"] else options.get("bond-primary", "")
         primary = primary or next((line.first for each in members for line in each.find("bond-primary")), "")
         return replace(
@@ -88,7 +88,7 @@ def shape(interface: Interface) -> tuple[object, ...]:
 
 
 def member_stanzas(document: Document, bond: str) -> list[Block]:
-    """Those that name it as their `bond-master`. ifenslave takes a bond's options from them too."""
+    """Those that name it as their `bond-master`. ifenslave takes only `bond-primary` from them."""
     return [
         each for each in document.blocks() for line in each.options if line.key == "bond-master" and line.first == bond
     ]
@@ -97,6 +97,10 @@ def member_stanzas(document: Document, bond: str) -> list[Block]:
 def generated(stanzas: list[Block]) -> Iterator[tuple[Line, str, tuple[str, ...]]]:
     """The hooks that Quire has written, each with the name and the values of its template."""
     return ((line, *found) for stanza in stanzas for line in stanza.options if (found := _match(line)))
+
+
+def is_created_by_hooks(stanzas: list[Block]) -> bool:
+    return any(kind in ("bridge", "bond", "vlan") for _, kind, _ in generated(stanzas))
 
 
 def is_generated(line: Line) -> bool:
