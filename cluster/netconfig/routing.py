@@ -1,4 +1,4 @@
-"""IP forwarding and proxy ARP, for guests whose addresses are routed through the host.
+"""IP forwarding and ARP settings, for guests whose addresses are routed through the host.
 
 The network managers have no common setting for them, so they are kept in a file of sysctl.d(5). systemd applies it at
 boot, and udev when an interface appears.
@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import re
+from collections.abc import AsyncIterator
 from pathlib import Path
 
 import msgspec
@@ -22,11 +23,12 @@ from cluster.netconfig.declarative.programs import read, write
 from cluster.netconfig.kernel import State
 from cluster.netconfig.manager import Files
 from cluster.network.host.model import Change, Interface, Layout
+from cluster.network.host.topology import held, is_portless_bridge
 
 PATH, PROC = Path("/etc/sysctl.d/90-quire-routing.conf"), Path("/proc/sys")
 APPEAR_TRIES, APPEAR_PAUSE_S = 300, 0.1
 _HEADER = b"# Written by Quire, from the settings forwarding and proxy-arp of the host's interfaces.\n"
-_LINE = re.compile(rb"-(net/ipv[46]/conf/[!-.0-~]+/(?:forwarding|proxy_arp|accept_ra)) = ([12])\s*")
+_LINE = re.compile(rb"-(net/ipv[46]/conf/[!-.0-~]+/(?:forwarding|proxy_arp|accept_ra|arp_ignore)) = ([12])\s*")
 _RECORD = "sysctls.json"
 
 
@@ -47,9 +49,14 @@ def files(change: Change, state: State) -> Files:
     return {PATH: None if lines == [_HEADER] else b"".join(lines)}
 
 
-async def activate(change: Change, state: State, scratch: Path) -> None:
-    """`state` is from before the change. Forwarding stays on for the other interfaces: a program may rely on it."""
+@contextlib.asynccontextmanager
+async def activating(change: Change, state: State, scratch: Path) -> AsyncIterator[None]:
+    """Wraps the manager's activation. Forwarding stays on for the other interfaces: a program may rely on it."""
     old, new = _settings(Change(change.before, change.before), state), _settings(change, state)
+    if guards := _arp_guards(change, state):  # the manager may probe for address conflicts at once
+        _record(scratch, *guards)
+        _apply(guards)
+    yield
     if old == new:
         return
     for name in (name for name in change.names if name in change.after and change.after[name].autostart):
@@ -59,15 +66,14 @@ async def activate(change: Change, state: State, scratch: Path) -> None:
             await asyncio.sleep(APPEAR_PAUSE_S)
     ended = {key: "0" for key in old if key not in new and key.startswith("net/ipv4") and key != _key(4, "all")}
     if _key(4, "all") in new:
-        ended = {key: value for key, value in ended.items() if key.endswith("/proxy_arp")}
+        ended = {key: value for key, value in ended.items() if not key.endswith("/forwarding")}
     # Writing `all` overwrites the setting of every interface, so it is restored first.
-    keys = (_key(4, "all"), _key(6, "all"), *_forwarding_keys(), *ended, *new)
-    write(scratch / _RECORD, codec.to_json({key: value for key in keys if (value := _value(key))}), 0o600)
+    _record(scratch, _key(4, "all"), _key(6, "all"), *_forwarding_keys(), *ended, *new)
     _apply(new | ended)
 
 
 def deactivate(scratch: Path) -> None:
-    _apply(msgspec.json.decode(read(scratch / _RECORD) or b"{}", type=dict[str, str]))
+    _apply(_recorded(scratch))
 
 
 def restore(change: Change, state: State) -> None:
@@ -89,8 +95,46 @@ def _settings(change: Change, state: State) -> dict[str, str]:
         found[_key(6, "all")] = "1"
     if any(each.ipv4.method != "manual" for each in routers):
         found[_key(4, "all")] = "1"
-    found |= {_key(4, each.name): "1" for each in routers}
+    found |= {_key(4, each.name): "1" for each in routers} | _arp_guards(change, state)
     return found | {_key(4, name, "proxy_arp"): "1" for name, each in sorted(change.after.items()) if each.proxy_arp}
+
+
+def _arp_guards(change: Change, state: State) -> dict[str, str]:
+    """Keeps other NICs from answering for a routed bridge, which the uplink would take for an address conflict.
+
+    A routed bridge that the administrator has set up by hand is left alone."""
+    after, shared = change.after, _shared_addresses(change.after)
+    is_managed = any(each.forwarding for each in after.values()) or any("/arp_ignore" in key for key in _stored())
+    if not is_managed and shared <= _shared_addresses(change.before):
+        return {}
+
+    def needs_guard(each: Interface) -> bool:
+        # With arp_ignore, the kernel would no longer answer for an address that has a peer.
+        has_peer = any("address" in one for one in state.addresses(each.addresses_from or each.name, "inet"))
+        is_exposed = each.type != "unknown" and not (is_portless_bridge(each) or topology.master(after, each.name))
+        return is_exposed and not has_peer and bool(shared - _ipv4_addresses(each))
+
+    keys = (_key(4, name, "arp_ignore") for name, each in sorted(after.items()) if needs_guard(each))
+    return {key: "1" for key in keys if _value(key) not in ("2", "8")}  # these values are stricter
+
+
+def _shared_addresses(layout: Layout) -> set[str]:
+    """Those that a routed bridge borrows from an uplink."""
+    bridges = {one for each in layout.values() if is_portless_bridge(each) for one in _ipv4_addresses(each)}
+    return bridges & {one for each in layout.values() if not is_portless_bridge(each) for one in _ipv4_addresses(each)}
+
+
+def _ipv4_addresses(interface: Interface) -> set[str]:
+    return {str(each.ip) for each in held(interface) if each.version == 4}
+
+
+def _record(scratch: Path, *keys: str) -> None:
+    values = {key: value for key in keys if (value := _value(key))}
+    write(scratch / _RECORD, codec.to_json(values | _recorded(scratch)), 0o600)
+
+
+def _recorded(scratch: Path) -> dict[str, str]:
+    return msgspec.json.decode(read(scratch / _RECORD) or b"{}", type=dict[str, str])
 
 
 def _stored() -> dict[str, str]:

@@ -366,8 +366,7 @@ def test_guests_are_reachable_in_the_routed_layouts_of_hosting_providers(machine
     """The provider routes 203.0.113.5 and an IPv6 subnet to the host, and looks for 192.0.2.77 with ARP."""
     host, (own,) = machine.host, lease(machine)
     host.write("/usr/lib/python3/dist-packages/lab.pth", "/opt/libraries\n")  # for the rollback service
-    # eth1 is in the same network, and would answer eth0's address conflict probes for the bridge.
-    host.shell("echo net.ipv4.conf.eth1.arp_ignore=1 | tee /etc/sysctl.d/lab.conf | sysctl --load=-")
+    # eth1 is in the same network, and must not answer eth0's address conflict probes for the bridge.
     ip("address", "add", "2001:db8:ff::1/128", "dev", "lan", "nodad")
     ip("route", "add", "2001:db8:151::2", "dev", "lan")
     ip("route", "add", "2001:db8:151::/64", "via", "2001:db8:151::2")

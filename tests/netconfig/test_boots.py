@@ -27,3 +27,7 @@ def test_a_port_that_is_missing_at_boot_joins_when_it_appears():
 
 def test_ifupdown2_is_detected_and_its_reload_keeps_the_guests():
     run("ifupdown2", "reload")
+
+
+def test_a_second_nic_does_not_claim_the_address_that_a_routed_bridge_shares():
+    run("ifupdown", "shared_address")

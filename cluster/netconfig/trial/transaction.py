@@ -53,9 +53,9 @@ class Transaction:
             self._log(f"Automatic rollback is armed. Activating the change with {edit.manager}.")
             try:
                 async with time_limit(steps.STEP_S):
-                    state = await kernel.state()
-                    await managers.named(edit.manager, self._journal.folder).activate(edit.change, self._trial.scratch)
-                    await routing.activate(edit.change, state, self._trial.scratch)
+                    manager, scratch = managers.named(edit.manager, self._journal.folder), self._trial.scratch
+                    async with routing.activating(edit.change, await kernel.state(), scratch):
+                        await manager.activate(edit.change, scratch)
             except TimeoutError:
                 raise TaskFailed(Message("{program} did not finish in time.", program=edit.manager)) from None
 

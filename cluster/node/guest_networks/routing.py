@@ -34,6 +34,7 @@ class Routing:
 
         Raises QuireError, OSError."""
         uplinks = [name for name in host_interfaces(links) if name != "lo" and "master" not in links[name]]
+        _guard_shared_addresses(vnets, uplinks, links)
         with_ipv4 = [name for name in uplinks if any("." in each for each in addresses_of(links[name]))]
         needed = forwarding.needed(
             sysctl.read, self._enabled, with_ipv4 if _routed(vnets, 4) else (), uplinks if _routed(vnets, 6) else ()
@@ -67,6 +68,17 @@ class Routing:
         self._record.parent.mkdir(parents=True, exist_ok=True)
         self._record.write_bytes(codec.to_json(enabled))
         self._enabled = enabled
+
+
+def _guard_shared_addresses(vnets: Sequence[Vnet], uplinks: Sequence[str], links: Links) -> None:
+    """Keeps other NICs from answering ARP for a gateway, which the NIC with that address would take for a conflict."""
+    held = {name: [each for each in links[name].get("addr_info", ()) if each["family"] == "inet"] for name in uplinks}
+    gateways = {each.gateway for vnet in vnets for each in gateways_of(vnet) if each.is_point_to_point}
+    shared = gateways & {each["local"] for found in held.values() for each in found}
+    for name, found in held.items():
+        has_peer = any("address" in each for each in found)  # the kernel would no longer answer for such an address
+        if shared - {each["local"] for each in found} and not has_peer and sysctl.read((4, name, "arp_ignore")) == "0":
+            sysctl.write([((4, name, "arp_ignore"), "1")])
 
 
 def _routed(vnets: Sequence[Vnet], version: int) -> list[str]:

@@ -2,11 +2,12 @@
 
 import asyncio
 import random
+import socket
 import sys
 from pathlib import Path
 
 from cluster.errors import InvalidInput, QuireError
-from cluster.netconfig import kernel
+from cluster.netconfig import kernel, routing
 from cluster.netconfig.ifupdown.manager import Ifupdown
 from cluster.network.host import validation
 from tests.netconfig.boots import generator, sandbox
@@ -102,8 +103,43 @@ async def reload():
     assert sandbox.state() == {line for line in running if "veth100i0" not in line}, sandbox.state()
 
 
+def claims(nic, address, own):
+    """Whether the NIC answers a conflict probe. It must answer the probe for its `own` address, which follows."""
+    with socket.socket(socket.AF_PACKET, socket.SOCK_DGRAM) as lan:
+        lan.bind(peer := (f"veth{nic[-1]}", 0x806))
+        lan.settimeout(30)
+        for each in (address, own):
+            probe = bytes.fromhex("0001 0800 06 04 0001 525400000001") + bytes(10) + socket.inet_aton(each)
+            lan.sendto(probe, (*peer, 0, 0, b"\xff" * 6))
+        return socket.inet_ntoa(lan.recv(100)[14:18]) == address
+
+
+async def shared_address():
+    addresses = {"eno1": "192.0.2.7/24", "eno2": "10.2.0.7/24", "eno3": "10.3.0.7/32\n  pointopoint 10.3.0.1"}
+    stanzas = (f"auto {name}\niface {name} inet static\n  address {each}\n" for name, each in addresses.items())
+    sandbox.write({"interfaces": "".join(stanzas)})
+    sandbox.boot()
+    call, state = "create vmbr0 type=bridge cidr=192.0.2.7/32 autostart=1", await kernel.state()
+    change, probe = edited(await layout(), call), ("eno2", "192.0.2.7", "10.2.0.7")
+    routing.PATH.parent.mkdir(exist_ok=True)
+    routing.PATH.write_bytes(routing.files(change, state).get(routing.PATH, b""))
+    await apply(call)
+    sandbox.boot()
+    sandbox.shell(f"sysctl --load={routing.PATH}")
+    assert not claims(*probe) and claims("eno3", "10.3.0.7", "10.3.0.7")
+    assert routing.files(edited(await layout(), "update eno1 comments=Uplink"), state) == {}
+    assert routing.files(edited(await layout(), "delete vmbr0"), state) == {routing.PATH: None}
+
+    routing.PATH.unlink()
+    sandbox.boot()
+    async with routing.activating(change, state, SCRATCH):
+        assert not claims(*probe)
+    routing.deactivate(SCRATCH)
+    assert claims(*probe)
+
+
 if __name__ == "__main__":
     program, *arguments = sys.argv[1:]
     sandbox.enter(program)
-    scenario = {"late_port": late_port, "reload": reload}.get(arguments[0])
+    scenario = {"late_port": late_port, "reload": reload, "shared_address": shared_address}.get(arguments[0])
     asyncio.run(scenario() if scenario else run_seeds(*map(int, arguments)))

@@ -150,6 +150,15 @@ def test_single_addresses_are_routed_through_a_gateway_outside_them(world, alpha
     assert "203.0.113" not in alpha.run("ip route") and source_seen(outside, alpha, "192.0.2.1") == "192.0.2.254"
 
 
+def test_only_the_uplink_answers_arp_for_the_address_that_a_gateway_shares(alpha):
+    alpha.ip("link add eth1 up type veth peer name switch")
+    settings = "sysctl -n net.ipv4.conf.eth0.arp_ignore net.ipv4.conf.eth1.arp_ignore"
+    alpha.apply(NAT)
+    assert alpha.run(settings).split() == ["0", "0"]
+    alpha.apply(Vnet("public", SIMPLE, subnets=(Subnet("203.0.113.5/32", ADDRESSES["alpha"]),)))
+    assert alpha.run(settings).split() == ["0", "1"]
+
+
 def test_a_node_never_takes_the_address_of_a_neighbour_router_or_other_node_as_a_gateway(alpha):
     alpha.ip("route replace default via 198.51.100.1 dev eth0 onlink")
     for gateway in ("192.0.2.77", "198.51.100.1", "198.51.100.2"):
