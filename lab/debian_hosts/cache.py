@@ -37,3 +37,11 @@ def cached(folder: Path, build: Callable[[Path], None]) -> Path:
             build(folder)
             (folder / "complete").touch()
     return folder
+
+
+def prune_siblings(folder: Path) -> None:
+    """Keep `folder` and the sibling that was used before it, which another run may still need."""
+    (folder / "complete").touch()
+    for marker in sorted(folder.parent.glob("*/complete"), key=lambda each: each.stat().st_mtime)[:-2]:
+        marker.unlink(missing_ok=True)
+        shutil.rmtree(marker.parent, ignore_errors=True)

@@ -7,7 +7,7 @@ import pytest
 
 from demo.visitor import ROOT
 from lab.debian_hosts import image, qemu
-from lab.debian_hosts.cache import cached, digest
+from lab.debian_hosts.cache import cached, digest, prune_siblings
 from lab.kernel import LabError
 from tests.hosts import package
 from tests.hosts.node import Node, wait_for
@@ -24,6 +24,12 @@ def in_parallel(function, items):
         return list(threads.map(function, items))
 
 
+def wait_until_online(nodes):
+    in_parallel(Node.wait_for_api, nodes)
+    for node in nodes if len(nodes) > 1 else ():
+        wait_for("all nodes are online", lambda node=node: len(node.api.online()) == len(nodes))
+
+
 class Lab:
     def __init__(self, release, folder):
         self.image = image.debian(release, package.dependencies(), on_the_machines_network())
@@ -31,6 +37,7 @@ class Lab:
         command = qemu.command(self.image.folder, "", "", 0, realtime=False)
         hardware = digest(*command, package.run("qemu-system-x86_64", "--version").decode())
         self.states = self.image.folder / f"states-{hardware}"
+        self._preparing = set()
 
     def plain(self, name):
         """A booted host without Quire."""
@@ -69,7 +76,7 @@ class Lab:
     def mixed_cluster(self):
         """alpha on this lab's release, and beta on Debian 12."""
         older = Lab(12, self.hosts["beta"].folder.parent)
-        self.hosts["beta"] = older.hosts["beta"]
+        self.hosts["beta"], older._preparing = older.hosts["beta"], self._preparing
         alpha, beta = nodes = list(self.hosts.values())[:2]
 
         def form():
@@ -133,20 +140,30 @@ class Lab:
         return nas
 
     def restore_nodes(self, state, nodes, prepare, others=()):
-        """As `restore`, and then update Quire to this checkout."""
-        self.restore(f"{state}-{digest(ROOT / 'requirements.lock')}", [*nodes, *others], prepare)
-        package.checkout_files()
-        in_parallel(package.update, nodes)
-        in_parallel(Node.wait_for_api, nodes)
-        for node in nodes if len(nodes) > 1 else ():
-            wait_for("all nodes are online", lambda node=node: len(node.api.online()) == len(nodes))
+        """As `restore`, and then update Quire to this checkout. The result is saved for the next test."""
+        base, hosts = f"{state}-{digest(ROOT / 'requirements.lock')}", [*nodes, *others]
+        updated = f"{base}-updated/{package.checkout_digest()}"
+
+        def update():
+            self.restore(base, hosts, prepare)
+            in_parallel(package.update, nodes)
+            wait_until_online(nodes)
+
+        if self._preparing:  # no saved state may be based on one that gets pruned
+            update()
+        else:
+            self.restore(updated, hosts, update)
+            prune_siblings(self.states / updated)
+            wait_until_online(nodes)
         return nodes
 
     def restore(self, state, hosts, prepare):
         """Run `hosts` as they were after `prepare()`, which is called only if `state` is not cached yet."""
 
         def build(folder):
+            self._preparing.add(state)
             prepare()
+            self._preparing.remove(state)
             for host in hosts:
                 host.disconnect()
             for host in hosts:

@@ -53,6 +53,10 @@ def checkout_files():
         return files_of(Path(folder))
 
 
+def checkout_digest():
+    return digest(json.dumps(manifest_of(checkout_files())))
+
+
 def current():
     """The directory with this checkout's packages."""
 
@@ -61,9 +65,8 @@ def current():
         for package in (ROOT / "dist").glob(f"*_{VERSION}+hosts_*.deb"):
             shutil.move(package, folder)
 
-    contents = json.dumps(manifest_of(checkout_files()))
     inputs = [ROOT / name for name in ("requirements.lock", "script/build-deb", "packaging")]
-    return cached(HOSTS / "packages" / digest(contents, *inputs), build)
+    return cached(HOSTS / "packages" / digest(checkout_digest(), *inputs), build)
 
 
 def released(commit):
@@ -79,20 +82,23 @@ def released(commit):
     return cached(HOSTS / "packages" / commit, build)
 
 
+def compile_bytecode(tree, image):
+    """As the postinst does, but at full speed. An emulated host would need many minutes."""
+    python = (image.tree / "usr/bin/python3").readlink().name
+    compile_all = f"{python} -B -m compileall -q -s /mnt -p / /mnt/usr/lib/quire/app /mnt/usr/lib/quire/lib/{python}"
+    script = f'mount --bind "$0" "$1/mnt" && {{ chroot "$1" {compile_all} || true; }}'
+    run("unshare", "--mount", "sh", "-c", script, tree, image.tree)
+
+
 def prepared(packages, image):
-    """The package's manifest and bytecode. An emulated host would need many minutes to compile the bytecode."""
+    """The package's manifest and bytecode."""
 
     def build(folder):
         (package,) = packages.glob("quire_*.deb")
         with tempfile.TemporaryDirectory() as tree:
             run("dpkg-deb", "--raw-extract", package, tree)
             (folder / "manifest.json").write_text(json.dumps(manifest_of(files_of(Path(tree)))))
-            python = (image.tree / "usr/bin/python3").readlink().name
-            compile_all = (
-                f"{python} -B -m compileall -q -s /mnt -p / /mnt/usr/lib/quire/app /mnt/usr/lib/quire/lib/{python}"
-            )
-            script = f'mount --bind "$0" "$1/mnt" && {{ chroot "$1" {compile_all} || true; }}'  # as the postinst does
-            run("unshare", "--mount", "sh", "-c", script, tree, image.tree)
+            compile_bytecode(tree, image)
             names = b"\0".join(bytes(path.relative_to(tree)) for path in Path(tree).rglob("*.pyc"))
             run(
                 "tar",
@@ -142,12 +148,16 @@ def update(host):
     if not changed and not removed:
         return
     packed = io.BytesIO()
-    with tarfile.open(fileobj=packed, mode="w") as archive:
+    with tempfile.TemporaryDirectory() as tree, tarfile.open(fileobj=packed, mode="w") as archive:
         for name, content in {**changed, MANIFEST[1:]: json.dumps(manifest).encode()}.items():
-            member = tarfile.TarInfo(name.replace("DEBIAN/", "var/lib/dpkg/info/quire."))
-            member.size, member.mode = len(content), 0o755 if content.startswith(b"#!") else 0o644
-            archive.addfile(member, io.BytesIO(content))
-    host.run("tar", "--extract", "--touch", "-C", "/", stdin=packed.getvalue())
+            file = Path(tree, name.replace("DEBIAN/", "var/lib/dpkg/info/quire."))
+            file.parent.mkdir(parents=True, exist_ok=True)
+            file.write_bytes(content)
+            file.chmod(0o755 if content.startswith(b"#!") else 0o644)
+        compile_bytecode(tree, host.image)
+        for file in filter(Path.is_file, Path(tree).rglob("*")):
+            archive.add(file, file.relative_to(tree))
+    host.run("tar", "--extract", "-C", "/", stdin=packed.getvalue())
     host.run("rm", "-f", *removed)
     environment = ("DPKG_MAINTSCRIPT_PACKAGE=quire", "DPKG_MAINTSCRIPT_NAME=postinst")
     host.run("env", *environment, "/var/lib/dpkg/info/quire.postinst", "configure", VERSION)
