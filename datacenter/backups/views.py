@@ -29,6 +29,7 @@ ROOM = Room(
 )  # fmt: skip
 OF_ONE_BACKUP = replace(archives.ARCHIVES, of_row=archives.ACTS)
 FILES_SHOWN = 1000
+VOLUME_WARNINGS = ("unclean", "incomplete", "damaged")  # shown once above a directory
 PROGRESS_AFTER_S = 1.0
 NO_PICTURE = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 3"/>'
 
@@ -60,7 +61,7 @@ async def files(request: Any) -> HttpResponse:
         return fragment(request, "backups/_folder.html", error=error, is_busy=is_busy, **context)
     entries = sorted(codec.to_builtins(told), key=lambda each: (each["leaf"], each["text"].lower()))
     for entry in entries:
-        if len(context["steps"]) > 1 and entry.get("warning") in ("unclean", "incomplete"):  # of the file system
+        if len(context["steps"]) > 1 and entry.get("warning") in VOLUME_WARNINGS:
             context["warning"] = FILE_WARNINGS[entry.pop("warning")]
         entry["warning"] = FILE_WARNINGS.get(entry.get("warning"))
     more = max(0, len(entries) - FILES_SHOWN)

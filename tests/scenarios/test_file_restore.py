@@ -94,10 +94,30 @@ def test_a_read_error_fails_the_download(backup):
         backup.read("/scsi3/my--vg-striped")
 
 
+def test_a_software_raid_is_read_from_its_current_members(backup):
+    assert backup.read("/ide0/1/file") == backup.read("/ide1/1/file") == b"current"
+
+
+def test_a_leftover_zfs_label_does_not_hide_a_file_system(backup):
+    assert "etc" in backup.list("/sata2/disk")
+
+
+def test_a_directory_that_has_lost_entries_has_a_warning_and_no_tar(backup):
+    for _ in range(12):  # more than the kernel's rate limit for error messages
+        assert {row.get("warning") for row in backup.list("/sata1/disk/mail").values()} == {"damaged"}
+    with pytest.raises(urllib.error.HTTPError, match=r"Cannot read \S+/mail .* is damaged"):
+        backup.read("/sata1/disk")
+
+
+def test_a_tar_keeps_the_mode_of_the_chosen_directory(backup):
+    with backup.tar("/virtio0/disk/private") as tar:
+        assert [(each.name, each.mode) for each in tar] == [("private", 0o700)]
+
+
 def test_any_file_name_can_be_downloaded(backup):
     assert {backup.read(row["filepath"]) for row in backup.list("/virtio0/disk/odd").values()} == {*disks.ODD_NAMES}
     with backup.tar("/virtio0/disk/odd") as tar:
-        assert {os.fsencode(each) for each in tar.getnames()} == {b"odd/" + each for each in disks.ODD_NAMES}
+        assert {os.fsencode(each) for each in tar.getnames()[1:]} == {b"odd/" + each for each in disks.ODD_NAMES}
 
 
 def test_links_are_followed_within_the_file_system_and_kept_in_a_tar(backup):
@@ -116,7 +136,7 @@ def test_a_huge_directory_is_listed_in_part_and_downloaded_whole(backup):
     listed = backup.list("/virtio0/disk/many")
     assert len(listed) == 10_000 and "zz" in listed
     with backup.tar("/virtio0/disk/many") as tar:
-        assert len({*tar.getnames()}) == disks.MANY + 1
+        assert len({*tar.getnames()}) == disks.MANY + 2
 
 
 def test_one_small_confined_vm_has_served_all_requests(backup):
@@ -134,7 +154,7 @@ def test_a_replaced_backup_ends_its_downloads_and_is_read_anew(backup, tmp_path)
         for layer in backup.folder.glob("*.qcow2"):
             layer.unlink()
         disks.save_tree(tmp_path / "tree", backup.folder, "virtio0")
-        assert backup.tar("/virtio0/disk/odd").getnames() == ["odd/new"]
+        assert backup.tar("/virtio0/disk/odd").getnames() == ["odd", "odd/new"]
         assert sum(map(len, iter(lambda: response.read(1 << 20), b""))) < int(response.headers["Content-Length"])
     assert len(backup.vms()) == 1
 

@@ -30,7 +30,7 @@ OPTIONAL = ("lvm", "ntfs-3g", "ntfs-3g.probe")
 MODULES = """
     virtio_pci virtio_blk virtio_console fuse nls_ascii nls_cp437 nls_iso8859-1 nls_utf8 utf8data quota_v2
     crc32 crc32c xxhash64 blake2b-256 dm-mod dm-thin-pool dm-snapshot dm-mirror dm-raid raid0 raid1 raid10
-    dm-cache dm-cache-smq dm-writecache
+    dm-cache dm-cache-smq dm-writecache md-linear
 """
 LDD_S = 120.0
 _INIT = f"""#!/sbin/busybox sh

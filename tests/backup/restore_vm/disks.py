@@ -1,6 +1,7 @@
 """Builds a VM's backup with every kind of volume."""
 
 import os
+import struct
 import subprocess
 
 from cluster.backup.restore_vm import initramfs, kernels, qemu
@@ -40,6 +41,7 @@ def build(folder, backup):
         ):
             os.pwrite(file.fileno(), header, (1 + sum(PARTITIONS_MIB[:number])) << 20)
     run_writer(folder, images)
+    into_mirror(images[1], b"below LVM", member=0, events=1)
     for number, image in enumerate(images[:-1]):
         save(image, backup, f"scsi{number}")
     save_tree(odd_tree(folder / "tree"), backup, "virtio0")
@@ -49,6 +51,50 @@ def build(folder, backup):
     options = ("-c", "-o", "compression_type=zstd", "-B", full.name, "-F", "qcow2")
     run("qemu-img", "convert", "-O", "qcow2", *options, later, backup / "virtio0.1.qcow2")
     (backup / "sata0.0.qcow2").write_bytes(b"damaged")
+    save_mirror(folder / "mirror", backup)
+    save_damaged_directory(folder / "damaged", backup)
+    save_former_zfs_disk(folder / "reused", backup)
+
+
+def into_mirror(image, uuid, member, events):
+    """Makes the image one of two members of a RAID 1 with metadata 1.2: `mdp_superblock_1` in linux/raid/md_p.h."""
+    data, block = image.read_bytes(), bytearray(260)
+    struct.pack_into("<II8x16s40xI4xQ4xI", block, 0, 0xA92B4EFC, 1, uuid, 1, len(data) // 512, 2)
+    struct.pack_into("<QQQ8xI4xI", block, 128, 2048, len(data) // 512, 8, member, member + 1)
+    struct.pack_into("<Qq4xI32xHH", block, 200, events, -1, 2, 0, 1)
+    struct.pack_into("<I", block, 216, sum(divmod(sum(struct.unpack("<65I", block)), 2**32)))
+    image.write_bytes((bytes(4096) + block).ljust(1 << 20, b"\0") + data)
+
+
+def save_mirror(tree, backup):
+    """A partitioned array whose first member has failed."""
+    tree.mkdir()
+    for member, text in enumerate(("outdated", "current")):
+        (tree / "file").write_text(text)
+        run("truncate", "-s", "8M", image := tree.with_suffix(f".{member}"))
+        run("/sbin/sfdisk", "-q", "--no-reread", "--no-tell-kernel", image, input=b"2048,4M\n")
+        run("/sbin/mkfs.ext4", "-qF", "-d", tree, "-E", f"offset={1 << 20}", image, "4M")
+        into_mirror(image, b"partitioned", member, events=1 + 10 * member)
+        save(image, backup, f"ide{member}")
+
+
+def save_damaged_directory(tree, backup):
+    (tree / "mail").mkdir(parents=True)
+    for number in range(400):  # two blocks
+        (tree / f"mail/{number}").touch()
+    run("/sbin/mkfs.ext4", "-qF", "-b", "4096", "-e", "panic", "-d", tree, image := tree.with_suffix(".raw"), "16M")
+    run("/sbin/debugfs", "-w", "-R", "zap_block -f /mail -p 85 1", image)
+    save(image, backup, "sata1")
+
+
+def save_former_zfs_disk(tree, backup):
+    """The uberblocks of the pool's last label remain at the end of the disk."""
+    (tree / "etc").mkdir(parents=True)
+    run("/sbin/mkfs.ext4", "-qF", "-d", tree, image := tree.with_suffix(".raw"), "128M")
+    with image.open("r+b") as file:
+        file.seek(-128 << 10, os.SEEK_END)
+        file.write(struct.pack("<Q1016x", 0xBAB10C) * 128)
+    save(image, backup, "sata2")
 
 
 def run_writer(folder, images):
@@ -68,6 +114,7 @@ def odd_tree(tree):
         (tree / "odd" / os.fsdecode(name)).write_bytes(name)
     for name, target in LINKS.items():
         (tree / "links" / name).symlink_to(target)
+    (tree / "private").mkdir(0o700)
     os.mkfifo(tree / "links/pipe", 0o600)
     (tree / "empty").touch()
     for number in range(MANY):

@@ -12,7 +12,7 @@ import os
 import struct
 import time
 
-from cluster.backup.restore_vm.guest import files, system
+from cluster.backup.restore_vm.guest import damage, files, system
 from cluster.backup.restore_vm.guest.mounts import Unreadable
 from cluster.backup.restore_vm.guest.volumes import Volumes
 
@@ -28,9 +28,13 @@ def answer(
     folder, warning = volumes.mount(disk, volume)
     found = files.resolve(root := folder.encode(), path.encode("latin-1"))
     if action == "browse":
-        return {"entries": files.browse(root, found), "warning": warning}, b""
+        rows, is_damaged = damage.checked(lambda: files.browse(root, found))
+        return {"entries": rows, "warning": "damaged" if is_damaged else warning}, b""
     if action == "page":
-        return {"entries": files.page(root, found, after.encode("latin-1"))}, b""
+        rows, is_damaged = damage.checked(lambda: files.page(root, found, after.encode("latin-1")))
+        return {"entries": rows, "warning": "damaged" if is_damaged else ""}, b""
+    if action == "describe":
+        return {"entries": files.describe(root, found)}, b""
     size, data = files.read(found, offset, length)
     return {"size": size}, data
 

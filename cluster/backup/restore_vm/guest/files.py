@@ -47,6 +47,10 @@ def page(root: bytes, folder: bytes, after: bytes) -> list[Row]:
     return _rows(root, folder, names, follow=False)
 
 
+def describe(root: bytes, path: bytes) -> list[Row]:
+    return _rows(root, os.path.dirname(path), [os.path.basename(path)], follow=False)
+
+
 def read(path: bytes, offset: int, length: int) -> tuple[int, bytes]:
     """Returns the file's size and the data. A read that stops at a bad block is continued, and then raises."""
     if not stat.S_ISREG((status := os.lstat(path)).st_mode):

@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import os
 
+from cluster.backup.restore_vm.guest import damage
 from cluster.backup.restore_vm.guest.system import Device, has, run, without_clones
 
-_EXT = {"": "", "noload": "unclean"}
+_EXT = {"errors=continue": "", "errors=continue,noload": "unclean"}  # the superblock may ask for a panic
 # By type, the mount options to try in order, each with the warning that it causes.
 FILE_SYSTEMS = {
     **dict.fromkeys(("ext2", "ext3", "ext4"), _EXT),
@@ -64,6 +65,8 @@ class Mounts:
         for options, warning in FILE_SYSTEMS[device.type].items():
             every = ",".join(filter(None, ("ro,nodev", options, *(f"device={each}" for each in members))))
             if not run("busybox", "mount", "-t", device.type, "-o", every, device.path, folder).returncode:
+                if FILE_SYSTEMS[device.type] is _EXT:
+                    damage.log_every_error(device.path)
                 return warning
         raise Unreadable("damaged")
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 
-from cluster.backup.restore_vm.guest import system
+from cluster.backup.restore_vm.guest import raid, system
 from cluster.backup.restore_vm.guest.mounts import Mounts, Unreadable
 from cluster.backup.restore_vm.guest.system import Device, has, run, without_clones
 
@@ -15,7 +15,7 @@ WITHOUT_FILES = ("0x5", "0xf", "0x85", "21686148-6449-6e6f-744e-656564454649", "
 
 class Volumes:
     def __init__(self) -> None:
-        self._disks, self._mounts = system.disks(), Mounts()
+        self._disks, self._mounts = raid.assemble(system.disks()), Mounts()
         self._opened: dict[str, dict[str, Device]] = {}
         self._active: dict[str, str] = {}  # the devices of each active volume group
 

@@ -41,6 +41,8 @@ def unreadable(path: str, reason: str) -> TaskFailed:
 async def listing(vm: RestoreVm, path: str) -> list[FileEntry]:
     if path.count("/") > 1:
         reply, _ = await _call(vm, "browse", path)
+        if reply.warning == "damaged" and not reply.entries:
+            raise unreadable(path, FILE_WARNINGS["damaged"])
         return [_warned(_row(each), reply.warning if each.mode else "unreadable") for each in reply.entries]
     reply, _ = await _call(vm, "volumes", path)
     return [
@@ -60,6 +62,15 @@ async def entries(vm: RestoreVm, path: str) -> AsyncIterator[Entry]:
                 raise unreadable(f"{path}/{to_text(entry.name)}", FILE_WARNINGS["unreadable"])
             last = entry.name
             yield entry
+        if reply.warning:
+            raise unreadable(path, FILE_WARNINGS[reply.warning])
+
+
+async def directory(vm: RestoreVm, path: str) -> Entry:
+    reply, _ = await _call(vm, "describe", path)
+    if not reply.entries or not stat.S_ISDIR(reply.entries[0].mode):
+        raise unreadable(path, FILE_WARNINGS["unreadable"])
+    return reply.entries[0]
 
 
 async def read(vm: RestoreVm, path: str, offset: int) -> tuple[int, bytes] | None:

@@ -32,8 +32,10 @@ _TYPES = {
 
 async def write(vm: RestoreVm, path: str, target: Path) -> None:
     """Raises QuireError if any file cannot be read."""
-    buffer = bytearray()
-    async for data in _members(vm, path, posixpath.basename(path) if path.count("/") > 2 else "."):
+    buffer, top = bytearray(), "."
+    if path.count("/") > 2:  # an entry for "." would change the directory that the tar is unpacked in
+        buffer += _header(top := posixpath.basename(path), await files.directory(vm, path))
+    async for data in _members(vm, path, top):
         buffer += data
         if len(buffer) >= BUFFER_BYTES:
             await asyncio.to_thread(_append, target, buffer)
