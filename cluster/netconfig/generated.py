@@ -8,6 +8,7 @@ from pathlib import Path
 
 from cluster.errors import InvalidInput
 from cluster.message import Message
+from cluster.netconfig import programs
 from cluster.netconfig.declarative.programs import read
 
 CLOUD, COMMAND_LINE = Path("/etc/cloud"), Path("/proc/cmdline")
@@ -36,7 +37,8 @@ def check(paths: Iterable[Path]) -> None:
 def _is_disabled() -> bool:
     settings = (read(path) or b"" for path in (CLOUD / "cloud.cfg", *CLOUD.glob("cloud.cfg.d/*.cfg")))
     return (
-        (CLOUD / "cloud-init.disabled").exists()
+        not programs.find("cloud-init")
+        or (CLOUD / "cloud-init.disabled").exists()
         or bool({b"cloud-init=disabled", b"network-config=disabled"} & {*(read(COMMAND_LINE) or b"").split()})
         or any(_DISABLED.search(re.sub(rb"#.*", b"", each)) for each in settings)
     )

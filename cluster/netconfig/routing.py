@@ -16,7 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster import codec
-from cluster.errors import Unavailable
+from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.netconfig import topology
 from cluster.netconfig.declarative.programs import read, write
@@ -29,6 +29,7 @@ PATH, PROC = Path("/etc/sysctl.d/90-quire-routing.conf"), Path("/proc/sys")
 APPEAR_TRIES, APPEAR_PAUSE_S = 300, 0.1
 _HEADER = b"# Written by Quire, from the settings forwarding and proxy-arp of the host's interfaces.\n"
 _LINE = re.compile(rb"-(net/ipv[46]/conf/[!-.0-~]+/(?:forwarding|proxy_arp|accept_ra|arp_ignore)) = ([12])\s*")
+_ASSIGNMENT = re.compile(r"^[ \t]*-?(net[./][^\s=]+)[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 _RECORD = "sysctls.json"
 
 
@@ -41,9 +42,18 @@ def overlaid(layout: Layout) -> dict[str, Interface]:
 
 
 def files(change: Change, state: State) -> Files:
-    """The administrator's own lines stay."""
-    if (wanted := _settings(change, state)) == _stored():
+    """The administrator's own lines stay. Raises InvalidInput if another file would undo a new setting."""
+    if (wanted := _settings(change, state)) == (stored := _stored()):
         return {}
+    for key, (path, line, value) in _overrides().items():
+        if key not in stored and wanted.get(key, value) != value:
+            raise InvalidInput(
+                Message(
+                    "`{line}` in {path} would undo this change at the next boot. Remove that line first.",
+                    line=line,
+                    path=path,
+                )
+            )
     others = [line + b"\n" for line in (read(PATH) or _HEADER).splitlines() if not _LINE.fullmatch(line)]
     lines = [*others, *(f"-{key} = {value}\n".encode() for key, value in wanted.items())]
     return {PATH: None if lines == [_HEADER] else b"".join(lines)}
@@ -51,11 +61,11 @@ def files(change: Change, state: State) -> Files:
 
 @contextlib.asynccontextmanager
 async def activating(change: Change, state: State, scratch: Path) -> AsyncIterator[None]:
-    """Wraps the manager's activation. Forwarding stays on for the other interfaces: a program may rely on it."""
+    """Wraps the manager's activation. Forwarding ends only on routed bridges: a program may rely on it."""
     old, new = _settings(Change(change.before, change.before), state), _settings(change, state)
-    if guards := _arp_guards(change, state):  # the manager may probe for address conflicts at once
-        _record(scratch, *guards)
-        _apply(guards)
+    if (guards := _arp_guards(change, state)) or old:
+        _record(scratch, *guards, *old)  # a deleted interface loses its settings
+        _apply(guards)  # the manager may probe for address conflicts at once
     yield
     if old == new:
         return
@@ -64,16 +74,20 @@ async def activating(change: Change, state: State, scratch: Path) -> AsyncIterat
             if _value(_key(4, name)):
                 break
             await asyncio.sleep(APPEAR_PAUSE_S)
-    ended = {key: "0" for key in old if key not in new and key.startswith("net/ipv4") and key != _key(4, "all")}
-    if _key(4, "all") in new:
-        ended = {key: value for key, value in ended.items() if not key.endswith("/forwarding")}
-    # Writing `all` overwrites the setting of every interface, so it is restored first.
-    _record(scratch, _key(4, "all"), _key(6, "all"), *_forwarding_keys(), *ended, *new)
+    # Docker and NAT networks receive their replies on the uplinks.
+    kept = (name for name, each in change.after.items() if _key(4, "all") in new or not is_portless_bridge(each))
+    needed = {*new, *(_key(4, name) for name in ("all", *kept))}
+    ended = {key: "0" for key in old if key not in needed and key.startswith("net/ipv4")}
+    # Writing `all` overwrites these, so it is restored first.
+    overwritten = (_key(4, "all", "accept_redirects"), *_forwarding_keys())
+    _record(scratch, _key(4, "all"), _key(6, "all"), *overwritten, *ended, *new)
     _apply(new | ended)
 
 
 def deactivate(scratch: Path) -> None:
-    _apply(_recorded(scratch))
+    for key, value in _recorded(scratch).items():
+        if _value(key) != value:  # enabling IPv6 forwarding again would delete the advertised routes
+            _write(key, value)
 
 
 def restore(change: Change, state: State) -> None:
@@ -85,8 +99,9 @@ def _settings(change: Change, state: State) -> dict[str, str]:
     """Replies arrive on other interfaces, so forwarding is enabled for the whole host."""
     routers, found = [each for _, each in sorted(change.after.items()) if each.forwarding], {}
     if any(each.ipv6.addresses for each in routers):
-        # A router ignores advertisements, and would lose its default route, unless accept_ra is 2.
+        # A router ignores advertisements, and would lose its addresses and routes, unless accept_ra is 2.
         learning = {each.get("dev", "") for each in state.routes["inet6"] if each.get("protocol") == "ra"}
+        learning |= {name for name, each in change.before.items() if each.ipv6.leased}
         stored = _stored()
         for name in change.before:
             key = _key(6, name, "accept_ra")
@@ -142,6 +157,16 @@ def _stored() -> dict[str, str]:
     return {each[1].decode(): each[2].decode() for each in found if each}
 
 
+def _overrides() -> dict[str, tuple[Path, str, str]]:
+    """The file, line and value of each setting that the administrator's files apply after Quire's."""
+    found = {}
+    for path in sorted(each for each in PATH.parent.glob("*.conf") if each.name > PATH.name and each.is_file()):
+        for match in _ASSIGNMENT.finditer((read(path) or b"").decode("utf-8-sig", "replace")):
+            key = match[1].translate(str.maketrans("./", "/.")) if match[1].startswith("net.") else match[1]
+            found[_key(4, "all") if key == "net/ipv4/ip_forward" else key] = (path, match[0].strip(), match[2])
+    return found
+
+
 def _key(version: int, name: str, setting: str = "forwarding") -> str:
     return f"net/ipv{version}/conf/{name}/{setting}"
 
@@ -158,11 +183,13 @@ def _apply(settings: dict[str, str]) -> None:
     for key, value in settings.items():
         # NAT networks enable IPv6 forwarding without its default, and restrict it until somebody else sets that.
         is_partial = (key, value) == (_key(6, "all"), "1") and _value(_key(6, "default")) == "0"
-        try:
-            with contextlib.suppress(FileNotFoundError):  # the interface is gone, or not started
-                if is_partial or _value(key) != value:
-                    (PROC / key).write_text(value)
-        except OSError as error:
-            raise Unavailable(
-                Message("Cannot write {path}: {reason}.", path=PROC / key, reason=error.strerror)
-            ) from None
+        if is_partial or _value(key) != value:
+            _write(key, value)
+
+
+def _write(key: str, value: str) -> None:
+    try:
+        with contextlib.suppress(FileNotFoundError):  # the interface is gone, or not started
+            (PROC / key).write_text(value)
+    except OSError as error:
+        raise Unavailable(Message("Cannot write {path}: {reason}.", path=PROC / key, reason=error.strerror)) from None

@@ -134,7 +134,11 @@ def pending(hosts: Sequence[Host], _keys: Values) -> Form:
 def configuration(interface: Values) -> tuple[object, ...]:
     """Interfaces that have this in common are the same interface on different nodes."""
     keys = ("iface", "type", "state", "mtu", "bond_mode", "vlan-id", "bridge_vids", "comments", "read-only")
-    return *(interface.get(key) for key in keys), interface.get("routed-cidrs"), *ports_of(interface)
+    return (
+        *(interface.get(key) for key in keys),
+        *(_value(interface, each.name) for each in _ROUTING),
+        *ports_of(interface),
+    )
 
 
 def _creation(type_: str, hosts: Sequence[Host], own: tuple[Field, ...], method: str = "") -> Form:

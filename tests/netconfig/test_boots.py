@@ -10,8 +10,8 @@ from demo.visitor import ROOT
 pytestmark = pytest.mark.corosync
 
 
-def run(*arguments):
-    command = [sys.executable, "-m", "tests.netconfig.boots", *arguments]
+def run(*arguments, module="tests.netconfig.boots"):
+    command = [sys.executable, "-m", module, *arguments]
     done = subprocess.run(command, cwd=ROOT, capture_output=True, text=True, timeout=600, check=False)
     assert done.returncode == 0, done.stdout + done.stderr
 
@@ -31,3 +31,7 @@ def test_ifupdown2_is_detected_and_its_reload_keeps_the_guests():
 
 def test_a_second_nic_does_not_claim_the_address_that_a_routed_bridge_shares():
     run("ifupdown", "shared_address")
+
+
+def test_a_routed_setup_respects_nat_networks_docker_and_other_sysctl_files():
+    run(module="tests.netconfig.boots.sysctls")

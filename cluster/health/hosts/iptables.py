@@ -1,4 +1,4 @@
-"""Evaluate the FORWARD chain, as `iptables-save` prints it, for traffic between two ports of one bridge."""
+"""Evaluate the FORWARD chain, as `iptables-save` prints it, for the bridged or routed traffic of one bridge."""
 
 from __future__ import annotations
 
@@ -41,9 +41,9 @@ class ForwardChain:
             elif words[:1] == ["-A"] and len(words) > 1:
                 self._chains.setdefault(words[1], []).append(_rule(words[2:]))
 
-    def verdict(self, bridge: str) -> Verdict:
+    def verdict(self, bridge: str, *, is_routed: bool = False) -> Verdict:
         """`restricted` means that rules accept some of the bridge's traffic on purpose, and the rest is dropped."""
-        new, established = (_Traversal(self._chains, bridge, state) for state in ("NEW", "ESTABLISHED"))
+        new, established = (_Traversal(self._chains, bridge, state, is_routed) for state in ("NEW", "ESTABLISHED"))
         if all((each.follow("FORWARD") or self._policy) == "ACCEPT" for each in (new, established)):
             return "accepted"
         return "restricted" if new.accepts_some else "dropped"
@@ -52,8 +52,8 @@ class ForwardChain:
 class _Traversal:
     """The path of a packet of which only the bridge and the connection state are known."""
 
-    def __init__(self, chains: dict[str, list[_Rule]], bridge: str, state: str) -> None:
-        self._chains, self._bridge, self._state = chains, bridge, state
+    def __init__(self, chains: dict[str, list[_Rule]], bridge: str, state: str, is_routed: bool) -> None:
+        self._chains, self._bridge, self._state, self._is_routed = chains, bridge, state, is_routed
         self._entered: set[str] = set()
         self.accepts_some = False
 
@@ -85,7 +85,7 @@ class _Traversal:
         elif option in ("--ctstate", "--state"):
             holds = self._state in value.split(",")
         elif option in _TRUE_IF_BRIDGED:
-            holds = True
+            holds = not self._is_routed
         else:
             return None
         return holds != condition.negated

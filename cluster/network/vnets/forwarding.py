@@ -19,13 +19,23 @@ class Enabled:
 
     ipv4: tuple[str, ...] = ()
     ipv6: tuple[str, ...] = ()
+    # What Quire had enabled before forwarding was turned on for the whole host. A rollback returns to that state.
+    former_ipv4: tuple[str, ...] = ()
+    had_ipv6: bool = False
 
 
 def needed(read: Read, before: Enabled, uplinks4: Collection[str], uplinks6: Collection[str]) -> Enabled:
     """The uplinks of an IP version are empty if no VNet has a gateway of that version."""
-    ipv4 = [each for each in uplinks4 if each in before.ipv4 or read((4, each, "forwarding")) == "0"]
+    own = {*before.ipv4, *before.former_ipv4}
+    ipv4 = tuple(sorted(each for each in uplinks4 if each in own or read((4, each, "forwarding")) == "0"))
     owns_ipv6 = read((6, "all", "forwarding")) == "0" or _owns_ipv6(read, before)
-    return Enabled(() if _forwards_ipv4(read) else tuple(sorted(ipv4)), tuple(sorted(uplinks6)) if owns_ipv6 else ())
+    forwards_ipv4 = _forwards_ipv4(read)
+    return Enabled(
+        ipv4=() if forwards_ipv4 else ipv4,
+        ipv6=tuple(sorted(uplinks6)) if owns_ipv6 else (),
+        former_ipv4=ipv4 if forwards_ipv4 else (),
+        had_ipv6=not owns_ipv6 and bool(uplinks6) and bool(before.ipv6 or before.had_ipv6),
+    )
 
 
 def ipv4_changes(read: Read, before: Enabled, after: Enabled, bridges: Collection[str]) -> Iterator[tuple[Sysctl, str]]:
@@ -61,4 +71,4 @@ def _forwards_ipv4(read: Read) -> bool:
 
 def _owns_ipv6(read: Read, before: Enabled) -> bool:
     """Anyone else who enables forwarding for all interfaces also sets the default, which Quire resets."""
-    return bool(before.ipv6) and read((6, "default", "forwarding")) == "0"
+    return bool(before.ipv6 or before.had_ipv6) and read((6, "default", "forwarding")) == "0"

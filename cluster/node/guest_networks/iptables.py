@@ -1,4 +1,4 @@
-"""Finds the VNets whose traffic iptables drops, as it does once Docker has started."""
+"""Finds the VNets and routed bridges whose traffic iptables drops, as it does once Docker has started."""
 
 from __future__ import annotations
 
@@ -7,6 +7,8 @@ from collections.abc import Sequence
 from cluster.errors import Unavailable
 from cluster.health.hosts.iptables import ForwardChain
 from cluster.message import Message
+from cluster.network.host.model import Change
+from cluster.network.host.topology import held, is_portless_bridge
 from cluster.network.sdn.model import Vnet
 from cluster.network.vnets.ruleset import gateways_of
 from cluster.node.checks.host_facts import HostFiles
@@ -27,10 +29,26 @@ async def dropped(vnets: Sequence[Vnet]) -> dict[str, str]:
             if any((":" in one.cidr) == (family == "ip6tables") for one in gateways_of(each))
         ]
         names = [each.name for each in vnets if each.name in bridged or each.name in routed]
-        for program in files.filter_programs(family) if names else ():
-            chain = ForwardChain(await _saved(program))
-            for name in (each for each in names if chain.verdict(each) == "dropped"):
-                found.setdefault(name, _warning(program, name))
+        found = await _warnings(family, names, routed) | found
+    return found
+
+
+async def dropped_routes(change: Change) -> list[str]:
+    """The warnings for the routed bridges that the change creates or edits."""
+    changed = (change.after[name] for name in change.names if name in change.after)
+    bridges, found = [each for each in changed if each.forwarding and is_portless_bridge(each)], list[str]()
+    for family, version in (("iptables", 4), ("ip6tables", 6)):
+        names = [each.name for each in bridges if any(one.version == version for one in held(each))]
+        found += (await _warnings(family, names, names)).values()
+    return found
+
+
+async def _warnings(family: str, names: Sequence[str], routed: Sequence[str]) -> dict[str, str]:
+    found: dict[str, str] = {}
+    for program in HostFiles().filter_programs(family) if names else ():
+        chain = ForwardChain(await _saved(program))
+        for name in (each for each in names if chain.verdict(each, is_routed=each in routed) == "dropped"):
+            found.setdefault(name, _warning(program, name))
     return found
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Sequence
+from dataclasses import replace
 from pathlib import Path
 
 import msgspec
@@ -41,7 +42,8 @@ class Routing:
         )
         # Forwarding that is no longer needed ends before the rules that restrict it do.
         before = self._enabled
-        kept = Enabled(tuple(each for each in before.ipv4 if each in needed.ipv4), before.ipv6 and needed.ipv6)
+        ipv4 = tuple(each for each in before.ipv4 if each in needed.ipv4)
+        kept = replace(before, ipv4=ipv4, ipv6=before.ipv6 and needed.ipv6)
         if kept != before:
             self.enable(vnets if kept.ipv6 else (), kept, links)
         text = ruleset(vnets, peers, needed, [name for name in uplinks if kind_of(links[name]) == "bridge"])
@@ -51,6 +53,7 @@ class Routing:
             self._loaded = text
             if text == NOTHING:
                 self._record.unlink()
+                self._enabled = needed
         return needed
 
     def enable(self, vnets: Sequence[Vnet], needed: Enabled, links: Links) -> None:

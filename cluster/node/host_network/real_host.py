@@ -22,6 +22,7 @@ from cluster.netconfig.trial.journal import Edit, Journal
 from cluster.netconfig.trial.probes import Responder
 from cluster.netconfig.trial.transaction import Transaction
 from cluster.network.host.model import Change, Interface
+from cluster.node.guest_networks import iptables
 from cluster.node.host_network.conversion import Conversion
 from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
@@ -79,6 +80,8 @@ class RealHost(NodeService):
                 except TimeoutError:
                     raise TaskFailed(Message("The change was not confirmed in time.")) from None
 
+        for warning in await iptables.dropped_routes(change):
+            task.warn(warning)
         state = await kernel.state()
         edit = await self._planned(change, state)
         responded = await checks.responding(state, self._nodes())

@@ -2,6 +2,8 @@
 
 import json
 import shutil
+import socket
+import struct
 import subprocess
 from pathlib import Path
 
@@ -104,3 +106,19 @@ def state():
             " ".join(f"{key}={route[key]}" for key in ("dst", "gateway", "dev", "table", "metric") if key in route)
         )
     return found
+
+
+def advertise(nic, router_s):
+    """Send the NIC a router advertisement with a prefix, and wait for the address."""
+    peer = f"veth{nic[-1]}"
+    shell(f"sysctl net.ipv6.conf.{peer}.accept_ra=0 net.ipv6.conf.{nic}.accept_ra_from_local=1")
+    shell(f"ip address add fe80::1/64 dev {peer} nodad")
+    header = struct.pack("!B5xH8x", 134, router_s)
+    prefix = struct.pack("!4B2I4x", 3, 4, 64, 0xC0, 3600, 3600) + socket.inet_pton(socket.AF_INET6, "2001:db8:9::")
+    with socket.socket(socket.AF_INET6, socket.SOCK_RAW, socket.IPPROTO_ICMPV6) as router:
+        router.setsockopt(socket.IPPROTO_IPV6, socket.IPV6_MULTICAST_HOPS, 255)
+        for _ in range(1000):
+            router.sendto(header + prefix, ("ff02::1", 0, 0, socket.if_nametoindex(peer)))
+            if shell(f"ip -6 address show dev {nic} dynamic"):
+                return
+    raise AssertionError(f"{nic} has ignored the advertisements")
