@@ -12,6 +12,7 @@ from pathlib import Path
 from lab.cloud_image import BOOT_MIB
 
 ADDRESS, PORT = "203.0.113.100", 23
+GRUB_CONFIG = "::EFI/debian/grub.cfg"
 # The TCP port runs whatever it receives as a shell script.
 INIT = f"""#!/bin/busybox sh
 /bin/busybox --install -s /bin
@@ -24,7 +25,7 @@ exec nc -ll -p {PORT} -e /bin/sh
 """
 
 
-def build(cloud_image: Path) -> bytes:
+def build(cloud_image: Path, kernel_options: str) -> bytes:
     """The guest's disk in qcow2 format. Needs a statically linked BusyBox."""
     with tempfile.TemporaryDirectory() as name:
         folder = Path(name)
@@ -44,5 +45,9 @@ def build(cloud_image: Path) -> bytes:
         for size in (BOOT_MIB << 20, (folder / "disk.raw").stat().st_size):  # empties the root partition
             os.truncate(folder / "disk.raw", size)
         run("mke2fs", "-qF", "-t", "ext4", "-E", f"offset={BOOT_MIB << 20},nodiscard", "-d", "root", "disk.raw", "16M")
+        run("mcopy", "-i", "disk.raw@@1M", GRUB_CONFIG, "grub.cfg")
+        config = folder / "grub.cfg"
+        config.write_text(config.read_text().replace("/vmlinuz", f"/vmlinuz {kernel_options}"))
+        run("mcopy", "-o", "-i", "disk.raw@@1M", "grub.cfg", GRUB_CONFIG)
         run("qemu-img", "convert", "-f", "raw", "-O", "qcow2", "disk.raw", "disk.qcow2")
         return (folder / "disk.qcow2").read_bytes()

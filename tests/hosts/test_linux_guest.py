@@ -10,8 +10,9 @@ IMAGE, DRIVERS = "local:import/linux.qcow2", "local:iso/virtio-win.iso"
 MEMORY_MIB = 384  # the dialog's default exceeds the host's memory
 
 
-def boot(node, **entered):
-    node.write("/var/lib/vz/import/linux.qcow2", minimal_linux.build(cloud_image(on_the_machines_network())))
+def boot(node, kernel_options="", **entered):
+    disk = minimal_linux.build(cloud_image(on_the_machines_network()), kernel_options)
+    node.write("/var/lib/vz/import/linux.qcow2", disk)
     node.shell("ip link add vmbr1 up type bridge; ip address add 203.0.113.1/24 dev vmbr1")
     fields = {field.name: field for field in create_vm.CREATE.fields}
     defaults = {name: fields[name].value or fields[name].choices[0][0] for name in ("ostype", "cores", "cpu")}
@@ -35,10 +36,10 @@ def test_linux_boots_with_the_default_settings(lab):
 
 
 def test_linux_boots_with_the_windows_11_preset(lab):
-    """On a real-time host, OVMF trips an assertion in QEMU's emulation of SVM. On this one, a second core may hang."""
+    """docs/decisions/testing.md explains the choice of host and `nopv`."""
     node = lab.node()
     node.write("/var/lib/vz/template/iso/virtio-win.iso", bytes(1 << 16))
-    boot(node, ostype="win11", cores=1, installer=IMAGE, drivers=DRIVERS)
+    boot(node, "nopv", ostype="win11", cores=1, installer=IMAGE, drivers=DRIVERS)
     assert "Secure boot enabled" in inside(node, "dmesg")
     assert inside(node, "cat /sys/class/tpm/tpm0/tpm_version_major") == "2"
     assert node.apparmor_denials() == []
