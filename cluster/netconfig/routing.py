@@ -8,8 +8,9 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import re
-from collections.abc import AsyncIterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 
 import msgspec
@@ -31,6 +32,8 @@ _HEADER = b"# Written by Quire, from the settings forwarding and proxy-arp of th
 _LINE = re.compile(rb"-(net/ipv[46]/conf/[!-.0-~]+/(?:forwarding|proxy_arp|accept_ra|arp_ignore)) = ([12])\s*")
 _ASSIGNMENT = re.compile(r"^[ \t]*-?(net[./][^\s=]+)[ \t]*=[ \t]*(\S+)", re.MULTILINE)
 _RECORD = "sysctls.json"
+
+log = logging.getLogger(__name__)
 
 
 def overlaid(layout: Layout) -> dict[str, Interface]:
@@ -63,8 +66,11 @@ def files(change: Change, state: State) -> Files:
 async def activating(change: Change, state: State, scratch: Path) -> AsyncIterator[None]:
     """Wraps the manager's activation. Forwarding ends only on routed bridges: a program may rely on it."""
     old, new = _settings(Change(change.before, change.before), state), _settings(change, state)
-    if (guards := _arp_guards(change, state)) or old:
-        _record(scratch, *guards, *old)  # a deleted interface loses its settings
+    deleted = change.before.keys() - change.after.keys()
+    # A rollback recreates these with the host's default. NAT networks enable their own forwarding again.
+    lost = [_key(4, name) for name in deleted if _value(_key(4, name)) == "0"]
+    if (guards := _arp_guards(change, state)) or old or lost:
+        _record(scratch, *guards, *old, *lost)
         _apply(guards)  # the manager may probe for address conflicts at once
     yield
     if old == new:
@@ -78,9 +84,8 @@ async def activating(change: Change, state: State, scratch: Path) -> AsyncIterat
     kept = (name for name, each in change.after.items() if _key(4, "all") in new or not is_portless_bridge(each))
     needed = {*new, *(_key(4, name) for name in ("all", *kept))}
     ended = {key: "0" for key in old if key not in needed and key.startswith("net/ipv4")}
-    # Writing `all` overwrites these, so it is restored first.
-    overwritten = (_key(4, "all", "accept_redirects"), *_forwarding_keys())
-    _record(scratch, _key(4, "all"), _key(6, "all"), *overwritten, *ended, *new)
+    overwritten = (key for version in (4, 6) if _key(version, "all") in new for key in _forwarding_keys(version))
+    _record(scratch, *overwritten, *ended, *new)
     _apply(new | ended)
 
 
@@ -88,6 +93,26 @@ def deactivate(scratch: Path) -> None:
     for key, value in _recorded(scratch).items():
         if _value(key) != value:  # enabling IPv6 forwarding again would delete the advertised routes
             _write(key, value)
+
+
+@contextlib.contextmanager
+def following_file() -> Iterator[None]:
+    """Wraps a replacement of the files that the host has booted with, and updates the running values.
+
+    Forwarding stays on, because a program may rely on it by now, unless it can cost the host its advertised routes."""
+    old = _stored()
+    yield
+    if (new := _stored()) == old:
+        return
+    removed = old.keys() - new.keys()
+    ended = {key: "0" for key in removed if key.endswith(("/proxy_arp", "/arp_ignore"))}
+    if _key(6, "all") in removed and any(key.endswith("/accept_ra") for key in removed):
+        ended[_key(6, "all")] = "0"
+    try:
+        overrides = _overrides()
+        _apply({key: value for key, value in (new | ended).items() if key not in overrides})
+    except Unavailable as error:  # the interfaces must still be restored
+        log.error("%s", error)
 
 
 def restore(change: Change, state: State) -> None:
@@ -171,8 +196,10 @@ def _key(version: int, name: str, setting: str = "forwarding") -> str:
     return f"net/ipv{version}/conf/{name}/{setting}"
 
 
-def _forwarding_keys() -> list[str]:
-    return [str(path.relative_to(PROC)) for path in PROC.glob("net/ipv[46]/conf/*/forwarding")]
+def _forwarding_keys(version: int) -> list[str]:
+    """Writing `all` overwrites the others, so it is restored first."""
+    interfaces = (str(path.relative_to(PROC)) for path in PROC.glob(_key(version, "*")))
+    return [_key(version, "all"), _key(version, "all", "accept_redirects"), *interfaces]
 
 
 def _value(key: str) -> str:

@@ -13,7 +13,7 @@ import os
 from pathlib import Path
 
 from cluster.errors import QuireError
-from cluster.netconfig import kernel, managers
+from cluster.netconfig import kernel, managers, routing
 from cluster.netconfig.trial import checks, files, steps
 from cluster.netconfig.trial.journal import Edit, Journal, Record
 from cluster.network.host.model import Addressing, Change, Interface
@@ -63,7 +63,8 @@ async def _decide(journal: Journal, record: Record, edit: Edit) -> bool:
 async def _switch(journal: Journal, record: Record, to: Edit, away_from: Edit) -> None:
     record.is_switching = True
     journal.save(record)
-    files.write(to.new)
+    with routing.following_file():
+        files.write(to.new)
     try:
         await managers.named(to.manager, journal.folder).reload(away_from.change)
     except QuireError as error:  # the test decides

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import logging
 import shutil
 
@@ -49,7 +50,8 @@ async def finish(journal: Journal, record: Record, reason: str = "") -> None:
         return
     edit, has_rebooted = trial.edit, not trial.folder.exists()
     if trial.phase == "writing":
-        files.write(edit.old)
+        with routing.following_file() if has_rebooted else contextlib.nullcontext():
+            files.write(edit.old)
     try:
         async with time_limit(STEP_S):
             if trial.phase != "committed" and not has_rebooted:

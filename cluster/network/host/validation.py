@@ -131,16 +131,9 @@ def _address_problems(interface: Interface, vnets: list[Vnet]) -> Iterator[Probl
         if _is_reserved(address):
             reason = Message("{address} is not a host address.", address=address)
             yield Problem(_cidr_field(address), reason)
-        subnets = ((vnet, each.cidr) for vnet in vnets if vnet.zone.type == "simple" for each in vnet.subnets)
-        for vnet, cidr in subnets:
-            if (subnet := ip_network(cidr)).version == address.version and subnet.overlaps(address.network):
-                reason = Message(
-                    "{address} overlaps the subnet {subnet} of the VNet {vnet}.",
-                    address=address,
-                    subnet=cidr,
-                    vnet=vnet.name,
-                )
-                yield Problem(_cidr_field(address), reason)
+        yield from _vnet_overlaps(_cidr_field(address), str(address), vnets)
+    for destination in (*direct_routes(interface.ipv4), *direct_routes(interface.ipv6)):
+        yield from _vnet_overlaps("routed-cidrs", destination, vnets)
     for family, suffix in FAMILIES.items():
         settings = addressing(interface, family)
         if not settings.gateway or settings.method != "static":
@@ -155,6 +148,20 @@ def _address_problems(interface: Interface, vnets: list[Vnet]) -> Iterator[Probl
         elif any(str(each.ip) == settings.gateway for each in held(interface)):
             reason = Message("The gateway {gateway} is an address of this node.", gateway=settings.gateway)
             yield Problem(f"gateway{suffix}", reason)
+
+
+def _vnet_overlaps(field: str, address: str, vnets: list[Vnet]) -> Iterator[Problem]:
+    subnets = ((vnet, each.cidr) for vnet in vnets if vnet.zone.type == "simple" for each in vnet.subnets)
+    for vnet, cidr in subnets:
+        subnet, network = ip_network(cidr), ip_network(address, strict=False)
+        if subnet.version == network.version and subnet.overlaps(network):
+            reason = Message(
+                "{address} overlaps the subnet {subnet} of the VNet {vnet}.",
+                address=address,
+                subnet=cidr,
+                vnet=vnet.name,
+            )
+            yield Problem(field, reason)
 
 
 def _is_reserved(address: IPv4Interface | IPv6Interface) -> bool:

@@ -33,7 +33,7 @@ def needed(read: Read, before: Enabled, uplinks4: Collection[str], uplinks6: Col
     return Enabled(
         ipv4=() if forwards_ipv4 else ipv4,
         ipv6=tuple(sorted(uplinks6)) if owns_ipv6 else (),
-        former_ipv4=ipv4 if forwards_ipv4 else (),
+        former_ipv4=tuple(sorted({*own, *ipv4})) if forwards_ipv4 and uplinks4 else (),
         had_ipv6=not owns_ipv6 and bool(uplinks6) and bool(before.ipv6 or before.had_ipv6),
     )
 

@@ -38,6 +38,7 @@ def found(layout, *calls, **usage):
         (["create a type=bridge bridge_ports=eno1 cidr=192.0.2.7/32"], "cidr", "already an address of eno2"),
         (["create a type=bridge cidr=192.0.2.2/28 forwarding=1"], "cidr", "overlaps"),
         (["create a type=bridge cidr=192.0.2.7/32 routed-cidrs=192.0.2.0/24"], "routed-cidrs", "routed to eno2"),
+        (["create a type=bridge cidr=192.0.2.7/32 routed-cidrs=10.9.0.5"], "routed-cidrs", "VNet nat0"),
         (["create nat0 type=bridge"], "iface", "name of a VNet"),
         (["create vmbr0v20 type=bridge"], "iface", "in use"),
         (["create a type=bridge bridge_ports=eno1", "create b type=bond slaves=eno1"], "slaves", "already a port of a"),
