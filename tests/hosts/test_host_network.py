@@ -128,6 +128,7 @@ def test_a_dhcp_host_gets_a_bridge_and_a_bond_and_keeps_its_address(dhcp_node, m
 
 def test_a_bond_member_joins_when_it_appears(node):
     node.shell("printf 'allow-hotplug spare0\\niface spare0 inet manual\\n' >>/etc/network/interfaces")
+    node.run("systemctl", "start", "ifup@spare0")  # as udev does at boot
     node.api.post(PATH, iface="vmbr1", type="bridge", cidr="203.0.113.17/28", autostart=1, **{"proxy-arp": 1})
     create(
         node, iface="bond0", type="bond", slaves="eth0 spare0", bond_mode="active-backup", **{"bond-primary": "eth0"}
