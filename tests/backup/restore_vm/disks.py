@@ -1,6 +1,7 @@
 """Builds a VM's backup with every kind of volume."""
 
 import os
+import shutil
 import struct
 import subprocess
 
@@ -46,7 +47,7 @@ def build(folder, backup):
         save(image, backup, f"scsi{number}")
     save_tree(odd_tree(folder / "tree"), backup, "virtio0")
     # An incremental backup: the file system is only in the second layer, which is compressed.
-    (full := backup / "virtio0.0.qcow2").rename(later := folder / "later.qcow2")
+    shutil.move(full := backup / "virtio0.0.qcow2", later := folder / "later.qcow2")
     run("qemu-img", "create", "-q", "-f", "qcow2", full, "128M")
     options = ("-c", "-o", "compression_type=zstd", "-B", full.name, "-F", "qcow2")
     run("qemu-img", "convert", "-O", "qcow2", *options, later, backup / "virtio0.1.qcow2")
