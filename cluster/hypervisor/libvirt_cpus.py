@@ -109,6 +109,8 @@ def _host_model(lib: c.Libvirt, connection: Any, kvm: bool) -> RequiredCpu:
 
 def _live_refusal(cpu: RequiredCpu, lib: c.Libvirt, connection: Any) -> str:
     features = {name: is_on and cpu.features.get(_parent(name), True) for name, is_on in cpu.features.items()}
+    if cpu.model == HOST and "flushbyasid" in features:
+        features["flushbyasid"] = False  # Linux 6.1 behaves the same without advertising it
     if FEATURES.exists():
         # QEMU passes through features that libvirt has no name for, and a migration omits a model's vmx-* features.
         unknown = cpu.features.keys() - {each.get("name") for each in ET.parse(FEATURES).iterfind("feature")}
