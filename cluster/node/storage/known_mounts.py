@@ -60,6 +60,7 @@ class OnKnownMount:
             self._known = place
             try:
                 self._file.parent.mkdir(mode=0o700, exist_ok=True)
+                self._file.touch(mode=0o600)
                 self._file.write_bytes(os.fsencode(place))
             except OSError as error:
                 log.warning("Cannot record the mount point of storage %s: %s", self._storage.name, error.strerror)
