@@ -14,10 +14,12 @@ ROOT = Path(__file__).resolve().parent.parent
 # These encode only paths, user names, numbers and bytes, and their output is hashed or read by other releases.
 WITHOUT_MESSAGES = {
     "cluster/replica/operations.py",
+    "cluster/storage/restic_records.py",
     "cluster/store/mark.py",
     "cluster/store/records.py",
     "cluster/store/schema.py",
     "cluster/store_files/guest_rights.py",
+    "datacenter/api/backup_content.py",
 }
 ENCODERS = {f"msgspec.{form}.{name}" for form in ("json", "msgpack") for name in ("encode", "Encoder")}
 

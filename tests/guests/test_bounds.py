@@ -34,7 +34,9 @@ def test_a_request_with_thousands_of_options_is_refused_unread() -> None:
 
 def test_harmless_problems_in_a_backup_do_not_hide_a_dangerous_one() -> None:
     values = {"mp0": f"local:1{BAD_OPTIONS},mp=/../etc"}
-    assert refused(values, Kind.CONTAINER, values) == {"mp0": "mp must be an absolute path without . or .."}
+    assert refused(values, Kind.CONTAINER, values) == {
+        "mp0": 'mp must be a path below / without ".", "..", " # " or backslashes'
+    }
 
 
 @pytest.mark.parametrize("gib", ["1048577", "9" * 20, "9" * 400])

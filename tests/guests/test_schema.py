@@ -100,7 +100,7 @@ CONSUMERS = {
     "node/migration/planning.py": "migrate_speed",
 }
 READ_BY = {name: module for module, names in CONSUMERS.items() for name in names.split()}
-INFORMATIONAL = {"description", "size", "ms-cert", "type", "keyctl", "usb3"}
+INFORMATIONAL = {"acl", "description", "size", "ms-cert", "type", "keyctl", "usb3"}
 
 
 def leaves() -> Iterator:
