@@ -5,7 +5,8 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 
-from cluster.guests.migration import Host, Migrant, Plan, plan
+from cluster.guests.migration import Host, Migrant, Plan
+from cluster.guests.migration_planner import plan
 from cluster.guests.routes import Hindrance
 from cluster.message import Message
 

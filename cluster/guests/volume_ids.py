@@ -43,3 +43,20 @@ def without_base(volume: str) -> str:
     """The ID of a linked clone without its template's name."""
     storage, _, name = volume.partition(":")
     return f"{storage}:{'/'.join(name.split('/')[-1 if on_pool(volume) else -2 :])}"
+
+
+def storage_of(volume: str) -> str:
+    return volume.partition(":")[0]
+
+
+def is_iso(volume: str) -> bool:
+    return volume.partition(":")[2].startswith("iso/")
+
+
+def is_of_host(volume: str) -> bool:
+    return volume == "cdrom" or volume.startswith("/")
+
+
+def is_image(volume: str) -> bool:
+    """A guest's disk image, as opposed to an ISO image, a snippet or an import."""
+    return not is_of_host(volume) and not volume.partition(":")[2].startswith(("iso/", "snippets/", "import/"))

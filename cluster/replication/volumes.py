@@ -8,11 +8,11 @@ from dataclasses import dataclass
 from cluster.errors import Conflict
 from cluster.guests import adoption, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.config_volumes import rename_volumes, volumes_of
 from cluster.guests.drives import owner_of
 from cluster.guests.keys import is_drive, is_mount
-from cluster.guests.migration import is_image, rename_volumes, storage_of, volumes_of
 from cluster.guests.properties import is_true, parse_properties
-from cluster.guests.volume_ids import on_pool, without_base
+from cluster.guests.volume_ids import is_image, on_pool, storage_of, without_base
 from cluster.message import Message
 from cluster.storage.definition import Storage
 

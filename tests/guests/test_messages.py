@@ -9,7 +9,8 @@ import pytest
 from cluster.errors import InvalidInput, TaskFailed
 from cluster.guests import creation, schema
 from cluster.guests.keys import Kind
-from cluster.guests.migration import Hindrance, Plan
+from cluster.guests.migration import Plan
+from cluster.guests.routes import Hindrance
 from cluster.hypervisor.containers import lxc
 from cluster.message import Message
 from datacenter.sheets.forms import errors_by_field

@@ -6,9 +6,11 @@ import pytest
 
 from cluster.errors import InvalidInput
 from cluster.guests.config import parse
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.cpu import MODELS
 from cluster.guests.forecast import SWITCH_S, forecast
-from cluster.guests.migration import Host, Image, Migrant, Plan, Space, plan, storage_map, volumes_of
+from cluster.guests.migration import Host, Image, Migrant, Plan, Space
+from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import emptying
 from cluster.guests.processors import Processor, common_model, read_processor
 from cluster.guests.required_cpu import RequiredCpu, at_next_start

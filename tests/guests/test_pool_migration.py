@@ -5,8 +5,10 @@ from dataclasses import replace
 import pytest
 
 from cluster.guests.config import Kind, parse
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.foreign_data import ForeignData
-from cluster.guests.migration import Image, Migrant, Space, plan, volumes_of
+from cluster.guests.migration import Image, Migrant, Space
+from cluster.guests.migration_planner import plan
 from tests.guests.test_migration import ALPHA, MIB
 
 STORAGES = {

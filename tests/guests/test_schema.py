@@ -11,12 +11,12 @@ from cluster.backup.contents import saved_disks
 from cluster.errors import InvalidInput
 from cluster.guests import agent, changes, cloud_init, container_files, creation, schema
 from cluster.guests.config import GuestConfig, parse, render
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.domain import domain_xml
 from cluster.guests.drives import read_wish
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.lxc_file import Surroundings, lxc_file, nic_table
 from cluster.guests.machine import Node, describe
-from cluster.guests.migration import volumes_of
 from cluster.guests.passthrough import Assigned
 from cluster.guests.schema import Setting, Support, formats
 from cluster.guests.source import Source

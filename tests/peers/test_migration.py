@@ -9,7 +9,10 @@ import json
 import pytest
 
 from cluster.guests.config import parse
-from cluster.guests.migration import Host, Image, Migrant, Space, plan, storage_map, storage_of, volumes_of
+from cluster.guests.config_volumes import volumes_of
+from cluster.guests.migration import Host, Image, Migrant, Space
+from cluster.guests.migration_planner import plan, storage_map
+from cluster.guests.volume_ids import storage_of
 from tests.peers import peer_data
 
 DATA = json.loads(peer_data("guests/migration.json").read_text())

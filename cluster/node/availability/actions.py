@@ -14,8 +14,8 @@ from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind, is_drive
-from cluster.guests.migration import is_iso
 from cluster.guests.properties import parse_properties
+from cluster.guests.volume_ids import is_iso
 from cluster.hypervisor.base import Run
 from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.availability.survey import kind_of

@@ -12,7 +12,7 @@ from collections.abc import Callable
 from cluster.errors import NotFound, QuireError
 from cluster.guests import snapshots
 from cluster.guests.drives import owner_of
-from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import storage_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.tasks import Task
 

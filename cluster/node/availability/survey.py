@@ -13,9 +13,11 @@ from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, parse
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind
-from cluster.guests.migration import devices_of, is_of_host, storage_of, volumes_of
+from cluster.guests.migration_checks import devices_of
+from cluster.guests.volume_ids import is_of_host, storage_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
 from cluster.node.guests.bulk_actions import start_order

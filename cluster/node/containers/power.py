@@ -7,8 +7,8 @@ from collections.abc import Awaitable, Callable
 from cluster.errors import Conflict, TaskFailed
 from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
-from cluster.guests.migration import storage_of
 from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message

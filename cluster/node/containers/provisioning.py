@@ -12,8 +12,8 @@ from cluster.guests import container, schema, snapshots, ssh_keys, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
-from cluster.guests.migration import storage_of
 from cluster.guests.restrictions import Origin
+from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.containers.base import Seed
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower

@@ -13,9 +13,8 @@ from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFai
 from cluster.guests import container, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of
-from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties, render_properties, size_text
-from cluster.guests.volume_ids import format_of, on_pool
+from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower

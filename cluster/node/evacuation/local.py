@@ -7,8 +7,8 @@ from dataclasses import dataclass
 
 from cluster.control.membership_requests import EvacuationPlan, LocalData
 from cluster.errors import QuireError, TaskFailed
-from cluster.guests.migration import is_image, volumes_of
-from cluster.guests.volume_ids import without_base
+from cluster.guests.config_volumes import volumes_of
+from cluster.guests.volume_ids import is_image, without_base
 from cluster.message import Message, joined, listed
 from cluster.node.evacuation.messages import DescribeEvacuation, EvacuationCall
 from cluster.node.guests.assembly import Guests

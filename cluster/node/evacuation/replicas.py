@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Iterable, Iterator, Mapping
 
-from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import storage_of
 from cluster.model import NodeState
 from cluster.node.replication.replicas import present_disks
 from cluster.replica.tree import Tree

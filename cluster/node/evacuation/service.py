@@ -10,7 +10,8 @@ from typing import Any
 from cluster.availability.files import Files
 from cluster.control.membership_requests import EvacuationPlan, LocalData
 from cluster.errors import Conflict, NotFound, PeerError, QuireError, TaskFailed
-from cluster.guests.migration import is_image, storage_of, volumes_of
+from cluster.guests.config_volumes import volumes_of
+from cluster.guests.volume_ids import is_image, storage_of
 from cluster.message import Message
 from cluster.model import ClusterState
 from cluster.node.evacuation.local import LISTED_MAX, LocalEvacuation

@@ -15,12 +15,12 @@ from cluster.guests import restrictions
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.guests.keys import Kind, series_name
-from cluster.guests.migration import storage_of
 from cluster.guests.ownership import own_volumes
 from cluster.guests.privileges import NETWORK, privileges_for
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.restrictions import Download, Origin, Privilege, Requirement, Restriction, Root, Volume, effective
 from cluster.guests.snapshots import settings_of
+from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights

@@ -8,9 +8,9 @@ from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.guests import adoption, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.layout import Layout
-from cluster.guests.migration import rename_volumes
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message, joined
 from cluster.node.guests.disks import Disks

@@ -15,10 +15,9 @@ from cluster.guests import container, snapshots, unfinished
 from cluster.guests.disk_xml import device_name
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.machine import Node, describe
-from cluster.guests.migration import storage_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.source import Source
-from cluster.guests.volume_ids import on_pool
+from cluster.guests.volume_ids import on_pool, storage_of
 from cluster.hypervisor.base import Hypervisor, delete_snapshot, has_disks_open, nodes_of
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message

@@ -9,7 +9,7 @@ from collections.abc import Callable, Iterable
 
 from cluster.errors import QuireError
 from cluster.guests import snapshots
-from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Hypervisor, Run, disk_errors
 from cluster.model import MachineState, StorageState
 from cluster.node.guests.files import GuestFiles

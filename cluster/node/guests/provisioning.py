@@ -17,12 +17,12 @@ from functools import partial
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError, TaskFailed
 from cluster.guests import creation, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
+from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.drives import DriveWish, Wish, is_address, is_base, read_wish
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.identifiers import Identifiers
 from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.machine import MEMORY_MIB
-from cluster.guests.migration import rename_volumes
 from cluster.guests.ownership import record_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.restrictions import Origin

@@ -13,9 +13,9 @@ from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of, read_wish
 from cluster.guests.keys import is_drive, series_name
-from cluster.guests.migration import storage_of
 from cluster.guests.ownership import record_of
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
+from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Hypervisor, has_disks_open
 from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices

@@ -14,8 +14,8 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests import cloud_init, unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.keys import Kind
-from cluster.guests.migration import rename_volumes
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.disks import Disks

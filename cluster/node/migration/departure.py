@@ -18,8 +18,9 @@ from cluster.deadline import within
 from cluster.errors import Changed, Conflict, QuireError, StoreRefusal, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.keys import Kind
-from cluster.guests.migration import Plan, rename_volumes
+from cluster.guests.migration import Plan
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks

@@ -9,9 +9,12 @@ from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput
 from cluster.formats.transport import canonical_network
 from cluster.guests.host_resources import host_resources
-from cluster.guests.migration import Migrant, Plan, devices_of, is_iso, plan, storage_map
+from cluster.guests.migration import Migrant, Plan
+from cluster.guests.migration_checks import devices_of
+from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
+from cluster.guests.volume_ids import is_iso
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights

@@ -21,19 +21,11 @@ from cluster.guests.container import mounted
 from cluster.guests.cpu import custom_models
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
-from cluster.guests.migration import (
-    LOCAL,
-    Constraints,
-    Host,
-    Migrant,
-    Plan,
-    declared_shared,
-    is_image,
-    is_of_host,
-    plan,
-    storage_of,
-)
+from cluster.guests.migration import LOCAL, Constraints, Host, Migrant, Plan
+from cluster.guests.migration_checks import declared_shared
+from cluster.guests.migration_planner import plan
 from cluster.guests.required_cpu import RequiredCpu, at_next_start
+from cluster.guests.volume_ids import is_image, is_of_host, storage_of
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined

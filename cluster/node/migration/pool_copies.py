@@ -15,8 +15,8 @@ from typing import Any
 from cluster.errors import QuireError
 from cluster.guests import cloud_init
 from cluster.guests.drives import is_base
-from cluster.guests.migration import Transfer, storage_of
-from cluster.guests.volume_ids import file_of, has_snapshots
+from cluster.guests.migration import Transfer
+from cluster.guests.volume_ids import file_of, has_snapshots, storage_of
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found
 from cluster.node.migration.messages import Call, FetchState, FinishVolume

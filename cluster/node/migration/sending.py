@@ -13,9 +13,9 @@ from cluster.control.line import Line
 from cluster.errors import TaskFailed
 from cluster.guests.forecast import wanted_pause_s
 from cluster.guests.foreign_data import Loss
-from cluster.guests.migration import Plan, Transfer, is_of_host
+from cluster.guests.migration import Plan, Transfer
 from cluster.guests.source import Source
-from cluster.guests.volume_ids import format_of, on_pool
+from cluster.guests.volume_ids import format_of, is_of_host, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Channel, Outgoing, Sent
 from cluster.node.guests.disks import Disks

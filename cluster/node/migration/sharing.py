@@ -9,7 +9,9 @@ import msgspec
 
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, PeerError
-from cluster.guests.migration import Host, not_shared, storage_of
+from cluster.guests.migration import Host
+from cluster.guests.migration_checks import not_shared
+from cluster.guests.volume_ids import storage_of
 from cluster.message import Message, joined
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Survey

@@ -11,11 +11,12 @@ from pathlib import Path
 from cluster.devices.mappings import available_on
 from cluster.errors import InvalidInput, NotFound, Unavailable
 from cluster.guests import adoption
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.drives import base_of
 from cluster.guests.keys import Kind
-from cluster.guests.migration import LOCAL, Host, Image, Migrant, Space, is_image, is_of_host, volumes_of
+from cluster.guests.migration import LOCAL, Host, Image, Migrant, Space
 from cluster.guests.processors import read_processor
-from cluster.guests.volume_ids import without_base
+from cluster.guests.volume_ids import is_image, is_of_host, without_base
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined

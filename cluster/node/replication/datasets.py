@@ -8,8 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.errors import QuireError
-from cluster.guests.migration import storage_of
-from cluster.guests.volume_ids import file_of
+from cluster.guests.volume_ids import file_of, storage_of
 from cluster.node.guests.disks import Disks
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.pool_copies import dataset_of

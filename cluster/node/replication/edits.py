@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Collection, Iterable, Mapping
 
 from cluster.errors import Conflict, wrong_field
-from cluster.guests.migration import storage_of
+from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.guests.files import Found, GuestFiles, Store
 from cluster.node.proposals import check_digest, propose

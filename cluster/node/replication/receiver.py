@@ -12,8 +12,7 @@ from weakref import WeakValueDictionary
 
 from cluster.access.names import ROOT
 from cluster.errors import Changed, Conflict, NotFound, QuireError, TaskFailed
-from cluster.guests.migration import storage_of
-from cluster.guests.volume_ids import on_pool, without_base
+from cluster.guests.volume_ids import on_pool, storage_of, without_base
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.disks import Disks

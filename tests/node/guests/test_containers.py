@@ -8,8 +8,8 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import Conflict, InvalidInput, QuireError
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.keys import Kind
-from cluster.guests.migration import volumes_of
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import Seed
 from cluster.node.guests.settings import Wanted

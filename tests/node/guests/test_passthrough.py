@@ -11,7 +11,8 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.layout import Layout, layout_of
-from cluster.guests.migration import Host, Migrant, plan
+from cluster.guests.migration import Host, Migrant
+from cluster.guests.migration_planner import plan
 from cluster.membership import references
 from cluster.membership.rename.changes import renamed
 from cluster.node.availability import survey

@@ -1,0 +1,31 @@
+"""The volumes that a guest's config refers to. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Mapping
+
+from cluster.guests import cloud_init
+from cluster.guests.config import GuestConfig
+from cluster.guests.keys import is_drive, is_mount
+from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.snapshots import STATE_KEYS
+
+
+def volumes_of(config: GuestConfig) -> list[str]:
+    """All volumes in the current and pending settings and in snapshots, except those with `shared=1`."""
+    drives = (parse_properties(values[key], "file") for values, key in volume_settings(config))
+    named = [each.get("file", "none") for each in drives if not is_true(each.get("shared"))]
+    return [each for each in dict.fromkeys([*named, *cloud_init.own_documents(config.main).values()]) if each != "none"]
+
+
+def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
+    for values, key in volume_settings(config):
+        if (volume := parse_properties(values[key], "file").get("file", "")) in names:
+            values[key] = values[key].replace(volume, names[volume], 1)
+
+
+def volume_settings(config: GuestConfig) -> Iterator[tuple[dict[str, str], str]]:
+    for values in (config.main, config.pending, *config.snapshots.values()):
+        for key in values:
+            if is_drive(key) or is_mount(key) or key.startswith("unused") or key in STATE_KEYS:
+                yield values, key
