@@ -68,6 +68,12 @@ def current() -> list[Mount]:
     return mounts(MOUNTED.read_text(errors="replace"))
 
 
+def holding(resolved: str) -> Mount:
+    """The topmost mount that a path without symbolic links is on."""
+    above = (each for each in reversed(current()) if f"{resolved}/".startswith(f"{each.place.rstrip('/')}/"))
+    return max(above, key=lambda each: len(each.place), default=Mount("/", ""))
+
+
 def check_mounted(storage: Storage) -> None:
     """Raises Unavailable if the storage's path is only the directory below it."""
     if storage.must_be_mounted and (problem := why_not_mounted(storage, current())):

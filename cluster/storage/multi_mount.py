@@ -16,7 +16,7 @@ from dataclasses import dataclass
 
 from cluster.errors import TaskFailed
 from cluster.message import Message
-from cluster.storage.mount_table import MOUNTED, mounts
+from cluster.storage import mount_table
 from cluster.storage.pools.pool import VIEW
 
 UPDATE_S = 2  # the longest interval that has the kernel's shortest check interval
@@ -59,8 +59,7 @@ def is_own(image: str, last: Heartbeat) -> bool:
     real = os.path.realpath(image)
     if not os.path.isfile(real):
         return real.startswith(("/dev/zd", "/dev/dm-")) or os.path.basename(image).startswith(VIEW)
-    above = [each for each in mounts(MOUNTED.read_text()) if real.startswith(f"{each.place.rstrip('/')}/")]
-    return bool(above) and max(reversed(above), key=lambda each: len(each.place)).type in _LOCAL_TYPES
+    return mount_table.holding(real).type in _LOCAL_TYPES
 
 
 def check_stopped(image: str, last: Heartbeat) -> None:

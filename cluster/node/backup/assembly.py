@@ -24,6 +24,7 @@ from cluster.node.backup.file_restore import FileRestore
 from cluster.node.backup.locks import BUFFERS, LIVE, SAVING, BackupLocks, empty
 from cluster.node.backup.permissions import demand_backup
 from cluster.node.backup.records import Records
+from cluster.node.backup.repositories import Repositories
 from cluster.node.backup.restore import Restores
 from cluster.node.backup.restore_tests import RestoreTests
 from cluster.node.backup.restore_volumes import RestoreVolumes
@@ -63,7 +64,8 @@ class Backups(NodeService):
         self._cache = node_options.local_storage / BUFFERS / "files"
         self.archives, self.records = archives, records = Archives(storages, volumes), Records(store)
         self._locks = BackupLocks(guests, archives)
-        self._runs = Runs(guests, store, storages, volumes, rights, state, archives, self._locks, records)
+        self.repositories = repositories = Repositories(guests.files.node, store, storages, volumes)
+        self._runs = Runs(guests, store, storages, volumes, rights, state, archives, self._locks, records, repositories)
         self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
         self.restore_tests = RestoreTests(node_options.state_dir / "drills", guests, storages, archives, records)
         self.file_restore = FileRestore(archives, self._cache)

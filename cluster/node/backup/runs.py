@@ -87,12 +87,13 @@ class Runs:
         archives: Archives,
         locks: BackupLocks,
         records: Records,
+        repositories: Repositories,
     ) -> None:
         self._guests, self._files, self._store, self._storages = guests, guests.files, store, storages
         self._volumes, self._rights, self._state = volumes, rights, state
         self._archives, self._locks, self._records = archives, locks, records
         self._turn, self._hooks = asyncio.Lock(), Subprocesses()
-        self._repositories = Repositories(guests.files.node, store, storages, volumes)
+        self._repositories = repositories
         self.current = ""  # the UPID of the running backup task
 
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> None:

@@ -42,10 +42,9 @@ class OnKnownMount:
     async def _checked_mount_point(self) -> str:
         if not self._resolved:
             ran = await self._processes.run("realpath", "-m", "--", self._storage.path, timeout_s=ANSWER_S)
-            self._resolved = f"{os.fsdecode(ran.output).rstrip() or self._storage.path}/"
-        above = {each.place: each.type for each in mount_table.current() if self._resolved.startswith(f"{each.place}/")}
-        place = max(above, key=len, default="/")
-        if place != self._known and fstab.holds(place, self._known) and above.get(place) != "autofs":
+            self._resolved = os.fsdecode(ran.output).rstrip() or self._storage.path
+        mount = mount_table.holding(self._resolved)
+        if mount.place != self._known and fstab.holds(mount.place, self._known) and mount.type != "autofs":
             self._resolved = ""
             raise Unavailable(
                 Message(
@@ -53,7 +52,7 @@ class OnKnownMount:
                     place=self._known,
                 )
             )
-        return place
+        return mount.place
 
     def _remember(self, place: str) -> None:
         if place != self._known:

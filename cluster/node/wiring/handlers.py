@@ -20,7 +20,6 @@ from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
-from cluster.node.backup.repositories import Repositories
 from cluster.node.backup.repository_handlers import RepositoryHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
 from cluster.node.checks.handlers import CheckHandlers
@@ -245,7 +244,7 @@ def _storage(node: Services) -> list[object]:
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
         DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
         BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
-        RepositoryHandlers(Repositories(node.options.name, ApiDoor(node.local_store), storages, volumes)),
+        RepositoryHandlers(backups.repositories),
         JobHandlers(node.jobs, guest_files, rights),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
         AvailabilityHandlers(node.availability, node.cluster_log, rights),
