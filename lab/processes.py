@@ -22,7 +22,8 @@ def started(pid: int) -> str:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:
         return ""
-    return "" if fields[0] in "ZX" else fields[19]
+    # The state is the main thread's. Files and locks are held until the last thread has ended.
+    return "" if fields[0] in "ZX" and int(fields[17]) <= 1 else fields[19]
 
 
 def alive(pid: int) -> bool:

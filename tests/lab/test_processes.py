@@ -9,10 +9,12 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
 from lab import processes
+from lab.kernel import until
 
 TAG = f"QUIRE_TRY={os.getpid()}"
 ENVIRONMENT = os.environ | dict([TAG.split("=")])
@@ -72,3 +74,17 @@ def test_a_port_nobody_listens_on_has_no_holder_we_know() -> None:
     with socket.create_server(("127.0.0.1", 0)) as held:
         port = held.getsockname()[1]
     assert processes.listening_sockets("127.0.0.1", port) == []
+
+
+def test_a_process_is_alive_until_its_last_thread_has_ended():
+    """A killed daemon keeps its locks while one thread still waits for the disk."""
+    script = (
+        "import ctypes, os, threading\n"
+        "threading.Thread(target=lambda: (os.read(0, 1), os._exit(0))).start()\n"
+        "ctypes.CDLL(None).pthread_exit(None)"
+    )
+    with subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE) as process:
+        until(lambda: ") Z " in Path(f"/proc/{process.pid}/stat").read_text(), 30, "the main thread did not end")
+        assert processes.alive(process.pid)
+        process.stdin.close()
+        assert processes.wait_gone([process.pid], 30) == []
