@@ -45,7 +45,9 @@ class Image:
         file: dict[str, object] = {"driver": _file_driver(path), "filename": path}
         if self.window:
             file = {"driver": "raw", "offset": self.window[0], "size": self.window[1], "file": file}
-        return {"driver": self.format, "file": file}
+        # QEMU 7.2 would cut most VHDs off at their CHS geometry, which is rounded down.
+        size = {"force_size_calc": "current_size"} if self.format == "vpc" else {}
+        return {"driver": self.format, "file": file, **size}
 
 
 def command(*words: str, reads: Iterable[object] = (), writes: Iterable[object] = ()) -> list[str]:
@@ -83,11 +85,23 @@ def served_file(source: Path) -> Iterator[str]:
     """As `served`, for an image of unknown format. Raises InvalidInput, NotFound, Unavailable."""
     outer = source.parent if source.parent.is_file() else source
     is_writable = outer.is_file() and os.access(outer.parent, os.W_OK)
-    with _opened(source, outer.parent if is_writable else SCRATCH) as image:
-        _check_intact(image)
+    with _opened(source, outer.parent if is_writable else SCRATCH) as opened, _servable(opened) as image:
+        _check_intact(opened)
         paths = [_path(file) for file in image.files]
         with served(image.options(), paths, [file.fileno() for file in image.files]) as name:
             yield name
+
+
+@contextlib.contextmanager
+def _servable(image: Image) -> Iterator[Image]:
+    """`--blockdev` rejects the option for a VHD's size, but the backing file of an empty overlay may have it."""
+    if image.format != "vpc":
+        yield image
+        return
+    with tempfile.NamedTemporaryFile() as overlay:
+        words = ("create", "-q", "-f", "qcow2", "-F", image.format, "-b", _qemu_name(image), "--")
+        _check_succeeded(image, _run(image, words, Path(overlay.name)))
+        yield Image(image.name, "qcow2", [overlay, *image.files])
 
 
 @contextlib.contextmanager
@@ -148,20 +162,25 @@ def _is_truncated(image: Image) -> bool:
 
 
 def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:
-    result = _qemu_img(image, "convert", "-p", *limited(limit_kib_s), "-O", format, target=target)
+    _check_succeeded(image, _qemu_img(image, "convert", "-p", *limited(limit_kib_s), "-O", format, target=target))
+
+
+def _check_succeeded(image: Image, result: subprocess.CompletedProcess[str]) -> None:
     if result.returncode:
         reason = result.stderr.strip()[-500:].replace(_qemu_name(image), image.name).removeprefix("qemu-img: ")
         raise Unavailable(f"Cannot import {image.name}: {reason or 'qemu-img failed.'}")
 
 
 def _qemu_img(image: Image, *words: str, target: Path | None = None) -> subprocess.CompletedProcess[str]:
+    return _run(image, (*words, "-f", image.format, "--", _qemu_name(image)), target)
+
+
+def _run(image: Image, words: Sequence[str], target: Path | None) -> subprocess.CompletedProcess[str]:
     reads, writes = [_path(file) for file in image.files], [str(target)] if target else []
     try:
         with progress.from_output() as output:
             return subprocess.run(
-                command(
-                    "qemu-img", *words, "-f", image.format, "--", _qemu_name(image), *writes, reads=reads, writes=writes
-                ),
+                command("qemu-img", *words, *writes, reads=reads, writes=writes),
                 pass_fds=[file.fileno() for file in image.files],
                 stdin=subprocess.DEVNULL,
                 stdout=output,
@@ -274,7 +293,7 @@ def _format_of(name: str, file: IO[bytes]) -> str:
 
 
 def _qemu_name(image: Image) -> str:
-    return f"json:{json.dumps(image.options())}" if image.window else _path(image.files[0])
+    return f"json:{json.dumps(image.options())}" if image.window or image.format == "vpc" else _path(image.files[0])
 
 
 def _start(file: IO[bytes]) -> bytes:

@@ -242,3 +242,21 @@ def test_a_guests_raw_disk_is_copied_byte_for_byte_whatever_it_contains(volumes,
     qcow2_with_backing_file(disk, secret)
     os.truncate(disk, MIB)
     assert Path(volumes.look(volumes.copy(101, str(disk), "raw", "raw"))[1]).read_bytes() == disk.read_bytes()
+
+
+@pytest.mark.parametrize("subformat", ["dynamic", "fixed"])
+def test_a_vhd_keeps_the_sectors_beyond_its_geometry(volumes, tmp_path, subformat):
+    """XenCenter, VirtualBox and Azure round the geometry down. A GPT's backup and the last partition end there."""
+    path = image(tmp_path / "disk.vhd", "vpc", f"subformat={subformat}", "force_size=on")
+    data = bytearray(path.read_bytes())
+    footer = data[-512:]
+    footer[28:32], footer[56:60], footer[64:68] = b"dutl", struct.pack(">HBB", 120, 4, 17), bytes(4)
+    footer[64:68] = struct.pack(">I", ~sum(footer) & 0xFFFFFFFF)
+    path.write_bytes(data.replace(data[-512:], footer))
+    with tarfile.open(tmp_path / "vm.ova", "w") as archive:
+        archive.add(path, path.name)
+    for source in (path, tmp_path / "vm.ova" / path.name):
+        assert imported(volumes, source).read_bytes() == DISK
+        with untrusted.served_file(source) as served:
+            qemu_img("convert", "-f", "raw", served, tmp_path / "pool")
+        assert (tmp_path / "pool").read_bytes() == DISK
