@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from cluster.access.pools import forget_storage
 from cluster.control import storage_requests as requests
 from cluster.errors import wrong_field
+from cluster.formats.paths import normal_path
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.directory import Directory, Draft
@@ -58,8 +60,8 @@ class StorageHandlers:
 
         def edit(draft: Draft) -> None:
             drafts.add(draft, request.type, request.storage, request.settings)
-            location = request.settings.get(REPOSITORY)
-            if location and all(each.properties.get(REPOSITORY) != location for each in self.storages.all()):
+            location = _location(request.settings)
+            if location and all(_location(each.properties) != location for each in self.storages.all()):
                 _forget_repository(draft, location)
 
         await self.directory.change(edit, user=request.user)
@@ -88,6 +90,10 @@ class StorageHandlers:
 
     def _visible(self, user: str) -> list[Storage]:
         return [each for each in self.storages.all() if self.rights.held(user, f"/storage/{each.name}").keys() & VIEW]
+
+
+def _location(settings: Mapping[str, str]) -> str:
+    return normal_path(settings.get(REPOSITORY, "").strip(" ")).rstrip("/")
 
 
 def _forget_repository(draft: Draft, location: str) -> None:

@@ -131,3 +131,10 @@ async def test_a_repository_from_0_3_0_is_not_recreated_after_a_backup_to_anothe
     shutil.rmtree(repository)
     assert "is missing" in await office.outcome(BACK_UP)
     assert repository.name not in os.listdir(repository.parent)
+
+
+async def test_a_second_storage_keeps_the_record_of_the_repository(office: Office, repository: Path) -> None:
+    settings = {"path": f"{repository}-staging", "restic-repository": f"{repository}/", "password": "open sesame"}
+    await office.ask(storages.StorageAdd(ROOT, "second", "dir", settings | {"content": "backup"}))
+    shutil.move(repository, repository.with_name("unmounted"))
+    assert "is missing" in await office.outcome(BACK_UP)
