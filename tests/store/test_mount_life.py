@@ -77,8 +77,8 @@ def test_a_change_under_way_in_a_folder_holds_up_neither_other_notices_nor_the_e
     """Who makes something keeps the folder locked in the kernel until answered; a notice of a name in it waits for
     that lock, and a daemon that waits there cannot be killed."""
     (mount.path / "folder").mkdir()
-    mount.put("folder/file", b"old")
-    mount.put("other", b"old")
+    for name in ("folder/file", "other"):  # close() returns after the notices, so none is under way at the mkdir
+        (mount.path / name).write_bytes(b"old")
     assert (mount.path / "folder/file").read_bytes() == (mount.path / "other").read_bytes() == b"old"
     failed: list[int] = []
 
