@@ -15,6 +15,7 @@ import pytest
 
 from cluster.control import backup_requests as ask
 from cluster.control import storage_requests as storages
+from cluster.control.job_requests import AddBackupJob, RunBackupJob
 from cluster.errors import Forbidden
 from cluster.node.backup.repositories import Repositories
 from cluster.replica.operations import Write
@@ -138,3 +139,11 @@ async def test_a_second_storage_keeps_the_record_of_the_repository(office: Offic
     await office.ask(storages.StorageAdd(ROOT, "second", "dir", settings | {"content": "backup"}))
     shutil.move(repository, repository.with_name("unmounted"))
     assert "is missing" in await office.outcome(BACK_UP)
+
+
+async def test_a_job_warns_that_the_cluster_configuration_is_not_in_the_repository(office: Office) -> None:
+    job = await office.ask(AddBackupJob({"schedule": "2099-01-01", "storage": "vault", "cluster-store": "1"}))
+    (run,) = await office.ask(RunBackupJob(job))
+    office.upid = run["upid"]
+    assert (await office.daemon.tasks.wait(office.upid, 100)).status == "WARNINGS: 1"
+    assert "not stored in the restic repository" in office.log()

@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 from cluster.control.backup_requests import BackUp
+from cluster.control.job_requests import AddBackupJob, RunBackupJob
 from cluster.control.storage_requests import StorageAdd, StorageChange
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
@@ -50,4 +51,19 @@ async def test_a_backup_right_after_an_unmount_fails(tmp_path: Path) -> None:
         finally:
             run("umount", "--lazy", disk)
         assert "no longer mounted" in await office.outcome(BackUp({"vmid": "100", "storage": "usb"}))
+        assert not os.listdir(disk)
+
+
+async def test_a_backup_of_the_configuration_right_after_an_unmount_fails(tmp_path: Path) -> None:
+    (disk := tmp_path / "disk").mkdir()
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
+        run("mount", "-t", "tmpfs", "tmpfs", disk)
+        try:
+            await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": str(disk), "content": "backup"}))
+            await Office(node).until(lambda: node.daemon.storages.room("usb"))
+            job = await node.ask(AddBackupJob({"schedule": "2099-01-01", "storage": "usb", "cluster-store": "1"}))
+        finally:
+            run("umount", "--lazy", disk)
+        (started,) = await node.ask(RunBackupJob(job))
+        assert "no longer mounted" in (await node.daemon.tasks.wait(started["upid"], 100)).status
         assert not os.listdir(disk)

@@ -19,6 +19,7 @@ from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext
 from cluster.replica.tree import Tree
 from cluster.storage import os_errors
+from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import folder_of
 from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import command, environment
@@ -35,7 +36,7 @@ class ConfigBackups:
 
     async def save(self, task: TaskContext, values: Mapping[str, str]) -> None:
         """`values` are vzdump's effective options. Raises NotFound, Unavailable."""
-        folder = values.get("dumpdir") or folder_of(self._storages.here(values["storage"]), "backup")
+        folder = values.get("dumpdir") or await self._folder_on(task, values["storage"])
         retention = read_retention(values["prune-backups"]) if values["remove"] == "1" else {}
         if self._options.engine == "simulated":
             task.log("The cluster is simulated, so nothing is written.")
@@ -64,6 +65,19 @@ class ConfigBackups:
 
     async def close(self) -> None:
         await asyncio.gather(*(each.close() for each in self._apart.values()))
+
+    async def _folder_on(self, task: TaskContext, name: str) -> str:
+        await self._storages.refresh(name)
+        storage = self._storages.here(name)
+        if REPOSITORY in storage.properties and not storage.shared:
+            task.warn(
+                Message(
+                    "The cluster configuration is not stored in the restic repository of {name}, only on this node. "
+                    "Include it in a job with another storage instead.",
+                    name=name,
+                )
+            )
+        return folder_of(storage, "backup")
 
 
 def _packed(tree: Tree, state_dir: Path) -> bytes:
