@@ -34,7 +34,7 @@ def write(root, path, text=""):
     return file
 
 
-def collector(root, hypervisor=None, problem=""):
+def collector(root, hypervisor=None, problem="", defined=STORAGES):
     """The node's name resolves through the root's /etc/hosts."""
     files = HostFiles(root)
 
@@ -47,7 +47,7 @@ def collector(root, hypervisor=None, problem=""):
         hypervisor or SimulatedHypervisor(lambda: 0.0),
         resolve,
         SimpleNamespace(problem=problem),
-        lambda: STORAGES,
+        lambda: defined,
         files,
     )
 
@@ -73,6 +73,15 @@ async def test_lxcfs_and_this_nodes_nfs3_storages_are_found_among_the_mounts(tmp
     write(tmp_path, "proc/self/mountinfo", MOUNTS)
     after = (await collector(tmp_path).facts()).guests
     assert [(each.lxcfs_mounted, each.nfs3_storages) for each in (before, after)] == [(False, ()), (True, ("here",))]
+
+
+@pytest.mark.slow
+async def test_a_zfs_storage_that_lvm_scans_is_reported(tmp_path, monkeypatch):
+    monkeypatch.setitem(
+        host_facts.ENVIRONMENT, "LVM_SYSTEM_DIR", str(write(tmp_path, "lvm.conf", "devices {\n}\n").parent)
+    )
+    facts = await collector(tmp_path, defined=storages(b"zfspool: tank\n\tpool tank\n")).facts()
+    assert facts.guests.scanned_by_lvm == ("tank",)
 
 
 @pytest.mark.corosync  # mknod needs root

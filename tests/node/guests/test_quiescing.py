@@ -2,13 +2,18 @@
 
 from __future__ import annotations
 
+from unittest.mock import AsyncMock, Mock
+
 import pytest
 
 from cluster.errors import Unavailable
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
+from cluster.node.replication import run as replication
 from cluster.node.replication.snapshots import Snapshots
+from cluster.replication.jobs import Job
+from cluster.storage.definition import storages
 from tests.node.guests.office import Office
 
 ROOT = "root@pam"
@@ -65,12 +70,21 @@ async def test_mirrors_end_in_one_pause_and_the_vm_resumes_before_the_thaw(offic
     assert calls[: len(ended) + 2] == [("freeze", Run.RUNNING), *ended, ("thaw", Run.RUNNING)]
 
 
-async def test_replication_freezes_for_the_storages_snapshot(office: Office) -> None:
-    calls = await start(office)
+async def test_replication_freezes_for_the_storages_snapshot(office: Office, monkeypatch: pytest.MonkeyPatch) -> None:
+    async def on_storage(_storage, action, **_arguments):
+        calls.append((action, (await office.hypervisor.running())[100]))
+
+    calls, (_, tank) = await start(office), storages(b"zfspool: tank\n\tpool tank\n")
+    await office.files.change(100, lambda config: config.main.update(scsi0="tank:vm-100-disk-0"), ROOT)
     snapshots = Snapshots(office.store, office.hypervisor, office.containers.host, office.disks, office.folder)
-    async with snapshots.held(office.files.here(100), pytest.fail):
-        assert calls == [("freeze", Run.RUNNING)]
-    assert calls[1:] == [("thaw", Run.RUNNING)]
+    disks = AsyncMock(storage=lambda _: tank, on_storage=on_storage)
+    monkeypatch.setattr(replication.Run, "_outbound", AsyncMock())
+    monkeypatch.setattr(replication, "call", AsyncMock(return_value=[]))
+    monkeypatch.setattr(replication.Datasets, "_send", AsyncMock(side_effect=Unavailable("The target is offline.")))
+    source = replication.Source(office.files, office.store, disks, snapshots, Mock())
+    with pytest.raises(Unavailable, match="offline"):
+        await replication.Run(source, Job("100-0", 100, 0, {"target": "beta"}), Mock()).copy(Mock())
+    assert calls == [("freeze", Run.RUNNING), ("begin_replication", Run.RUNNING), ("thaw", Run.RUNNING)]
 
 
 async def test_replication_pauses_a_container_and_resumes_it_after_a_failure(office: Office) -> None:
