@@ -62,13 +62,27 @@ async def other_backup(office: Office, repository: Path) -> AsyncIterator[None]:
             process.kill()
 
 
+@pytest.fixture
+def prunes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
+    """A file with the arguments of each `restic forget`. A retry repeats its line."""
+    (wrapper := tmp_path / "bin/restic").parent.mkdir()
+    log, program = tmp_path / "prunes", shutil.which("restic")
+    wrapper.write_text(f'#!/bin/sh\n[ "$1" != forget ] || echo "$*" >>{log}\nexec {program} "$@"\n')
+    wrapper.chmod(0o755)
+    monkeypatch.setenv("PATH", str(wrapper.parent), prepend=os.pathsep)
+    return log
+
+
 async def becomes_inactive(office: Office, reason: str) -> None:
     await office.until(lambda: (state := office.daemon.storages.state("vault")) and reason in state.reason)
     assert reason in await office.outcome(BACK_UP)
 
 
-async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(office: Office, repository: Path) -> None:
+async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(
+    office: Office, repository: Path, prunes: Path
+) -> None:
     await office.machine(101)
+    await office.back_up(101, storage="vault")
     async with other_backup(office, repository):
         protected = await office.back_up(storage="vault", protected="1", notes_template="{{guestname}}, kept")
         run = ask.BackUp({"vmid": "100,101", "storage": "vault", "prune-backups": "keep-last=1"})
@@ -79,6 +93,7 @@ async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(office
     first, *others = await office.backups("vault")
     assert (first["volid"], first["notes"], first["protected"]) == (protected, "web, kept", 1)
     assert [each["volid"].split("-")[2] for each in others] == ["100", "101"]
+    assert len(set(prunes.read_text().splitlines())) == 1, "one prune removes the old backups of both VMs"
 
 
 async def test_a_missing_or_different_repository_is_refused_until_accepted(office: Office, repository: Path) -> None:
