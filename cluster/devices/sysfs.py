@@ -122,7 +122,8 @@ class Sysfs:
         for interfaces in self._pci.glob("*/net"):
             if not any(interfaces.glob("*")):  # sysfs lists only those of this namespace
                 used[interfaces.parent.resolve()] = Message("a NIC in another network namespace"), ""
-        addressed = {name for name, found in psutil.net_if_addrs().items() if any(map(_is_configured, found))}
+        by_label = psutil.net_if_addrs().items()  # an alias is labelled like eno1:0
+        addressed = {label.partition(":")[0] for label, found in by_label if any(map(_is_configured, found))}
         for device in self._root.glob("class/net/*/device"):
             if device.parent.name in addressed or any(device.parent.glob("upper_*")):
                 used[device.resolve()] = device.parent.name, ""

@@ -1,5 +1,6 @@
 """Host resources, on a made-up sysfs. tests/hosts/test_passthrough.py has a real kernel."""
 
+import socket
 from dataclasses import replace
 from types import SimpleNamespace
 
@@ -203,3 +204,11 @@ async def test_a_device_is_refused_while_a_vm_has_a_mediated_device_on_it(office
     (sys / "bus/mdev/devices" / uuid).symlink_to(parent / uuid)
     assert "VM 100 is using 0000:01:00.0" in await start(office, 101, f"hostpci0: {address}")
     assert await start(office, 102, "hostpci0: 01:00.0,mdev=small") == "OK"
+
+
+def test_a_nic_whose_only_address_has_an_alias_label_is_in_use(sys, monkeypatch):
+    write(sys / "class/net/eno2")
+    (sys / "class/net/eno2/device").symlink_to(sys / "bus/pci/devices/0000:02:00.0")
+    address = SimpleNamespace(family=socket.AF_INET, address="192.0.2.1")
+    monkeypatch.setattr("psutil.net_if_addrs", lambda: {"eno2": [], "eno2:0": [address]})
+    assert {each.address: each.host_use for each in Sysfs(sys).pci({})}["0000:02:00.0"] == "eno2"
