@@ -142,7 +142,7 @@ FILE_WARNINGS = {
         "This file system was not shut down cleanly, and its journal cannot be replayed. Recently changed files may be"
         " missing, outdated or damaged."
     ),
-    "incomplete": Message("Part of this volume is on a disk that is not in the backup."),
+    "incomplete": Message("Part of this volume is on a disk that is missing from the backup, or has a clone in it."),
     "encrypted": Message("This volume is encrypted. Restore the disk and unlock it in a VM."),
     "unsupported": Message("This volume has no supported file system. Restore the disk instead."),
     "damaged": Message("This file system is damaged, or this node's kernel cannot read it. Restore the disk instead."),

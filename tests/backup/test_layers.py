@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 import struct
 from pathlib import Path
 
@@ -84,3 +85,15 @@ def test_layers_are_restored_or_merged_into_the_disk_that_borrowed_them(tmp_path
     for layer in chain:
         layer.unlink()
     assert images.read(restored, "qcow2") == images.read(live, "qcow2") == b"AB".ljust(1 << 20, b"\0")
+
+
+@pytest.mark.parametrize("options", [(), ("-c",), ("-o", "compat=0.10"), ("-o", "cluster_size=512,refcount_bits=64")])
+def test_a_layer_that_was_copied_only_in_part_is_refused(tmp_path, options):
+    layer, source = tmp_path / "scsi0.0.qcow2", tmp_path / "source"
+    source.write_bytes(os.urandom(1 << 20).hex().encode())
+    output("qemu-img", "convert", "-f", "raw", "-O", "qcow2", *options, str(source), str(layer))
+    assert layers.layers_of(tmp_path, "scsi0") == [layer]
+    for length in range(layer.stat().st_size - (64 << 10), 0, -50_000):
+        os.truncate(layer, length)
+        with pytest.raises(TaskFailed, match="scsi0.0.qcow2 is truncated"):
+            layers.layers_of(tmp_path, "scsi0")

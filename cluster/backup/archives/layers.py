@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import os
 import re
+import struct
 import subprocess
 import time
 from collections.abc import Iterator, Mapping
@@ -28,6 +29,8 @@ from cluster.storage.images import INTO_NEW_VOLUME, limited
 LAYERS_MAX = 32
 READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
 _FIRST = re.compile(r"([a-z]+[0-9]+)\.0\.qcow2")
+_REFCOUNTS = struct.Struct(">4xI12xI24xQI36xI")  # version, cluster bits, table offset, table clusters, refcount order
+_REFCOUNT_TABLE_BYTES_MAX = 8 << 20  # QEMU's limit
 _PERCENT = re.compile(rb"\(([0-9.]+)/100%\)")
 
 
@@ -36,7 +39,7 @@ def keys_in(folder: Path) -> list[str]:
 
 
 def layers_of(folder: Path, key: str) -> list[Path]:
-    """The lowest first. Raises TaskFailed where one is missing, or needs a file that is not the one below."""
+    """The lowest first. Raises TaskFailed if one is missing or truncated, or needs a file that is not the one below."""
     found = list(takewhile(Path.is_file, (folder / f"{key}.{number}.qcow2" for number in count())))
     if not found or len(found) != sum(name.startswith(f"{key}.") for name in os.listdir(folder)):
         raise TaskFailed(Message("The backup is damaged: a file of {key} is missing.", key=key))
@@ -44,7 +47,32 @@ def layers_of(folder: Path, key: str) -> list[Path]:
         head = None if layer.is_symlink() else _head(layer)
         if head is None or (head.parent, head.leans) != (below, bool(below)) or head.has_data_file:
             raise TaskFailed(Message("The backup is damaged: {name} failed verification.", name=layer.name))
+        if _is_truncated(layer):
+            raise TaskFailed(Message("The backup is damaged: {name} is truncated. Copy it again.", name=layer.name))
     return found
+
+
+def _is_truncated(layer: Path) -> bool:
+    """QEMU reads clusters beyond the end of the file as zeros. `qemu-img check` would read all metadata, while the last
+    refcount block is enough to find the last cluster in use."""
+    with layer.open("rb") as file:
+        length, start = os.fstat(file.fileno()).st_size, file.read(_REFCOUNTS.size).ljust(_REFCOUNTS.size, b"\0")
+        version, bits, table_at, clusters, order = _REFCOUNTS.unpack(start)
+        order = order if version >= 3 else 4
+        if not 9 <= bits <= 21 or order > 6:  # QEMU refuses the image
+            return False
+
+        def used_part(offset: int, size: int) -> bytes | None:
+            return os.pread(file.fileno(), size, offset).rstrip(b"\0") if offset + size <= length else None
+
+        table = used_part(table_at, min(clusters << bits, _REFCOUNT_TABLE_BYTES_MAX))
+        if not table:
+            return table is None
+        index = (len(table) - 1) // 8
+        if (block := used_part(int.from_bytes(table[index * 8 :].ljust(8, b"\0")), 1 << bits)) is None:
+            return True
+    last_cluster: int = (((index << bits) + len(block) - 1) * 8) >> order
+    return last_cluster << bits >= length
 
 
 def size_of(layers: list[Path]) -> int:

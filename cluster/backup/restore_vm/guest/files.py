@@ -10,8 +10,9 @@ import re
 import stat
 
 ROWS_MAX, LINKS_MAX = 10_000, 40
-# ntfs-3g shows deduplicated, CompactOS and OneDrive files as links with this target.
-_HIDDEN_DATA = re.compile(rb"unsupported reparse tag 0x(80000013|80000017|9000.01a)")
+# ntfs-3g shows files whose data needs a Windows filter driver as links with this target. Only app aliases, DFS links
+# and tags with the name surrogate bit (0x20000000) really are links.
+_HIDDEN_DATA = re.compile(rb"unsupported reparse tag 0x(?!8000001b|8000000a|[2367abef])[0-9a-f]{8}")
 Row = list[int | str]  # the fields of `Entry` in the daemon
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 
 from cluster.backup.restore_vm.guest import damage
-from cluster.backup.restore_vm.guest.system import Device, has, run, without_clones
+from cluster.backup.restore_vm.guest.system import Device, has, has_clones, run, without_clones
 
 _EXT = {"errors=continue": "", "errors=continue,noload": "unclean"}  # the superblock may ask for a panic
 # By type, the mount options to try in order, each with the warning that it causes.
@@ -72,7 +72,8 @@ class Mounts:
 
     def _members(self, device: Device, others: list[Device]) -> list[str]:
         """Btrfs would mistake a cloned disk or an LVM snapshot for its original, so only one is mounted at a time."""
-        members = without_clones([device, *(each for each in others if each.uuid == device.uuid)])
+        related = [device, *(each for each in others if each.uuid == device.uuid)]
+        members = [device.path] if has_clones(related) else without_clones(related)
         if self._btrfs_members.get(device.uuid, members) != members:
             self.clear()
         self._btrfs_members[device.uuid] = members

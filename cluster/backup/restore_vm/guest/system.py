@@ -74,6 +74,11 @@ def partitions(disk: str) -> dict[str, Device]:
     return devices
 
 
+def has_clones(devices: list[Device]) -> bool:
+    """It is then unknown which of them belong together, and a volume could mix old and new data."""
+    return len(without_clones(devices)) < len({each.path for each in devices})
+
+
 def without_clones(devices: list[Device]) -> list[str]:
     """The paths. Of several devices with the same UUIDs, only the first is kept."""
     return sorted({(each.uuid, each.member_uuid): each.path for each in reversed(devices)}.values())

@@ -6,7 +6,7 @@ import contextlib
 
 from cluster.backup.restore_vm.guest import raid, system
 from cluster.backup.restore_vm.guest.mounts import Mounts, Unreadable
-from cluster.backup.restore_vm.guest.system import Device, has, run, without_clones
+from cluster.backup.restore_vm.guest.system import Device, has, has_clones, run, without_clones
 
 PHYSICAL_VOLUME = "LVM2_member"
 # Extended partitions, the BIOS boot partition, and Microsoft's reserved partition.
@@ -49,20 +49,25 @@ class Volumes:
         return self._opened[disk]
 
     def _groups(self, own: list[Device]) -> dict[str, str]:
-        """The volume groups on these devices, each with all of its devices."""
+        """The volume groups on these devices, each with its other devices too, unless any device has a clone."""
         physical = {each.path: each for each in own if each.type == PHYSICAL_VOLUME}
         if not physical or not has("lvm"):
             for each in physical.values():
                 each.warning = "needs-lvm2"
             return {}
         run("modprobe", "dm-mod")
-        visible = without_clones([each for each in (*own, *self._partitions()) if each.type == PHYSICAL_VOLUME])
+        every = [each for each in (*own, *self._partitions()) if each.type == PHYSICAL_VOLUME]
+        visible = without_clones(every)
         rows = [row for row in _report("pvs", ",".join(visible), "pv_name,vg_name,vg_uuid") if row[0] in visible]
-        return {
-            name: ",".join(sorted(row[0] for row in rows if row[2] == uuid))
-            for path, name, uuid in rows
-            if name and path in physical
-        }
+
+        def devices_of(group_uuid: str) -> str:
+            paths = {row[0] for row in rows if row[2] == group_uuid}
+            uuids = {each.uuid for each in every if each.path in paths}
+            if has_clones([each for each in every if each.uuid in uuids]):
+                paths &= physical.keys()
+            return ",".join(sorted(paths))
+
+        return {name: devices_of(uuid) for path, name, uuid in rows if name and path in physical}
 
     def _activate(self, groups: dict[str, str]) -> dict[str, Device]:
         """Two disks can have different groups with one name. Only one of them is active at a time."""
