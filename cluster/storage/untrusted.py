@@ -21,7 +21,7 @@ from pathlib import Path
 from typing import IO
 
 from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
-from cluster.storage import compression, detection, names, progress
+from cluster.storage import compression, detection, names, progress, truncation
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
 from cluster.storage.headers import SECTOR, vdi_length
@@ -39,6 +39,7 @@ class Image:
     format: str
     files: Sequence[IO[bytes]]
     window: tuple[int, int] | None = None  # the image's offset and size in an archive
+    sparse_extents: Sequence[IO[bytes]] = ()
 
     def options(self) -> dict[str, object]:
         path = _path(self.files[0])
@@ -153,12 +154,19 @@ def _check_intact(image: Image) -> None:
 
 
 def _is_truncated(image: Image) -> bool:
-    """QEMU reads the missing part of a sparse VMDK or a VDI as zeros. It rejects a truncated VHD or VHDX itself."""
+    """QEMU reads the missing part of most formats as zeros. It rejects a truncated VHD or VHDX itself."""
+    first, *sparse = (
+        truncation.Region(file.fileno(), *(image.window or (0, os.lseek(file.fileno(), 0, os.SEEK_END))))
+        for file in (image.files[0], *image.sparse_extents)
+    )
     if image.format == "vdi":
-        file = image.files[0].fileno()
-        offset, size = image.window or (0, os.lseek(file, 0, os.SEEK_END))
-        return size < vdi_length(os.pread(file, SECTOR, offset))
-    return image.format == "vmdk" and "points after EOF" in _qemu_img(image, "check", "-q").stderr
+        return first.length < vdi_length(first.read(0, SECTOR))
+    if image.format == "qcow2":
+        return truncation.qcow2_lacks_data(first)
+    if image.format != "vmdk":
+        return False
+    lacks_data = any(map(truncation.vmdk_lacks_data, (first, *sparse)))
+    return lacks_data or "points after EOF" in _qemu_img(image, "check", "-q").stderr
 
 
 def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> None:
@@ -250,7 +258,8 @@ def _opened_file(source: Path, file: IO[bytes], scratch: Path) -> Iterator[Image
         descriptor = stack.enter_context(tempfile.TemporaryFile(dir=scratch))
         descriptor.write(_descriptor(extents, files).encode())
         descriptor.flush()
-        yield Image(name, "vmdk", [descriptor, *files])
+        sparse = [each for extent, each in zip(extents, files, strict=True) if extent.is_sparse]
+        yield Image(name, "vmdk", [descriptor, *files], sparse_extents=sparse)
 
 
 def _open(path: Path) -> IO[bytes]:

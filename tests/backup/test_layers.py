@@ -97,3 +97,14 @@ def test_a_layer_that_was_copied_only_in_part_is_refused(tmp_path, options):
         os.truncate(layer, length)
         with pytest.raises(TaskFailed, match="scsi0.0.qcow2 is truncated"):
             layers.layers_of(tmp_path, "scsi0")
+
+
+@pytest.mark.parametrize("options", [(), ("-c",), ("-c", "-o", "compression_type=zstd")])
+def test_a_layer_that_ends_inside_its_last_cluster_is_refused(tmp_path, options):
+    layer, source = tmp_path / "scsi0.0.qcow2", tmp_path / "source"
+    source.write_bytes(bytes(1 << 20) + os.urandom(1 << 15).hex().encode())
+    output("qemu-img", "convert", "-f", "raw", "-O", "qcow2", *options, str(source), str(layer))
+    assert layers.layers_of(tmp_path, "scsi0") == [layer]
+    os.truncate(layer, layer.stat().st_size - 4096)
+    with pytest.raises(TaskFailed, match="scsi0.0.qcow2 is truncated"):
+        layers.layers_of(tmp_path, "scsi0")

@@ -260,3 +260,30 @@ def test_a_vhd_keeps_the_sectors_beyond_its_geometry(volumes, tmp_path, subforma
         with untrusted.served_file(source) as served:
             qemu_img("convert", "-f", "raw", served, tmp_path / "pool")
         assert (tmp_path / "pool").read_bytes() == DISK
+
+
+@pytest.mark.parametrize(
+    ("format", "option", "damaged"),
+    [
+        ("qcow2", "compat=1.1", "a.qcow2"),
+        ("qcow2", "compat=0.10", "a.qcow2"),
+        ("vmdk", "subformat=monolithicSparse", "a.vmdk"),
+        ("vmdk", "subformat=twoGbMaxExtentSparse", "a-s001.vmdk"),
+    ],
+)
+def test_an_image_that_ends_inside_its_last_cluster_is_refused(format, option, damaged, volumes, tmp_path):
+    source = image(tmp_path / f"a.{format}", format, option)
+    os.truncate(tmp_path / damaged, (tmp_path / damaged).stat().st_size - 512)
+    with tarfile.open(tmp_path / "vm.ova", "w") as archive:
+        archive.add(source, source.name)
+    for each in (source, tmp_path / "vm.ova" / damaged) if damaged == source.name else (source,):
+        with pytest.raises(InvalidInput, match="truncated or corrupt"):
+            imported(volumes, each)
+
+
+@pytest.mark.parametrize("format", ["qcow2", "vmdk"])
+def test_the_part_of_a_cluster_beyond_the_end_of_the_disk_may_be_missing(format, volumes, tmp_path):
+    (tmp_path / "raw").write_bytes(data := b"x" * (MIB + 4096))
+    qemu_img("convert", "-f", "raw", "-O", format, tmp_path / "raw", source := tmp_path / "a.img")
+    os.truncate(source, source.stat().st_size - (60 << 10))
+    assert imported(volumes, source).read_bytes() == data

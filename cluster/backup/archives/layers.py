@@ -21,7 +21,7 @@ from cluster.backup.archives.programs import Progress, output, running
 from cluster.backup.archives.request_sizes import LOCAL_WORKERS, WORKERS, WORKERS_MAX, is_local, split
 from cluster.errors import TaskFailed
 from cluster.message import Message
-from cluster.storage import images, untrusted
+from cluster.storage import images, truncation, untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
 from cluster.storage.images import INTO_NEW_VOLUME, limited
@@ -61,6 +61,11 @@ def _is_truncated(layer: Path) -> bool:
         order = order if version >= 3 else 4
         if not 9 <= bits <= 21 or order > 6:  # QEMU refuses the image
             return False
+        # Each concurrent write of a backup may have been in another table.
+        if length % (1 << bits) and truncation.qcow2_lacks_data(
+            truncation.Region(file.fileno(), 0, length), WORKERS_MAX
+        ):
+            return True
 
         def used_part(offset: int, size: int) -> bytes | None:
             return os.pread(file.fileno(), size, offset).rstrip(b"\0") if offset + size <= length else None
