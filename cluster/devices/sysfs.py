@@ -5,6 +5,7 @@ from __future__ import annotations
 import contextlib
 import re
 import socket
+import subprocess
 from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
@@ -13,11 +14,14 @@ from typing import Any
 import psutil
 
 from cluster.devices.model import MediatedType, PciDevice, UsbDevice
+from cluster.errors import Unavailable
 from cluster.host_disks import usage
 from cluster.host_disks.facts import read_device, usage_facts
 from cluster.message import Message
+from cluster.storage import programs
 
 PCI_NAMES = Path("/usr/share/misc/pci.ids")
+ROUTES_S = 30.0
 
 
 class Sysfs:
@@ -124,10 +128,23 @@ class Sysfs:
                 used[interfaces.parent.resolve()] = Message("a NIC in another network namespace"), ""
         by_label = psutil.net_if_addrs().items()  # an alias is labelled like eno1:0
         addressed = {label.partition(":")[0] for label, found in by_label if any(map(_is_configured, found))}
+        sessions = _read(self._root.parent / "proc/net/pppoe").splitlines()[1:]
+        active = addressed | _routed() | {line.split()[-1] for line in sessions}
         for device in self._root.glob("class/net/*/device"):
-            if device.parent.name in addressed or any(device.parent.glob("upper_*")):
+            if device.parent.name in active or any(device.parent.glob("upper_*")):
                 used[device.resolve()] = device.parent.name, ""
         return used
+
+
+def _routed() -> set[str]:
+    """The interfaces that carry routes, as with BGP unnumbered. /proc/net/route omits other tables and next hops."""
+    words = ("ip", "-oneline", "route", "show", "table", "all")
+    try:
+        routes = subprocess.check_output(words, env=programs.ENVIRONMENT, errors="replace", timeout=ROUTES_S)
+    except (OSError, subprocess.SubprocessError) as error:
+        raise Unavailable(Message("Cannot read the host's routes: {error}", error=str(error))) from None
+    added = (line for line in routes.splitlines() if " proto kernel" not in line)
+    return {name for line in added for name in re.findall(r" dev (\S+)", line)}
 
 
 def _is_configured(address: Any) -> bool:

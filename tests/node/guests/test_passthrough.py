@@ -212,3 +212,20 @@ def test_a_nic_whose_only_address_has_an_alias_label_is_in_use(sys, monkeypatch)
     address = SimpleNamespace(family=socket.AF_INET, address="192.0.2.1")
     monkeypatch.setattr("psutil.net_if_addrs", lambda: {"eno2": [], "eno2:0": [address]})
     assert {each.address: each.host_use for each in Sysfs(sys).pci({})}["0000:02:00.0"] == "eno2"
+
+
+@pytest.mark.parametrize(
+    ("routes", "sessions", "use"),
+    [
+        ("10.0.0.2 proto bgp \\\tnexthop dev eno1 \\\tnexthop via inet6 fe80::2 dev eno2", "", "eno2"),
+        ("default dev ppp0 scope link", "00000100 02:00:00:00:00:01     eno2", "eno2"),
+        ("fe80::/64 dev eno2 proto kernel metric 256\nmulticast ff00::/8 dev eno2 table local proto kernel", "", ""),
+    ],
+)
+def test_a_nic_without_an_address_is_in_use_if_it_carries_routes_or_pppoe(sys, monkeypatch, routes, sessions, use):
+    write(sys / "class/net/eno2")
+    (sys / "class/net/eno2/device").symlink_to(sys / "bus/pci/devices/0000:02:00.0")
+    write(sys.parent / "proc/net", pppoe=f"Id       Address              Device\n{sessions}")
+    monkeypatch.setattr("psutil.net_if_addrs", dict)
+    monkeypatch.setattr("subprocess.check_output", lambda *words, **options: routes)
+    assert {each.address: each.host_use for each in Sysfs(sys).pci({})}["0000:02:00.0"] == use

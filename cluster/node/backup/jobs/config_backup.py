@@ -73,7 +73,7 @@ class ConfigBackups:
             task.warn(
                 Message(
                     "The cluster configuration is not stored in the restic repository of {name}, only on this node. "
-                    "Include it in a job with another storage instead.",
+                    'Clear "Include cluster configuration" in this job, and select it in a job with another storage.',
                     name=name,
                 )
             )
