@@ -76,8 +76,8 @@ def _is_truncated(layer: Path) -> bool:
         index = (len(table) - 1) // 8
         if (block := used_part(int.from_bytes(table[index * 8 :].ljust(8, b"\0")), 1 << bits)) is None:
             return True
-    last_cluster: int = (((index << bits) + len(block) - 1) * 8) >> order
-    return last_cluster << bits >= length
+    last_cluster = (((index << bits) + len(block) - 1) * 8) >> order
+    return bool(last_cluster << bits >= length)
 
 
 def size_of(layers: list[Path]) -> int:
