@@ -1,6 +1,8 @@
 """The hosts of one test. Each starts from a saved state, which is prepared on first use and then cached."""
 
+import json
 from concurrent.futures import ThreadPoolExecutor
+from pathlib import Path
 from subprocess import TimeoutExpired
 
 import pytest
@@ -15,6 +17,7 @@ from tests.places import on_the_machines_network
 
 NUMBERS = {"alpha": 1, "beta": 2, "gamma": 3, "nas": 9}
 EXPORT = "/srv/nfs"
+UPDATED = "-updated"
 
 both_releases = pytest.mark.parametrize("release", [13, 12], ids="debian{}".format)
 
@@ -30,6 +33,13 @@ def wait_until_online(nodes):
         wait_for("all nodes are online", lambda node=node: len(node.api.online()) == len(nodes))
 
 
+def absorb_updated_layer(disk):
+    """Updated states get pruned, so no other state may be based on one."""
+    _, below, *lower = json.loads(package.run("qemu-img", "info", "--backing-chain", "--output=json", disk))
+    if Path(below["filename"]).parents[1].name.endswith(UPDATED):
+        package.run("qemu-img", "rebase", "-F", lower[0]["format"], "-b", lower[0]["filename"], disk)
+
+
 class Lab:
     def __init__(self, release, folder):
         self.image = image.debian(release, package.dependencies(), on_the_machines_network())
@@ -37,7 +47,6 @@ class Lab:
         command = qemu.command(self.image.folder, "", "", 0, realtime=False)
         hardware = digest(*command, package.run("qemu-system-x86_64", "--version").decode())
         self.states = self.image.folder / f"states-{hardware}"
-        self._preparing = set()
 
     def plain(self, name):
         """A booted host without Quire."""
@@ -76,7 +85,7 @@ class Lab:
     def mixed_cluster(self):
         """alpha on this lab's release, and beta on Debian 12."""
         older = Lab(12, self.hosts["beta"].folder.parent)
-        self.hosts["beta"], older._preparing = older.hosts["beta"], self._preparing
+        self.hosts["beta"] = older.hosts["beta"]
         alpha, beta = nodes = list(self.hosts.values())[:2]
 
         def form():
@@ -142,34 +151,30 @@ class Lab:
     def restore_nodes(self, state, nodes, prepare, others=()):
         """As `restore`, and then update Quire to this checkout. The result is saved for the next test."""
         base, hosts = f"{state}-{digest(ROOT / 'requirements.lock')}", [*nodes, *others]
-        updated = f"{base}-updated/{package.checkout_digest()}"
+        updated = f"{base}{UPDATED}/{package.checkout_digest()}"
 
         def update():
             self.restore(base, hosts, prepare)
             in_parallel(package.update, nodes)
             wait_until_online(nodes)
 
-        if self._preparing:  # no saved state may be based on one that gets pruned
-            update()
-        else:
-            self.restore(updated, hosts, update)
-            prune_siblings(self.states / updated)
-            wait_until_online(nodes)
+        self.restore(updated, hosts, update)
+        prune_siblings(self.states / updated)
+        wait_until_online(nodes)
         return nodes
 
     def restore(self, state, hosts, prepare):
         """Run `hosts` as they were after `prepare()`, which is called only if `state` is not cached yet."""
 
         def build(folder):
-            self._preparing.add(state)
             prepare()
-            self._preparing.remove(state)
             for host in hosts:
                 host.disconnect()
             for host in hosts:
                 host.pause()
             for host in hosts:
                 host.save(folder)
+                absorb_updated_layer(folder / f"{host.name}.qcow2")
 
         saved = cached(self.states / state, build)
         for host in hosts:
