@@ -175,7 +175,7 @@ class Visited:
     def kill(self) -> None:
         """kill -9 of the node's process; with real corosync that goes on running, as on a real host."""
         os.kill(self.pid, signal.SIGKILL)
-        assert not processes.wait_gone([self.pid], 10), f"{self.name} survived kill -9"
+        assert not processes.wait_gone([self.pid], 60), f"{self.name} survived kill -9"
 
     def start_again(self, variables: Mapping[str, str] | None = None) -> None:
         """Start the node's process again, with `variables` in its environment, and wait until it answers."""

@@ -22,12 +22,19 @@ def started(pid: int) -> str:
         fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     except OSError:
         return ""
-    # The state is the main thread's. Files and locks are held until the last thread has ended.
-    return "" if fields[0] in "ZX" and int(fields[17]) <= 1 else fields[19]
+    return "" if fields[0] in "ZX" else fields[19]
 
 
 def alive(pid: int) -> bool:
     return started(pid) != ""
+
+
+def _holds_files(pid: int) -> bool:
+    """A dying process keeps its files and locks until its last thread has ended, even if the main one is a zombie."""
+    try:
+        return alive(pid) or len(os.listdir(f"/proc/{pid}/task")) > 1
+    except OSError:
+        return False
 
 
 def parent(pid: int) -> int:
@@ -83,7 +90,7 @@ def wait_gone(wanted: Iterable[int], timeout_s: float) -> list[int]:
     """Wait until the processes are gone; returns those that are still there at the end."""
     left = list(wanted)
     deadline = time.monotonic() + timeout_s
-    while (left := [pid for pid in left if alive(pid)]) and time.monotonic() < deadline:
+    while (left := [pid for pid in left if _holds_files(pid)]) and time.monotonic() < deadline:
         time.sleep(0.02)
     return left
 

@@ -9,7 +9,6 @@ import subprocess
 import sys
 import time
 from collections.abc import Iterator
-from pathlib import Path
 
 import pytest
 
@@ -76,7 +75,7 @@ def test_a_port_nobody_listens_on_has_no_holder_we_know() -> None:
     assert processes.listening_sockets("127.0.0.1", port) == []
 
 
-def test_a_process_is_alive_until_its_last_thread_has_ended():
+def test_a_process_is_gone_only_when_its_last_thread_has_ended():
     """A killed daemon keeps its locks while one thread still waits for the disk."""
     script = (
         "import ctypes, os, threading\n"
@@ -84,7 +83,7 @@ def test_a_process_is_alive_until_its_last_thread_has_ended():
         "ctypes.CDLL(None).pthread_exit(None)"
     )
     with subprocess.Popen([sys.executable, "-c", script], stdin=subprocess.PIPE) as process:
-        until(lambda: ") Z " in Path(f"/proc/{process.pid}/stat").read_text(), 30, "the main thread did not end")
-        assert processes.alive(process.pid)
+        until(lambda: not processes.alive(process.pid), 30, "the main thread did not end")
+        assert processes.wait_gone([process.pid], 0) == [process.pid]
         process.stdin.close()
         assert processes.wait_gone([process.pid], 30) == []
