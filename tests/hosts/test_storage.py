@@ -72,9 +72,11 @@ def newest_backup(node, storage, vmid):
 
 def test_a_disk_stays_identical_and_sparse_through_moves_backups_and_restores(node):
     def check(guest):
-        found = details(node, volume_of(node, f"/qemu/{guest}", "virtio0"))
+        found = details(node, volume := volume_of(node, f"/qemu/{guest}", "virtio0"))
         node.run("qemu-img", "compare", "-f", "raw", "-F", found["format"], original, found["path"])
-        assert found["size"] == 64 * MIB and found["used"] <= 12 * MIB, found
+        assert found["size"] == 64 * MIB, found
+        # The SMB client reports a file that it has just written as fully allocated, until its cache expires.
+        wait_for(f"{volume} is sparse", lambda: details(node, volume)["used"] <= 12 * MIB, 300)
 
     vmid, original = next(IDS), "/var/lib/vz/import/known.raw"
     node.shell(f"for at in 0 63; do dd if=/dev/urandom of={original} bs=1M seek=$at count=1 iflag=fullblock; done")
