@@ -51,9 +51,10 @@ def test_every_node_lists_all_three_and_is_quorate(office: Visit) -> None:
 
 
 def test_every_node_has_the_same_configuration(office: Visit) -> None:
+    await_one_store(office.nodes.values(), 60)
     files = [ask(node, store_requests.StoreRead("corosync.conf")) for node in office.nodes.values()]
-    assert len({file["data"] for file in files}) == 1
-    assert {tuple(file["revision"]) for file in files} == {tuple(files[0]["revision"])}
+    # The store's revision may advance between two reads, because the daemons write other files.
+    assert len({(file["data"], file["version"]) for file in files}) == 1
     assert [name for name in NAMES if f"name: {name}".encode() in files[0]["data"]] == NAMES
 
 
