@@ -20,6 +20,7 @@ MEMORY_MIB, MONITOR_S = 2048, 300
 KERNEL_OPTIONS = (
     "root=/dev/vda ro console=ttyS0 net.ifnames=0 loglevel=4 mitigations=off cryptomgr.notests init_on_alloc=0"
     " no_timer_check nosoftlockup"
+    " norandmaps"  # QEMU translates a library again for each address at which it is loaded
 )
 KVM = ("-accel", "kvm", "-cpu", "host")
 # An x86-64-v3 CPU with AMD's SVM, the only virtualization extension that QEMU emulates, so that the host has KVM.
