@@ -129,7 +129,7 @@ class World:
         """A past for every node, as if this had run for years; in the background, for it takes a moment."""
         hosts = [self.host, *(peer.host for peer in self.peers)]
         for host in hosts:
-            await asyncio.to_thread(history.fill, archive.rings(host.name), host, time.time())
+            await history.fill(archive.rings(host.name), host, time.time())
 
     # --- what nodes ask of each other ---------------------------------------------------------------------------------
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import threading
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
@@ -12,7 +13,8 @@ import pytest
 from cluster.availability import mastership
 from cluster.model import ClusterState
 from cluster.node.daemon import Daemon, Options
-from cluster.node.simulation import plan
+from cluster.node.metrics.rings import Ring, Shape
+from cluster.node.simulation import history, plan
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.world import World
 from tests.node.alone import Alone
@@ -111,3 +113,10 @@ def test_figures_are_possible_ones() -> None:
         assert 0 <= values["memused"] <= values["memtotal"]
         assert 0 <= values["rootused"] <= values["roottotal"]
         assert min(values.values()) >= 0
+
+
+async def test_only_the_event_loop_adds_history_because_a_stopping_daemon_reads_it(monkeypatch) -> None:
+    ring, threads = Ring(Shape(60, 3)), []
+    monkeypatch.setattr(ring, "put", lambda row: threads.append(threading.current_thread()))
+    await history.fill({ring.shape: ring}, Host("alpha", 7), NOON)
+    assert threads == [threading.current_thread()] * 3
