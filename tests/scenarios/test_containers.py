@@ -61,7 +61,7 @@ def has_multi_mount_protection(container: Container) -> bool:
     return any(each.info["name"] == f"kmmpd-{device}" for each in psutil.process_iter(["name"]))
 
 
-def answers_at_console(hosts: Visit, vmid: int) -> bool:
+def answers_at_console(hosts: Visit, vmid: int, then: bytes = b"") -> bool:
     """Through another node. What is typed before a shell listens is lost, and typed again."""
     heard = bytearray()
     with BlockingClient(hosts["beta"].socket).line(
@@ -70,11 +70,13 @@ def answers_at_console(hosts: Visit, vmid: int) -> bool:
         line.settimeout(1)
 
         def answers() -> bool:
-            line.sendall(b"echo is-$((6*7))\n")
+            line.sendall(b"\necho is-$((6*7))\n")
             heard.extend(line.recv(65536))
             return b"is-42" in heard
 
-        return eventually("the shell answers", answers, SOON_S)
+        has_answered = eventually("the shell answers", answers, SOON_S)
+        line.sendall(then)
+        return has_answered
 
 
 @contextlib.contextmanager
@@ -140,6 +142,14 @@ def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(
         web.node.post(f"/nodes/alpha/qemu/{web.vmid}/status/stop")
     web.pct("shutdown")
     assert web.node.get(f"{web.path}/interfaces") is None and not runs_on(hosts, web.vmid)
+
+
+def test_closing_the_console_during_a_paste_does_not_stop_the_container(hosts: Visit, web: Container) -> None:
+    web.make()
+    for _ in range(10):
+        assert answers_at_console(hosts, web.vmid, then=b"#\n" * 2000)
+    eventually("the console is released", lambda: not web.node.command("pgrep", "lxc-console").stdout, SOON_S)
+    assert answers_at_console(hosts, web.vmid) and runs_on(hosts, web.vmid) == ["alpha"]
 
 
 def test_its_bridge_and_mtu_change_while_it_runs_and_survive_its_own_reboot(hosts: Visit, web: Container) -> None:

@@ -21,6 +21,10 @@ from cluster.node.guests.terminal_line import TerminalLine
 from cluster.node.peer_lines import ConsoleWanted, OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
 
+# LXC kills a container if the client of its console disconnects while input is in transit: the monitor frees the
+# terminal, then fails to read from it and leaves its main loop. LXC also refuses a new client until the last has gone.
+LXC_LINGER_S = 5.0
+
 
 class Consoles:
     """`folder` has a directory with the sockets of each running guest."""
@@ -66,7 +70,9 @@ class Consoles:
                 raise NotRunning(Message("CT {guest_id} not running", guest_id=guest_id))
             mode = found.config.main.get("cmode", "console")
             opening = partial(self._containers.console, guest_id, mode)
-            return await (opening() if mode == "shell" else self._share(self._folder / str(guest_id) / mode, opening))
+            if mode == "shell":
+                return await opening()
+            return await self._share(self._folder / str(guest_id) / mode, opening, LXC_LINGER_S)
         device = serial_of(found.config.main, device) if text else screen_of(found.config.main)
         if guest_id not in await self._hypervisor.running():
             raise NotRunning(Message("VM {guest_id} not running", guest_id=guest_id))
@@ -75,15 +81,14 @@ class Consoles:
             return await self._hypervisor.console(guest_id, socket)
         return await self._share(socket, partial(self._hypervisor.console, guest_id, socket))
 
-    async def _share(self, socket: Path, opening: Callable[[], Awaitable[Line]]) -> Line:
+    async def _share(self, socket: Path, opening: Callable[[], Awaitable[Line]], linger_s: float = 0.0) -> Line:
         async with self._opening:
             if socket not in self._shared:
-                self._shared[socket] = SharedLine(await opening(), lambda: self._forget(socket))
+                self._shared[socket] = SharedLine(await opening(), lambda: self._forget(socket), linger_s)
             return self._shared[socket].open()
 
     async def close(self) -> None:
-        for shared in tuple(self._shared.values()):
-            shared.close()
+        await asyncio.gather(*(shared.shut_down() for shared in self._shared.values()))
 
     def _forget(self, socket: Path) -> None:
         self._shared.pop(socket, None)

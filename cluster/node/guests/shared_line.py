@@ -14,20 +14,30 @@ from cluster.deadline import time_limit
 
 WAITING_MAX = 64  # blocks for one viewer
 STALL_S = 5.0
+SHUTDOWN_LINGER_S = 1.0
 
 
 class SharedLine:
-    def __init__(self, line: Line, ended: Callable[[], None]) -> None:
-        self._line, self._ended = line, ended
+    """With `linger_s`, the port is released only after it has been without viewers and output for that long."""
+
+    def __init__(self, line: Line, ended: Callable[[], None], linger_s: float = 0.0) -> None:
+        self._line, self._ended, self._linger_s = line, ended, linger_s
+        self._release: asyncio.TimerHandle | None = None
         self._viewers: set[_Viewer] = set()
         self._task = asyncio.create_task(self._run(), name="carry a serial port")
 
     def open(self) -> Line:
         viewer = _Viewer(self._line, self._leave)
         self._viewers.add(viewer)
+        self._cancel_release()
         return viewer
 
-    def close(self) -> None:
+    async def shut_down(self) -> None:
+        self._drop_viewers()
+        await asyncio.wait([self._task], timeout=SHUTDOWN_LINGER_S)
+        self._close()
+
+    def _close(self) -> None:
         self._task.cancel()
         self._end()
 
@@ -35,18 +45,35 @@ class SharedLine:
         while data := await self._line.read():
             for viewer in tuple(self._viewers):
                 await viewer.deliver(data)
+            self._release_if_unused()
         self._end()
 
     def _end(self) -> None:
         self._line.close()
         self._ended()
+        self._drop_viewers()
+        self._cancel_release()
+
+    def _drop_viewers(self) -> None:
         for viewer in tuple(self._viewers):
             viewer.close()
 
     def _leave(self, viewer: _Viewer) -> None:
         self._viewers.discard(viewer)
-        if not self._viewers:
-            self.close()
+        self._release_if_unused()
+
+    def _release_if_unused(self) -> None:
+        if self._viewers:
+            return
+        self._cancel_release()
+        if self._linger_s:
+            self._release = asyncio.get_running_loop().call_later(self._linger_s, self._close)
+        else:
+            self._close()
+
+    def _cancel_release(self) -> None:
+        if self._release is not None:
+            self._release.cancel()
 
 
 class _Viewer:
