@@ -6,9 +6,11 @@ In order, and by turns: each is asked for in both ways. In the browser it is `te
 
 from __future__ import annotations
 
+import contextlib
 import json
 import re
 from collections.abc import Iterator
+from pathlib import Path
 
 import pytest
 
@@ -17,6 +19,7 @@ from cluster.control.store_requests import StoreWrite
 from demo.visitor import Refused, Visited, eventually
 from tests.scenarios.evidence import ask, tree_of
 from tests.scenarios.office import NAMES, Office
+from tests.store.failing import Failing, compiled
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(300)]
 SOON_S = 90.0
@@ -142,3 +145,24 @@ def test_over_the_api_a_live_node_is_removed_taken_back_and_leaves(office: Offic
     alone(office)
     by_command(gamma, "join", token(office, "again"), *links(office), "--import")
     together(office)
+
+
+def test_a_node_joins_although_a_member_writes_corosyncs_files_slowly(office: Office, tmp_path: Path) -> None:
+    """A member that reloads its old files does not know the new node, or does not have the new key."""
+    library = compiled(tmp_path)
+    # alpha's store is slow too, so that beta acknowledges each change before it is committed.
+    delays_ms = {("alpha", "store.db"): 50, ("beta", "/etc/corosync/"): 600}
+    with contextlib.ExitStack() as cleanup:
+        for (name, path), delay_ms in delays_ms.items():
+            disk = Failing(library, tmp_path / name, path=path)
+            office.stop(name)
+            office.start([name], disk.environment)
+            disk.slow_down(delay_ms)
+            cleanup.callback(disk.mend)
+        together(office)
+        logged = len((office.visit.state / "beta/node.log").read_text())
+        by_command(office["gamma"], "leave")
+        alone(office)
+        by_command(office["gamma"], "join", token(office, "slow"), *links(office), "--import")
+        together(office)
+    assert "it reads it again" not in (office.visit.state / "beta/node.log").read_text()[logged:]

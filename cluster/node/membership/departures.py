@@ -16,6 +16,7 @@ from cluster.membership.host import Host
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
 from cluster.node.lifecycle import NodeService
+from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 
 POLL_S = 0.2
@@ -37,6 +38,7 @@ class Departures(NodeService):
             gone, before = before - now, now
             if gone and now:
                 await self._until_left(gone)
+                await applied_everywhere(self._local_store.driver)  # a new key may be committed already
                 await self._reload(now)
                 await self._archive()
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import logging
 import secrets
 import socket
 import time
@@ -34,6 +35,7 @@ from cluster.node.options import Options
 from cluster.node.polling import until
 from cluster.node.status.board import Board
 from cluster.node.status.cluster_state import store_state
+from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import cleans, writes
 from cluster.replica.events import Declared
@@ -42,9 +44,10 @@ from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 
 BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
-SPREAD_TIMEOUT_S = 1.0
 VOTE_GONE_TIMEOUT_S = 10.0
 RELOAD_DUE_S = 5.0  # `departures.py` waits four seconds at most
+
+log = logging.getLogger(__name__)
 
 
 class NodeHost:
@@ -281,16 +284,9 @@ class NodeHost:
         await self._local_store.connection.engine.reload()
 
     async def _until_replicated(self) -> None:
-        """Waits up to a second until every member has the change on disk, because corosync reloads on all of them."""
-        replica = self._local_store.replica
-        index = replica.machine.log.commit.index
-        deadline = time.monotonic() + SPREAD_TIMEOUT_S
-        while time.monotonic() < deadline:
-            acked = replica.work.acked
-            if all(acked.get(node_id, 0) >= index for node_id in replica.members):
-                await asyncio.sleep(0.1)  # an acknowledged entry reaches the file once its commit arrives
-                return
-            await asyncio.sleep(0.02)
+        """corosync reloads on all members, and each reads its own file. A member that hangs does not block a change."""
+        if not await applied_everywhere(self._local_store.driver):
+            log.warning("Not every member has confirmed that it has the current corosync.conf.")
 
     async def refresh_certificate(self) -> str:
         files = first_start.node_files(self._local_store.tree, self.name, self.address, time.time(), renew=True)

@@ -28,12 +28,13 @@ from cluster.membership.keys import (
 )
 from cluster.membership.removal.tombstone import stone_path
 from cluster.node.engine.corosync_files import write_durably
+from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
 POLL_S = 0.5
-HEARD_S = 1.0  # from the acknowledgement until the commit, which installs the key, reaches all nodes
+HEARD_S = 1.0  # a member that is finishing a workflow installs the key at a later poll
 # How long to wait for quorum before trying the other key, and how long to keep each. The times differ so that two nodes
 # that alternate will meet.
 PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
@@ -94,7 +95,7 @@ class KeyRotation:
             await self._propose([*checks, Mkdir("priv", parents=True), *previous, *rotate])
         elif key is not None and active != digest_of(key).encode() and self._is_replicated():
             await asyncio.sleep(HEARD_S)
-            if not self._leads():
+            if not await applied_everywhere(self._local_store.driver) or not self._leads():
                 return
             await self._local_store.connection.engine.reload()
             await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode())])

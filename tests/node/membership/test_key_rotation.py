@@ -90,8 +90,9 @@ class LocalStore:
             machine=SimpleNamespace(log=log), work=SimpleNamespace(acked=acked),
         )  # fmt: skip
 
-    async def propose(self, operations: Any, user: str, door: str) -> None:
+    async def propose(self, operations: Any, user: str, door: str, timeout_s: float = 0) -> Any:
         self._office.commit(*operations)
+        return self.replica.machine.log.commit
 
     async def reload(self) -> None:
         self._office.reload()

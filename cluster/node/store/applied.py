@@ -1,0 +1,29 @@
+"""Waits until all members have applied what this node has committed, including their copies of corosync's files."""
+
+from __future__ import annotations
+
+import asyncio
+import time
+
+from cluster.errors import QuireError
+from cluster.node.store.driver import Driver
+
+TIMEOUT_S, POLL_S = 5.0, 0.02
+
+
+async def applied_everywhere(driver: Driver, timeout_s: float = TIMEOUT_S) -> bool:
+    """Returns False if a member has not confirmed it in time.
+
+    An acknowledgement only proves that an entry is in a member's log. But a member receives this empty command after
+    the acknowledgements that committed the earlier entries, so it has applied those before it acknowledges this one.
+    """
+    replica, end_s = driver.replica, time.monotonic() + timeout_s
+    try:
+        marker = await driver.propose((), user="root@pam", door="node", timeout_s=timeout_s)
+    except QuireError:
+        return False
+    while replica.writable and time.monotonic() < end_s:
+        if all(replica.work.acked.get(node_id, 0) >= marker.index for node_id in replica.members):
+            return True
+        await asyncio.sleep(POLL_S)
+    return False
