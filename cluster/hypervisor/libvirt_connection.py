@@ -184,7 +184,7 @@ def _error(lib: c.Libvirt) -> QuireError:
     if code == c.NO_DOMAIN:
         return NotFound("The VM is not running.")
     if code == c.OPERATION_TIMEOUT:
-        return Busy(f"The VM is busy with another operation: {reason}")
+        return Busy(f"The VM is busy with another operation: {reason}" if "state change lock" in reason else reason)
     if code == c.AGENT_UNRESPONSIVE:
         return Unavailable("QEMU guest agent is not running")
     return TaskFailed(reason)
