@@ -45,7 +45,7 @@ from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
 VOTE_GONE_TIMEOUT_S = 10.0
-RELOAD_DUE_S = 5.0  # `departures.py` waits four seconds at most
+RELOAD_DUE_S = 10.0  # `departures.py` waits nine seconds at most
 
 log = logging.getLogger(__name__)
 

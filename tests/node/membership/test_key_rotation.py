@@ -23,6 +23,7 @@ from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.membership.status_handlers import MembershipStatusHandlers
 from cluster.node.options import Options
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.phases import Phase
 from cluster.replica.tree import Tree
 from cluster.secret import Secret
 from tests.replica.trees import do
@@ -87,7 +88,7 @@ class LocalStore:
         acked = dict.fromkeys(members, 1) | dict.fromkeys(self._office.behind, 0)
         return SimpleNamespace(
             writable=self._office.writable, members=members, node_id=self._member.number,
-            machine=SimpleNamespace(log=log), work=SimpleNamespace(acked=acked),
+            machine=SimpleNamespace(log=log), work=SimpleNamespace(acked=acked), phase=Phase.ACTIVE,
         )  # fmt: skip
 
     async def propose(self, operations: Any, user: str, door: str, timeout_s: float = 0) -> Any:
