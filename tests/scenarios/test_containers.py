@@ -61,12 +61,15 @@ def has_multi_mount_protection(container: Container) -> bool:
     return any(each.info["name"] == f"kmmpd-{device}" for each in psutil.process_iter(["name"]))
 
 
+def console(hosts: Visit, vmid: int) -> socket.socket:
+    request = {"method": "console.open", "vmid": vmid, "text": True}
+    return BlockingClient(hosts["beta"].socket).line(request, timeout_s=30)
+
+
 def answers_at_console(hosts: Visit, vmid: int, then: bytes = b"") -> bool:
     """Through another node. What is typed before a shell listens is lost, and typed again."""
     heard = bytearray()
-    with BlockingClient(hosts["beta"].socket).line(
-        {"method": "console.open", "vmid": vmid, "text": True}, timeout_s=30
-    ) as line:
+    with console(hosts, vmid) as line:
         line.settimeout(1)
 
         def answers() -> bool:
@@ -146,10 +149,20 @@ def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(
 
 def test_closing_the_console_during_a_paste_does_not_stop_the_container(hosts: Visit, web: Container) -> None:
     web.make()
-    for _ in range(10):
+    for _ in range(5):
         assert answers_at_console(hosts, web.vmid, then=b"#\n" * 2000)
-    eventually("the console is released", lambda: not web.node.command("pgrep", "lxc-console").stdout, SOON_S)
+        eventually("the console is released", lambda: not web.node.command("pgrep", "lxc-console").stdout, SOON_S)
     assert answers_at_console(hosts, web.vmid) and runs_on(hosts, web.vmid) == ["alpha"]
+
+
+@pytest.mark.exhaustive
+def test_a_large_paste_arrives_at_the_console(hosts: Visit, web: Container) -> None:
+    assert answers_at_console(hosts, web.make().vmid)
+    with console(hosts, web.vmid) as line:
+        line.settimeout(SOON_S)
+        line.sendall(b"#\n" * 50_000 + b"echo end-$((1+1))\n")
+        with line.makefile("rb") as output:
+            assert any(b"end-2" in each for each in output)
 
 
 def test_its_bridge_and_mtu_change_while_it_runs_and_survive_its_own_reboot(hosts: Visit, web: Container) -> None:

@@ -16,14 +16,14 @@ from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.console_offers import Offer, Offers
 from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.shared_line import SharedLine
+from cluster.node.guests.shared_line import Pacing, SharedLine
 from cluster.node.guests.terminal_line import TerminalLine
 from cluster.node.peer_lines import ConsoleWanted, OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
 
 # LXC kills a container if the client of its console disconnects while input is in transit: the monitor frees the
-# terminal, then fails to read from it and leaves its main loop. LXC also refuses a new client until the last has gone.
-LXC_LINGER_S = 5.0
+# terminal, then fails to read from it and leaves its main loop. A backlog of input deadlocks it with the echo.
+LXC_PACING = Pacing(bytes_per_s=8192, linger_s=1.0)
 
 
 class Consoles:
@@ -72,19 +72,19 @@ class Consoles:
             opening = partial(self._containers.console, guest_id, mode)
             if mode == "shell":
                 return await opening()
-            return await self._share(self._folder / str(guest_id) / mode, opening, LXC_LINGER_S)
+            return await self._share(self._folder / str(guest_id) / mode, opening, LXC_PACING)
         device = serial_of(found.config.main, device) if text else screen_of(found.config.main)
         if guest_id not in await self._hypervisor.running():
             raise NotRunning(Message("VM {guest_id} not running", guest_id=guest_id))
         socket = self._folder / str(guest_id) / device
         if not text:
             return await self._hypervisor.console(guest_id, socket)
-        return await self._share(socket, partial(self._hypervisor.console, guest_id, socket))
+        return await self._share(socket, partial(self._hypervisor.console, guest_id, socket), Pacing())
 
-    async def _share(self, socket: Path, opening: Callable[[], Awaitable[Line]], linger_s: float = 0.0) -> Line:
+    async def _share(self, socket: Path, opening: Callable[[], Awaitable[Line]], pacing: Pacing) -> Line:
         async with self._opening:
             if socket not in self._shared:
-                self._shared[socket] = SharedLine(await opening(), lambda: self._forget(socket), linger_s)
+                self._shared[socket] = SharedLine(await opening(), lambda: self._forget(socket), pacing)
             return self._shared[socket].open()
 
     async def close(self) -> None:

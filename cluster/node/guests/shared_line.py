@@ -7,45 +7,57 @@ short stall. The port is released when the last one leaves.
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Callable
+import math
+import time
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
 
 from cluster.control.line import Line
 from cluster.deadline import time_limit
 
 WAITING_MAX = 64  # blocks for one viewer
 STALL_S = 5.0
-SHUTDOWN_LINGER_S = 1.0
+INPUT_BYTES = 128  # at a time, so that a paste ends when its viewer is dropped
+
+
+@dataclass(frozen=True)
+class Pacing:
+    bytes_per_s: float = math.inf  # of each viewer's input
+    linger_s: float = 0.0  # from the last input until the port may be released
 
 
 class SharedLine:
-    """With `linger_s`, the port is released only after it has been without viewers and output for that long."""
-
-    def __init__(self, line: Line, ended: Callable[[], None], linger_s: float = 0.0) -> None:
-        self._line, self._ended, self._linger_s = line, ended, linger_s
+    def __init__(self, line: Line, ended: Callable[[], None], pacing: Pacing) -> None:
+        self._line, self._ended, self._pacing = line, ended, pacing
         self._release: asyncio.TimerHandle | None = None
+        self._hold_until_s = 0.0
         self._viewers: set[_Viewer] = set()
         self._task = asyncio.create_task(self._run(), name="carry a serial port")
 
     def open(self) -> Line:
-        viewer = _Viewer(self._line, self._leave)
+        viewer = _Viewer(self._write, self._leave)
         self._viewers.add(viewer)
         self._cancel_release()
         return viewer
 
     async def shut_down(self) -> None:
         self._drop_viewers()
-        await asyncio.wait([self._task], timeout=SHUTDOWN_LINGER_S)
+        await asyncio.wait([self._task], timeout=self._pacing.linger_s)
         self._close()
 
     def _close(self) -> None:
         self._task.cancel()
         self._end()
 
+    async def _write(self, data: bytes) -> None:
+        self._hold_until_s = time.monotonic() + self._pacing.linger_s
+        await self._line.write(data)
+        await asyncio.sleep(len(data) / self._pacing.bytes_per_s)
+
     async def _run(self) -> None:
         while data := await self._line.read():
             for viewer in tuple(self._viewers):
                 await viewer.deliver(data)
-            self._release_if_unused()
         self._end()
 
     def _end(self) -> None:
@@ -60,14 +72,10 @@ class SharedLine:
 
     def _leave(self, viewer: _Viewer) -> None:
         self._viewers.discard(viewer)
-        self._release_if_unused()
-
-    def _release_if_unused(self) -> None:
         if self._viewers:
             return
-        self._cancel_release()
-        if self._linger_s:
-            self._release = asyncio.get_running_loop().call_later(self._linger_s, self._close)
+        if (wait_s := self._hold_until_s - time.monotonic()) > 0:
+            self._release = asyncio.get_running_loop().call_later(wait_s, self._close)
         else:
             self._close()
 
@@ -77,8 +85,8 @@ class SharedLine:
 
 
 class _Viewer:
-    def __init__(self, line: Line, leave: Callable[[_Viewer], None]) -> None:
-        self._line, self._leave = line, leave
+    def __init__(self, write: Callable[[bytes], Awaitable[None]], leave: Callable[[_Viewer], None]) -> None:
+        self._write, self._leave = write, leave
         self._queue: asyncio.Queue[bytes] = asyncio.Queue(WAITING_MAX)
         self._closed = asyncio.Event()
 
@@ -102,9 +110,10 @@ class _Viewer:
         return b"" if self._queue.empty() else self._queue.get_nowait()
 
     async def write(self, data: bytes) -> None:
-        if self._closed.is_set():
-            raise ConnectionResetError
-        await self._line.write(data)
+        for start in range(0, len(data) or 1, INPUT_BYTES):
+            if self._closed.is_set():
+                raise ConnectionResetError
+            await self._write(data[start : start + INPUT_BYTES])
 
     def close(self) -> None:
         if not self._closed.is_set():
