@@ -237,6 +237,8 @@ def test_scans_find_exports_shares_and_pools(node, nas):
 
     login = {"server": nas.address, "username": storages.SMB_USER, "password": storages.SMB_PASSWORD}
     assert scan("nfs", "path", server=nas.address) == [EXPORT]
+    # Samba starts its RPC helpers on demand, which takes the emulated NAS longer than a scan may last.
+    nas.run("smbclient", "--no-pass", "--list=127.0.0.1")
     assert scan("cifs", "share", **login) == ["vm disks"]
     assert (scan("zfs", "pool"), scan("lvmthin", "lv", vg="thin")) == (["tank"], ["thin"])
     assert "thin" in scan("lvm", "vg")
@@ -328,3 +330,4 @@ def test_every_storage_is_back_after_a_reboot(node):
     assert node.wait_until_booted() == "running", node.failed_units()
     for name in (*WITH_DISKS, "cephfs"):
         storages.await_active(node, name)
+    node.disconnect()  # the SSH connection is new since the reboot, and would count as a leak
