@@ -35,6 +35,7 @@ def ceph(node):
     node.set_clock()
     with running_ceph(f"{switch.NETWORKS['lan']}.1", msgr1=False) as ceph:
         storages.add(node, "krbd", **rbd_settings(ceph, krbd=1))
+        ceph.add_file_system()
         yield ceph
 
 
@@ -193,5 +194,4 @@ def test_a_container_on_rbd_does_not_start_while_another_client_has_it_mounted(n
 
 
 def test_cephfs_is_mounted_with_msgr2(node, ceph):
-    ceph.add_file_system()
     storages.add(node, "cephfs", **cephfs_settings(ceph))
