@@ -17,6 +17,7 @@ from cluster.errors import Busy, Unauthenticated
 WINDOW_S = 60
 REMEMBERED_MAX = 4096
 PURPOSE = b"quire peer request 1\n"
+NOT_PROVEN = "The asking node did not prove that it is a member of this cluster."  # other nodes match this text
 PROOF = re.compile(r"1:(?P<time_s>[0-9]{1,12}):(?P<nonce>[0-9a-f]{32}):(?P<mac>[0-9a-f]{64})")
 
 
@@ -70,4 +71,4 @@ def _mac(authkey: bytes, node_id: int, seconds: int, nonce: str, body: bytes) ->
 
 
 def _refusal() -> Unauthenticated:
-    return Unauthenticated("The asking node did not prove that it is a member of this cluster.")
+    return Unauthenticated(NOT_PROVEN)

@@ -11,7 +11,7 @@ from functools import partial
 
 from cluster.control.event_requests import PeerEvents
 from cluster.control.node_requests import Chunk, ForwardCall, ForwardedResponse, LocateNode, NodeLocation, PeerHistory
-from cluster.control.proof import ReplayCache, check_proof
+from cluster.control.proof import NOT_PROVEN, ReplayCache, check_proof
 from cluster.errors import NotInCluster, Unauthenticated
 from cluster.message import Message
 from cluster.node.access import require
@@ -62,7 +62,7 @@ class PeerHandlers:
             on_damage = partial(store.fail, damaged=True)
             self._transfers[proof] = await catch_up.serve(request.body, store.disk, store.replica.machine, on_damage)
         if (response := self._transfers.get(proof)) is None:
-            raise Unauthenticated("The asking node did not prove that it is a member of this cluster.")
+            raise Unauthenticated(NOT_PROVEN)
         end = request.offset + CHUNK_BYTES
         more = end if end < len(response) else None
         if more is None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import base64
 import time
 from collections.abc import Awaitable, Callable
@@ -12,8 +13,8 @@ from cluster import codec
 from cluster.control.line import Line
 from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
-from cluster.control.proof import proof
-from cluster.errors import InvalidInput
+from cluster.control.proof import NOT_PROVEN, proof
+from cluster.errors import InvalidInput, Unauthenticated
 from cluster.node.evacuation.messages import EvacuationCall
 from cluster.node.forwarding import CONNECT_S, Forwarding
 from cluster.node.migration.messages import Message
@@ -25,6 +26,7 @@ from cluster.node.updates.messages import DescribeUpdates
 
 ASKED_HEADER = "Quire-Asked"
 DEADLINE_S = 8.0
+KEY_CHANGE_S, RETRY_S = 3.0, 0.2
 
 
 class ConsoleWanted(msgspec.Struct, frozen=True, tag="console"):
@@ -60,8 +62,19 @@ class PeerLines:
         self._forwarding, self._node_id, self._key = forwarding, node_id, key
 
     async def open(self, node: str, wanted: Wanted) -> Line:
-        """Raises PeerError, and what the other node has raised."""
-        return await self._forwarding.pinned(self._forwarding.locate(node), lambda said: self._open(said, wanted))
+        """Raises PeerError, and what the other node has raised.
+
+        The nodes install a rotated key at slightly different times, so a refused proof is retried. That is safe: the
+        other node checks the proof before it reads the request."""
+        target, end_s = self._forwarding.locate(node), None
+        while True:
+            try:
+                return await self._forwarding.pinned(target, lambda said: self._open(said, wanted))
+            except Unauthenticated as error:
+                end_s = end_s or time.monotonic() + KEY_CHANGE_S
+                if error.message != NOT_PROVEN or time.monotonic() > end_s:
+                    raise
+            await asyncio.sleep(RETRY_S)
 
     async def _open(self, said: Announcement, wanted: Wanted) -> Line:
         body = codec.to_json(wanted)
