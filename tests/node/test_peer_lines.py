@@ -1,3 +1,5 @@
+"""Retries of a request that another node refuses."""
+
 from types import SimpleNamespace
 from unittest.mock import AsyncMock
 
