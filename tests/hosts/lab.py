@@ -18,6 +18,11 @@ from tests.places import on_the_machines_network
 NUMBERS = {"alpha": 1, "beta": 2, "gamma": 3, "nas": 9}
 EXPORT = "/srv/nfs"
 UPDATED = "-updated"
+# Quire's KVM check gets one CPU second. In real time, an emulated host can need more than that just to start QEMU.
+PATIENT_PRLIMIT = """#!/bin/sh
+if [ "$1" = --cpu=1 ]; then shift; set -- --cpu=10 "$@"; fi
+exec /usr/bin/prlimit.real "$@"
+"""
 
 both_releases = pytest.mark.parametrize("release", [13, 12], ids="debian{}".format)
 
@@ -109,7 +114,10 @@ class Lab:
             host.wait_for_api()
 
         host.realtime = True
-        return self.restore_nodes("node-realtime", [host], reboot)[0]
+        self.restore_nodes("node-realtime", [host], reboot)
+        wrap = "cd /usr/bin; cp prlimit prlimit.real; cat >prlimit.new; chmod +x prlimit.new; mv prlimit.new prlimit"
+        host.run("sh", "-ec", wrap, stdin=PATIENT_PRLIMIT.encode())
+        return host
 
     def cluster_with_nas(self):
         """Three nodes that have the storage `nas`, and the NAS."""
@@ -144,8 +152,7 @@ class Lab:
         api = nodes[0].api
         api.post("/storage", storage="nas", type="nfs", server=nas.address, export=EXPORT, content="images,rootdir")
         for node in nodes:
-            path = f"/nodes/{node.name}/storage/nas/status"
-            wait_for(f"the NAS is active on {node.name}", lambda node=node, path=path: node.api.get(path)["active"])
+            node.wait_for_storage("nas")
         return nas
 
     def restore_nodes(self, state, nodes, prepare, others=()):

@@ -17,6 +17,7 @@ def boot(node, kernel_options="", **entered):
     fields = {field.name: field for field in create_vm.CREATE.fields}
     defaults = {name: fields[name].value or fields[name].choices[0][0] for name in ("ostype", "cores", "cpu")}
     values = {"storage": "local", "net0": "vmbr1", "size": "1", "memory": MEMORY_MIB, "start": 1}
+    node.wait_for_storage("local")  # its check can time out while the host receives the image
     node.task("/qemu", vmid=100, **create_vm.settings(defaults | values | entered))
     assert node.uses_kvm(100)
     wait_for("Linux has booted", lambda: inside(node, "uname") == "Linux")
