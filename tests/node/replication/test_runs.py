@@ -25,7 +25,7 @@ pytestmark = pytest.mark.slow
 
 STEPS = ["alpha asks ReceiveCopy", "alpha before propose", "alpha after propose"]
 if EXHAUSTIVE:
-    STEPS += ["alpha asks PrepareCopy", "alpha asks CopyDigests", "beta asks Pull", "alpha asks SettleCopy"]
+    STEPS += ["alpha asks PrepareCopy", "alpha asks CopyDigests", "beta receives", "alpha asks SettleCopy"]
 
 
 @pytest.fixture
@@ -92,6 +92,9 @@ async def test_whenever_the_source_dies_all_disks_are_of_one_run(hall: CopyHall,
     old = [hall.disk("alpha", file).read_bytes() for file in files]
     new = [write(hall.disk("alpha", file), 9, b"newer") for file in files]
     hall.at_step = lambda name: hall.alpha.die() if name == step else None
+    transfers = hall.copiers["beta"].transfers
+    receive = transfers.receive
+    transfers.receive = lambda *arguments: hall.beta.step("receives") or receive(*arguments)
     hall.now_s += 1800
     await hall.copiers["alpha"].look()
     is_new = replica_times(hall.store.tree, 100) != {"beta": first_s}
