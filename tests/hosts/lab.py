@@ -152,7 +152,8 @@ class Lab:
         api = nodes[0].api
         api.post("/storage", storage="nas", type="nfs", server=nas.address, export=EXPORT, content="images,rootdir")
         for node in nodes:
-            node.wait_for_storage("nas")
+            path = f"/nodes/{node.name}/storage/nas/status"
+            wait_for(f"the NAS is active on {node.name}", lambda node=node, path=path: node.api.get(path)["active"])
         return nas
 
     def restore_nodes(self, state, nodes, prepare, others=()):

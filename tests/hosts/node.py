@@ -44,10 +44,6 @@ class Node(Host):
     def wait_for_api(self):
         wait_for(f"the API of {self.name} answers", lambda: self.api.get("/cluster/status"))
 
-    def wait_for_storage(self, storage):
-        path = f"/nodes/{self.name}/storage/{storage}/status"
-        wait_for(f"{storage} is active on {self.name}", lambda: self.api.get(path)["active"])
-
     def finish(self, upid):
         """Wait for a task, which must end with OK, and return its log."""
         node = upid.split(":")[1]

@@ -3,6 +3,7 @@
 from datacenter.guest_forms import create_vm
 from lab import minimal_linux
 from lab.cloud_image import cloud_image
+from tests.hosts import storages
 from tests.hosts.node import wait_for
 from tests.places import on_the_machines_network
 
@@ -17,7 +18,7 @@ def boot(node, kernel_options="", **entered):
     fields = {field.name: field for field in create_vm.CREATE.fields}
     defaults = {name: fields[name].value or fields[name].choices[0][0] for name in ("ostype", "cores", "cpu")}
     values = {"storage": "local", "net0": "vmbr1", "size": "1", "memory": MEMORY_MIB, "start": 1}
-    node.wait_for_storage("local")  # its check can time out while the host receives the image
+    storages.await_active(node, "local")  # its check can time out while the host receives the image
     node.task("/qemu", vmid=100, **create_vm.settings(defaults | values | entered))
     assert node.uses_kvm(100)
     wait_for("Linux has booted", lambda: inside(node, "uname") == "Linux")
