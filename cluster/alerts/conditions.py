@@ -33,6 +33,7 @@ KINDS = {
     "replication-failed": Message("Replication failed"),
     "ha-failed": Message("HA guest not running"),
     "ha-unprotected": Message("HA failover not possible"),
+    "guest-stray": Message("Guest on the wrong node"),
     "update-failed": Message("Rolling update stopped"),
     "renewal-failed": Message("Certificate renewal failed"),
 }

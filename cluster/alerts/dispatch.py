@@ -1,7 +1,10 @@
 """Decides which node sends which notification, and when. Pure.
 
-The lowest node ID of the quorate view sends. Every node keeps a mark for each condition: `raised`, `over`, or
-`sending-…`, which makes a node that takes over wait before it sends again. A partition without quorum sends nothing.
+One node of each partition sends. Every node keeps a mark for each condition: `raised`, `over`, or `sending-…`, which
+makes a node that takes over wait before it sends again.
+
+Without quorum, nothing is reported as resolved, because the problem may only be out of sight. Retries have no limit
+then, because the outage may also have cut the route to the targets.
 """
 
 from __future__ import annotations
@@ -12,6 +15,7 @@ from dataclasses import dataclass
 import msgspec
 
 from cluster.alerts.condition import Condition
+from cluster.alerts.conditions import KINDS
 
 HOLD_S = 4.0  # how long a condition must last, or be gone, to count
 CLAIM_S = 30.0  # how long to wait for another node that is sending
@@ -52,6 +56,7 @@ class Dispatcher:
 
     def __init__(self, marked: Callable[[Mark], None]) -> None:
         self._marked = marked
+        self.has_quorum = True
         self.current: dict[str, Alert] = {}
         self.marks: dict[str, Mark] = {}
         self._known: dict[str, Condition] = {}  # raised conditions, for the text of their resolution
@@ -81,7 +86,10 @@ class Dispatcher:
         wanted += [
             Send("over", self._condition(key), self.marks[key].time_s)
             for key, mark in self.marks.items()
-            if key not in self.current and mark.word in ("raised", "sending-over")
+            if self.has_quorum
+            and key not in self.current
+            and key not in active
+            and mark.word in ("raised", "sending-over")
         ]
         found = [one for one in wanted if self._is_due(one, now_s) and not quiet(one.condition)]
         for one in found:
@@ -94,7 +102,7 @@ class Dispatcher:
         key = sent.condition.key
         self._under_way.discard(key)
         tries = self._tries.get(key, (0, 0.0))[0] + 1
-        if arrived or tries >= TRIES_MAX:
+        if arrived or (tries >= TRIES_MAX and self.has_quorum):
             self._tries.pop(key, None)
             self._mark(key, sent.word, now_s)
             return True
@@ -139,7 +147,9 @@ class Dispatcher:
         if known is not None:
             return known
         kind, _, about = key.partition("/")
-        return Condition(key, kind, about.partition("/")[0], f"{kind} {about}", once=kind == "task-failed")
+        return Condition(
+            key, kind, about.partition("/")[0], f"{KINDS.get(kind, kind)}: {about}", once=kind == "task-failed"
+        )
 
     def _mark(self, key: str, word: str, now_s: float) -> None:
         mark = Mark(key, word, now_s)
@@ -149,4 +159,4 @@ class Dispatcher:
 
 
 def backoff_s(tries: int) -> float:
-    return float(min(BACKOFF_FIRST_S * 2 ** (tries - 1), BACKOFF_MAX_S))
+    return float(min(BACKOFF_FIRST_S * 2 ** (min(tries, TRIES_MAX) - 1), BACKOFF_MAX_S))

@@ -19,7 +19,8 @@ from cluster.message import Message
 
 PATH, SECRETS = "alerts.cfg", "priv/alerts.cfg"
 SECTIONS_MAX = 200
-TARGETS = ("smtp", "webhook", "ntfy", "gotify")
+HEARTBEAT = "heartbeat"
+TARGETS = ("smtp", "webhook", "ntfy", "gotify", HEARTBEAT)
 SMTP_MODES = ("insecure", "starttls", "tls")
 KEYS: dict[str, tuple[str, ...]] = {
     "rule": ("disable", "threshold"),
@@ -28,6 +29,7 @@ KEYS: dict[str, tuple[str, ...]] = {
     "webhook": ("url", "template", "comment", "disable", "local"),
     "ntfy": ("url", "comment", "disable", "local"),
     "gotify": ("url", "comment", "disable", "local"),
+    HEARTBEAT: ("url", "comment", "disable", "local"),
 }
 NEEDED = {
     "silence": ("until",),
@@ -35,6 +37,7 @@ NEEDED = {
     "webhook": ("url",),
     "ntfy": ("url",),
     "gotify": ("url",),
+    HEARTBEAT: ("url",),
 }
 TEMPLATE = '{"title": "{{ title }}", "text": "{{ text }}", "kind": "{{ kind }}", "node": "{{ node }}"}'
 VALUES = ("title", "text", "kind", "node", "cluster", "word")
@@ -50,7 +53,8 @@ class Settings:
 
     @property
     def targets(self) -> tuple[Section, ...]:
-        return tuple(one for one in self.sections if one.kind in TARGETS)
+        """Those that receive notifications."""
+        return tuple(one for one in self.sections if one.kind in TARGETS and one.kind != HEARTBEAT)
 
     @property
     def thresholds(self) -> dict[str, float]:

@@ -34,7 +34,11 @@ def _lines(active: list[dict[str, Any]]) -> Iterator[str]:
 @COMMANDS.add(
     "alerts test",
     "Send a test notification and show the target's response.",
-    argument("type", "Target type: smtp, webhook, ntfy or gotify", choices=("smtp", "webhook", "ntfy", "gotify")),
+    argument(
+        "type",
+        "Target type: smtp, webhook, ntfy, gotify or heartbeat",
+        choices=("smtp", "webhook", "ntfy", "gotify", "heartbeat"),
+    ),
     argument("id", "Target name"),
     DRY_RUN,
     failed=1,

@@ -135,6 +135,12 @@ class Guests(Request[list[GuestStatus]], tag="guests"):
     user: str = "root@pam"
 
 
+class StartableGuests(Request[list[GuestStatus]], tag="guest.startable"):
+    """This node's stopped guests that can start without quorum, and that `user` may audit."""
+
+    user: str
+
+
 class GuestInventory(Request[list[InventoryRow]], tag="guest.inventory"):
     """The guests that `user` may audit, without status and usage. With `vmid`, only that guest."""
 

@@ -26,9 +26,15 @@ KINDS = (
     ("replication-failed", _("Replication failed"), ""), ("ha-failed", _("HA guest not running"), ""),
     ("ha-unprotected", _("HA failover not possible"), ""), ("storage-full", _("Storage filling up"), "90"),
     ("storage-health", _("Storage degraded"), ""), ("update-failed", _("Rolling update stopped"), ""),
-    ("renewal-failed", _("Certificate renewal failed"), ""),
+    ("renewal-failed", _("Certificate renewal failed"), ""), ("guest-stray", _("Guest on the wrong node"), ""),
 )  # fmt: skip
-TYPES = {"smtp": _("SMTP"), "webhook": _("Webhook"), "ntfy": _("ntfy"), "gotify": _("Gotify")}
+TYPES = {
+    "smtp": _("SMTP"),
+    "webhook": _("Webhook"),
+    "ntfy": _("ntfy"),
+    "gotify": _("Gotify"),
+    "heartbeat": _("Heartbeat"),
+}
 LABELS = {name: label for name, label, _threshold in KINDS}
 # The unit of each threshold, and the label of its field.
 THRESHOLDS = {
@@ -52,7 +58,7 @@ def _may(own: Own, _row: Values) -> bool:
 async def current(request: Any) -> list[dict[str, Any]]:
     rows = await internal_call.ask(request, "GET", "/cluster/alerts/current")
     words = {(0, 0): _("Pending"), (0, 1): _("Silenced"), (1, 0): _("Sent"), (1, 1): _("Sent, now silenced")}
-    if rows and not any(target["on"] for target in await targets(request)):
+    if rows and not any(target["on"] and target["type"] != "heartbeat" for target in await targets(request)):
         words = dict.fromkeys(words, _("No notification targets"))
     return [
         {
@@ -87,7 +93,7 @@ async def rules(request: Any) -> list[dict[str, Any]]:
 
 
 async def targets(request: Any) -> list[dict[str, Any]]:
-    rows = await _of(request, "smtp", "webhook", "ntfy", "gotify")
+    rows = await _of(request, *TYPES)
     return [
         {
             **row,
@@ -136,6 +142,7 @@ def _fields(kind: str) -> tuple[Field, ...]:
         hint = {
             "ntfy": _("Include the topic. Example: https://ntfy.example/alerts"),
             "gotify": _("The server URL, without /message."),
+            "heartbeat": _("Called every minute while the cluster has quorum. It receives no alerts."),
         }.get(kind, "")
         own = (Field("url", _("URL"), hint=hint), secret)
     if kind == "webhook":
@@ -248,8 +255,9 @@ TARGETS = Sheet(
         _add("webhook", _("Add webhook target")),
         _add("ntfy", _("Add ntfy target")),
         _add("gotify", _("Add Gotify target")),
+        _add("heartbeat", _("Add heartbeat")),
     ),
-    (_TEST, *(_edit(kind) for kind in ("smtp", "webhook", "ntfy", "gotify")), _REMOVE),
+    (_TEST, *(_edit(kind) for kind in TYPES), _REMOVE),
 )
 SILENCES = Sheet(
     "silences", _("Silences"), "paused",

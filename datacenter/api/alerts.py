@@ -19,7 +19,7 @@ Kind = Literal[
     "witness-gone", "task-failed", "configuration", "backup-failed", "backup-unproven", "replication-failed",
     "ha-failed", "ha-unprotected", "storage-full", "storage-health", "update-failed", "renewal-failed",
 ]  # fmt: skip
-Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "silence"]
+Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "heartbeat", "silence"]
 Id = Annotated[
     str,
     Meta(

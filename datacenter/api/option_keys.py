@@ -197,6 +197,7 @@ OPTIONS = {
         },
     ),
     "migration_unsecure": Option(_("0 or 1"), FLAG),
+    "onboot-quorum-wait": Option(_("a number of seconds, or forever"), _fits(r"[0-9]{1,6}|(?i:forever)")),
     "setup-checklist": Option(_("0 or 1"), FLAG),
 }
 FOR_EVERYBODY = ("console", "tag-style")

@@ -13,6 +13,7 @@ urlpatterns = [
     path("datacenter/machines/<str:name>", views.sheet_page, name="machines-sheet"),
     path("datacenter/machines/<str:name>/<str:act>", views.dialog),
     path("menus/guests/<int:vmid>", guest_page.menu, name="guest-menu"),
+    path("machines/startable", views.startable, name="startable-guests"),
     path("machines/migration-plan", migration.plan, name="migration-plan"),
     path("machines/<int:vmid>", guest_page.guest_page, name="machine"),
     path("machines/<int:vmid>/screenshot", guest_page.screenshot, name="machine-screenshot"),

@@ -10,10 +10,12 @@ from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
+from cluster.control.guest_requests import StartableGuests
+from datacenter import gateway
 from datacenter.machines import table
 from datacenter.machines.adoption import UNMANAGED
 from datacenter.machines.trash import TRASH
-from datacenter.pages import load_picture, show
+from datacenter.pages import fragment, load_picture, show
 from datacenter.session.page import page
 from datacenter.sheets import views as sheets
 from datacenter.sheets.own import Own
@@ -21,6 +23,7 @@ from datacenter.sheets.tab import Room
 
 ROOM = Room("machines", _("Guests"), "machines-sheet", {each.name: each for each in (TRASH, UNMANAGED)})
 MOVED = {"machines": "machines", "maintenance": "cluster"}  # former subpage: URL name
+STARTABLE_SHOWN = 8
 
 
 @require_GET
@@ -54,3 +57,12 @@ async def sheet_page(request: Any, name: str) -> HttpResponse:
 @page
 async def dialog(request: Any, name: str, act: str) -> HttpResponse:
     return await ROOM.act(request, name, act)
+
+
+@require_GET
+@page
+async def startable(request: Any) -> HttpResponse:
+    """For the read-only banner. It is fetched separately, because the pushed banner is the same for all users."""
+    guests = await gateway.call(StartableGuests(request.quire_user.username))
+    more = len(guests[STARTABLE_SHOWN:])
+    return fragment(request, "machines/_startable.html", guests=guests[:STARTABLE_SHOWN], more=more)

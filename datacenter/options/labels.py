@@ -134,6 +134,12 @@ APPLIED: dict[str, Input | Structured] = {
         _("Enter a whole number of at least 1."),
         "number",
     ),
+    "onboot-quorum-wait": Input(
+        _("Wait for quorum at boot (s)"),
+        "60",
+        _("Guests that cannot run on another node then start without quorum. Enter forever to disable that."),
+        _("Enter a number of seconds, or forever."),
+    ),
     "setup-checklist": Input(_("Show setup checklist"), _("Yes")),
     "description": Input(_("Notes"), kind="area"),
 }

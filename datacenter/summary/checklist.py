@@ -17,7 +17,7 @@ from datacenter.summary.facts import Facts
 
 OPTION = "setup-checklist"
 DEFAULT_STORAGE = "local"
-NO_TARGETS = ("rule", "silence")  # the other types of alert settings are notification targets
+NO_TARGETS = ("rule", "silence", "heartbeat")  # the other types of alert settings are notification targets
 
 
 @dataclass(frozen=True, slots=True)

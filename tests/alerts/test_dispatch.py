@@ -136,3 +136,20 @@ def test_what_was_told_long_ago_is_forgotten_before_what_still_counts() -> None:
         here.turn(GONE, Condition(f"task-failed/{number}", "task-failed", "alpha", "It failed.", once=True))
     assert [sent for sent in here.sent if sent[2] == GONE.key] == [("alpha", "raised", GONE.key)]
     assert all(len(node._known) <= MARKS_MAX + CURRENT_MAX for node in here.nodes.values())
+
+
+def test_without_quorum_retries_continue_and_nothing_is_resolved() -> None:
+    here = Cluster("alpha")
+    here.nodes["alpha"].has_quorum = here.works = False
+    here.turn(GONE, seconds=3600)
+    here.works = True
+    assert [each.word for each in here.turn(GONE, seconds=600) + here.turn(seconds=60)] == ["raised"]
+    here.nodes["alpha"].has_quorum = True
+    assert [each.word for each in here.turn()] == ["over"]
+
+
+def test_a_lasting_problem_of_another_partition_is_not_resolved_when_the_partitions_merge() -> None:
+    here, there = Cluster("alpha"), Cluster("beta")
+    there.turn(GONE, seconds=10)
+    here.nodes["alpha"].hear(there.nodes["beta"].marks.values())
+    assert here.turn(GONE, seconds=60) == []

@@ -87,6 +87,10 @@ def _sentences(votes: int, configured: int, quorum: Quorum, needed: int, absent:
     )
     if present * 2 <= configured:
         yield Message("The configuration stays read-only, because changes need a majority of the configured votes.")
+        if present >= needed:
+            yield Message(
+                "This node can then start its guests, except HA guests. Guests that wait to start at boot will start."
+            )
     if len(absent) == 1:
         yield Message("This is only safe if {name} is powered off.", name=absent[0].node)
     elif absent:

@@ -19,7 +19,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from cluster.alerts.notification import shortened
-from cluster.alerts.settings import TEMPLATE, fill, recipients
+from cluster.alerts.settings import HEARTBEAT, NEEDED, TEMPLATE, fill, recipients
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.outgoing.connection import TIMEOUT_S, Resolve, open_line
@@ -53,6 +53,8 @@ class Delivery:
 
 def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve = socket.getaddrinfo) -> Delivery:
     """Never raises."""
+    if missing := [key for key in NEEDED[target.kind] if key not in target.properties]:  # in a hand-edited file
+        return Delivery(False, Message("{target} lacks the setting {key}.", target=target.name, key=missing[0]))
     try:
         send = _smtp if target.kind == "smtp" else _http
         return send(target, secret, values, resolve)
@@ -121,7 +123,8 @@ def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         path = parts.path.rstrip("/") + "/message"
     try:
         line.sock = open_line(line.host, line.port, target.is_on("local"), secure, resolve)
-        line.request("POST", path, body, {"Host": parts.netloc, "Content-Type": "application/json", **headers})
+        method = "GET" if target.kind == HEARTBEAT else "POST"
+        line.request(method, path, body, {"Host": parts.netloc, "Content-Type": "application/json", **headers})
         answer = line.getresponse()
         text = _plain(answer.read(ANSWER_BYTES_MAX).decode(errors="replace"))
         for hidden in filter(None, (secret, parts.path.strip("/"), *parts.query.split("&"))):
@@ -133,11 +136,12 @@ def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
 
 
 def _message(target: Section, secret: str, values: Mapping[str, str]) -> tuple[dict[str, str], bytes]:
-    headers: dict[str, str] = {}
+    bearer = {"Authorization": f"Bearer {secret}"} if secret else {}
     content: dict[str, Any]
+    if target.kind == HEARTBEAT:
+        return bearer, b""
     if target.kind == "webhook":
-        headers = {"Authorization": f"Bearer {secret}"} if secret else {}
-        return headers, fill(target.properties.get("template") or TEMPLATE, values).encode()
+        return bearer, fill(target.properties.get("template") or TEMPLATE, values).encode()
     if target.kind == "gotify":
         content = {
             "title": values["title"],
@@ -148,7 +152,7 @@ def _message(target: Section, secret: str, values: Mapping[str, str]) -> tuple[d
     title, link = values["title"].encode("ascii", "replace").decode(), values.get("link", "")
     headers = {"Title": title, "Content-Type": "text/plain; charset=utf-8"} | ({"Click": link} if link else {})
     text = shortened(values["text"], link, NTFY_BYTES_MAX)
-    return headers | ({"Authorization": f"Bearer {secret}"} if secret else {}), text
+    return headers | bearer, text
 
 
 def _plain(text: str) -> str:

@@ -18,6 +18,7 @@ from cluster.alerts.link_conditions import folded
 from cluster.alerts.notification import Notification, grouped
 from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
+from cluster.alerts.sender import Sender, has_quorum
 from cluster.control.alert_requests import AlertOverview
 from cluster.errors import Forbidden, InvalidInput, NotFound, wrong_field
 from cluster.events.recorded import Recorded
@@ -52,7 +53,9 @@ class Passing:
 
 class Alerting(NodeService):
     """`news` is called when `current` changes. `sources` return the conditions of other services, with kinds from
-    `conditions.KINDS`; they are called every second, and must not block."""
+    `conditions.KINDS`; they are called every second, and must not block.
+
+    A node with a `removal` notice sends nothing."""
 
     def __init__(
         self,
@@ -64,6 +67,7 @@ class Alerting(NodeService):
         certificate_ends_s: Callable[[], float | None],
         record: Callable[[Recorded], None],
         news: Callable[[], None],
+        removal: Callable[[], str],
         sources: Sequence[Callable[[], Iterable[Condition]]] = (),
     ) -> None:
         self._options, self._local_store, self._multicast, self._state = options, local_store, say, state
@@ -75,7 +79,7 @@ class Alerting(NodeService):
         self._own: tuple[Condition, ...] = ()
         self._of_peers: dict[int, tuple[Condition, ...]] = {}
         self._passing: list[Passing] = []
-        self._outage = QuorumOutage()
+        self._outage, self._sender, self._removal = QuorumOutage(), Sender(), removal
         self.sources = sources
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
@@ -89,11 +93,7 @@ class Alerting(NodeService):
     @property
     def leads(self) -> bool:
         state = self._state()
-        if state is None or (state.in_cluster and (state.quorum is None or not state.quorum.quorate)):
-            return False
-        online = [node.node_id for node in state.nodes if node.online]
-        own = state.node(state.local_node)
-        return own is not None and own.node_id == min(online, default=own.node_id)
+        return state is not None and self._sender.is_local(state, time.monotonic()) and not self._removal()
 
     # --- looking ----------------------------------------------------------------------------------------------------
 
@@ -121,7 +121,12 @@ class Alerting(NodeService):
             return
         facts = replace(self._facts, now_s=now_s, of_services=tuple(one for each in self.sources for one in each()))
         own = conditions.conditions(state, facts, current.thresholds, {one.key for one in self._own})
-        if outage := self._outage.update(self._options.name, any(one.kind == "quorum-lost" for one in own), now_s):
+        self.dispatcher.has_quorum, name = has_quorum(state), self._options.name
+        is_lost, is_sent = (
+            any(one.kind == "quorum-lost" for one in own),
+            not self.dispatcher.unsent(f"quorum-lost/{name}"),
+        )
+        if outage := self._outage.update(name, is_lost, now_s, is_sent=is_sent):
             self._pass(outage)
         self._passing = [one for one in self._passing if one.until_s > now_s]
         own = tuple(one for one in (*own, *(each.condition for each in self._passing)) if not current.is_off(one.kind))

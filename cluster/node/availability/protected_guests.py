@@ -58,6 +58,8 @@ class ProtectedGuests:
             if isinstance(request, RemoveNode | Rename):
                 if isinstance(request, Rename) or not request.evacuate:
                     self._check_node(request.node)
+            elif isinstance(request, requests.EndGuest) and not self._guest_files.is_here(request.vmid):
+                pass  # the handler stops a stray copy, and refuses anything else
             elif (sid := self._files.sid(request.vmid)) in self._files.resources:
                 self._guest_files.here(request.vmid)
                 return await self._of_resource(request, sid or "", lambda: handler(request))

@@ -25,6 +25,7 @@ from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import Guard, unguarded
 from cluster.node.guests.provisioning import Provisioning
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tasks import Task
 
 
@@ -47,11 +48,12 @@ class Containers:
         room: Room,
         bring: Callable[[Task, str], Awaitable[None]],
         folder: Path,
+        rule: StartRule,
         guard: Guard = unguarded,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         hooks = Hooks(files, disks, folder.with_suffix(".container-hooks"), host.running)
-        self.host, self.power = host, ContainerPower(files, operations, host, disks, guard, vlans, hooks)
+        self.host, self.power = host, ContainerPower(files, operations, host, disks, rule, guard, vlans, hooks)
         self.volumes = ContainerVolumes(files, operations, self.power, disks)
         parts = (files, operations, self.power, self.volumes, disks)
         self.settings, self.snapshots = ContainerSettings(*parts), ContainerSnapshots(*parts)

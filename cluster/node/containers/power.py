@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from cluster.errors import Conflict, TaskFailed
+from cluster.errors import Conflict, NoQuorum, TaskFailed
 from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.properties import is_true, parse_properties
@@ -18,6 +18,7 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.power import GONE_S, Guard, down_s
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tasks import Task, Work
 
 
@@ -28,12 +29,13 @@ class ContainerPower:
         operations: Operations,
         host: ContainerHost,
         disks: Disks,
+        rule: StartRule,
         guard: Guard,
         vlans: VlanBridges,
         hooks: Hooks,
     ) -> None:
         self._files, self._operations, self.host, self._disks = files, operations, host, disks
-        self._guard, self._vlans, self.hooks = guard, vlans, hooks
+        self._rule, self._guard, self._vlans, self.hooks = rule, guard, vlans, hooks
         self._starting: set[int] = set()
 
     async def start(self, guest_id: int, user: str) -> str:
@@ -54,6 +56,8 @@ class ContainerPower:
         """`how`: stop, shutdown or reboot."""
 
         async def work(task: Task) -> None:
+            if how == "reboot":
+                await self._rule.check(guest_id)
             if how == "stop":
                 async with self.hooks.stopping(task, guest_id):
                     await self.power_off(guest_id)
@@ -64,11 +68,18 @@ class ContainerPower:
 
         return await self._of_running(f"vz{how}", guest_id, user, work, skip_lock and how != "reboot")
 
+    def stop_stray(self, guest_id: int, user: str) -> str:
+        return self._operations.tasks.start("vzstop", str(guest_id), user, lambda _task: self.power_off(guest_id))
+
     async def pause(self, guest_id: int, user: str) -> str:
         return await self._of_running("vzsuspend", guest_id, user, lambda task: self.host.pause(guest_id))
 
     async def resume(self, guest_id: int, user: str) -> str:
-        return await self._of_running("vzresume", guest_id, user, lambda task: self.host.resume(guest_id))
+        return await self._of_running("vzresume", guest_id, user, lambda task: self._resume(guest_id))
+
+    async def _resume(self, guest_id: int) -> None:
+        await self._rule.check(guest_id)
+        await self.host.resume(guest_id)
 
     async def is_up(self, guest_id: int) -> bool:
         return guest_id in self._starting or guest_id in await self.host.running()
@@ -80,7 +91,7 @@ class ContainerPower:
                 raise Conflict(Message("you can't start a CT if it's a template"))
             changes.apply_pending(config)
 
-        await self.launch(task, guest_id, lambda: self._files.change(guest_id, begin, task.user))
+        await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin))
 
     async def launch(self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None) -> None:
         """Start a container from its current config, even if it is locked."""
@@ -136,7 +147,14 @@ class ContainerPower:
     async def _shut_down(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         run = (await self.host.running()).get(guest_id)
         if run is Run.PAUSED:
-            await self.host.resume(guest_id)
+            try:
+                await self._resume(guest_id)
+            except NoQuorum:
+                if not force:
+                    raise
+                task.log("The paused container cannot be resumed without quorum. Stopping it.")
+                await self.power_off(guest_id)
+                return
         if run is not None:
             await self.host.shut_down(guest_id)
         if await self.host.ended(guest_id, wait_s):

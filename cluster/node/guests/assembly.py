@@ -44,6 +44,8 @@ from cluster.node.guests.readiness import Readiness
 from cluster.node.guests.recovery import Recovery
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.guests.start_rule import StartRule
+from cluster.node.guests.strays import Strays
 from cluster.node.guests.tasks import GuestTasks
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.guests.watch import GuestWatch
@@ -60,6 +62,7 @@ from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.quorum import StoreQuorum
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.bandwidth import BandwidthLimits
 
@@ -94,6 +97,7 @@ class Guests(NodeService):
         guard: Guard,
         is_protected: Callable[[int], bool],
         endpoint: Endpoint,
+        quorum: StoreQuorum,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
@@ -107,7 +111,8 @@ class Guests(NodeService):
         )
         self._cpus = CpuWatch(files, hypervisor, is_protected, self.watcher.show_unsupported)
         self._publish = say
-        self._is_ready = lambda: local_store.is_open and local_store.replica.writable
+        self._is_ready = quorum.is_present
+        self.start_rule = rule = StartRule(files, quorum, storages.all, is_protected)
         limits = BandwidthLimits(lambda path: store.tree.read(path), rights.may)
         self.disks = disks = Disks(
             volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
@@ -120,9 +125,9 @@ class Guests(NodeService):
             downloads, volumes, lambda: (one for one in storages.all() if storages.room(one.name)), peer_images
         )
         live_copies = LiveCopies(files, hypervisor, disks, container_host)
-        self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, self._is_ready)
+        self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, rule)
         self.vlans = vlans
-        self.power = PowerControl(files, operations, hypervisor, disks, folder, room, guard, self.vlans)
+        self.power = PowerControl(files, operations, hypervisor, disks, folder, rule, room, guard, self.vlans)
         self.settings = Settings(
             files, operations, hypervisor, disks, live_copies, os.urandom, self.power.devices, self.vlans
         )
@@ -142,6 +147,7 @@ class Guests(NodeService):
             room,
             self.images.from_peers,
             folder,
+            rule,
             guard,
             self.vlans,
         )
@@ -177,12 +183,18 @@ class Guests(NodeService):
             power,
             progress_file=folder.with_suffix(".started"),
             is_open=lambda: local_store.is_open,
-            has_quorum=self._is_ready,
-            is_protected=is_protected,
+            rule=rule,
             missing=Readiness(name, hypervisor, storages).missing,
             publish=self.watcher.show_waiting,
         )
         tasks.subscribe(self.boot.on_task)
+        self.strays = Strays(
+            files,
+            {Kind.MACHINE: hypervisor, Kind.CONTAINER: container_host},
+            self.watcher.running,
+            members=lambda: [each.name for each in local_store.nodes()] if quorum.is_present() else [],
+            migrating=self.migration.leftovers.noted,
+        )
         self.recovery = Recovery(
             files,
             tasks,
@@ -197,8 +209,10 @@ class Guests(NodeService):
             self.containers.volumes.settle,
         )
 
-    async def check_start(self, _guest_id: int) -> None:
+    async def check_start(self, guest_id: int) -> None:
         self.files.check_role(self.files.node)
+        if self.files.is_here(guest_id):  # a guest that is migrating here runs only after a change in the store
+            await self.start_rule.check(guest_id)
 
     def busy(self) -> set[int]:
         """The guests that run here, or that a task works on."""
@@ -220,6 +234,7 @@ class Guests(NodeService):
             group.create_task(self.power.hooks.watch())
             group.create_task(self.containers.power.hooks.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
+            group.create_task(self.strays.watch())
             group.create_task(self.boot.begin())
             group.create_task(self._out_of_space.watch())
 

@@ -12,6 +12,7 @@ import logging
 import time
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
+from enum import Enum, auto
 from pathlib import Path
 
 import msgspec
@@ -23,10 +24,12 @@ from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailab
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
+from cluster.guests.without_quorum import boot_wait_s
 from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.guests.bulk_actions import Power, start_delay_s, start_order
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.files import OPTIONS, GuestFiles
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tasks import GuestTasks, Task
 from cluster.node.tasks.task_runner import TaskLines
 
@@ -47,6 +50,13 @@ OVERRIDES = frozenset(
 )
 
 log = logging.getLogger(__name__)
+
+
+class Mode(Enum):
+    WAITING = auto()
+    ALONE = auto()  # the wait for quorum has timed out
+    OVERRIDDEN = auto()  # the expected votes were lowered
+    QUORUM = auto()
 
 
 class Progress(msgspec.Struct):
@@ -71,19 +81,19 @@ class BootStart:
         *,
         progress_file: Path,
         is_open: Callable[[], bool],
-        has_quorum: Callable[[], bool],
-        is_protected: Callable[[int], bool],
+        rule: StartRule,
         missing: Callable[[GuestConfig], Awaitable[str]],
         publish: Callable[[Mapping[int, str]], None],
     ) -> None:
         self._files, self._tasks, self._power, self._progress_file = files, tasks, power, progress_file
-        self._is_open, self._has_quorum, self._is_protected = is_open, has_quorum, is_protected
+        self._is_open, self._rule = is_open, rule
         self._missing, self._publish = missing, publish
         self._progress = _load(progress_file)
         self._suspended = asyncio.Event()
         self._waiting: dict[int, str] = {}
         self._attempts, self._retry_at_s = Counter[int](), dict[int, float]()
-        self._order_deadline_s = 0.0  # 0 without quorum
+        self._order_deadline_s = 0.0
+        self._mode, self._alone_since_s = Mode.WAITING, time.monotonic()
         self._ha_deadlines_s: dict[int, float] = {}
         self._ha_starts: set[int] = set()
 
@@ -91,7 +101,7 @@ class BootStart:
         """Start the task, unless no guest is left to start. It runs before there is quorum, to show that it waits."""
         is_first = True
         while not self._progress.is_done and not self._suspended.is_set():
-            if (self._has_quorum() or (is_first and self._is_open())) and self._pending():
+            if (self._rule.quorum.is_present() or (is_first and self._is_open())) and self._pending():
                 try:
                     self._tasks.start("startall", "", ROOT, self._start_all)
                     return
@@ -146,7 +156,7 @@ class BootStart:
             while not self._suspended.is_set() and ((pending := self._pending()) or not self._progress.is_done):
                 total = max(total, len(pending), 1)
                 if not await self._start_ready(task, pending, 1 - len(pending) / total):
-                    await self._pause(POLL_S if self._has_quorum() else QUORUM_POLL_S * max(len(pending), 1))
+                    await self._pause(QUORUM_POLL_S * max(len(pending), 1) if self._mode is Mode.WAITING else POLL_S)
                 self._report_skipped(task)
         except asyncio.CancelledError:
             if not self._suspended.is_set():  # a user has stopped the task
@@ -174,14 +184,19 @@ class BootStart:
             self._show(task, guest_id, message)
             if not message:
                 task.step(self._name(guest_id), fraction)
-                if await self._start(task, guest_id, config) and first:
+                is_done = await self._start(task, guest_id, config)
+                if self._mode is not Mode.QUORUM:  # the task lasts until the configuration is known to be current
+                    task.step(NO_QUORUM, fraction)
+                if is_done and first:
                     return True  # an earlier guest may have become ready meanwhile
-            if self._is_due(guest_id) and first is None:
+            if self._is_due(guest_id) and first is None and message is not NO_QUORUM:
                 first = start_order(config), self._name(guest_id)
         return not self._pending() and self._progress.is_done
 
     async def _obstacle(self, guest_id: int, config: GuestConfig) -> str:
-        if not self._has_quorum() or not self._order_deadline_s:  # this pass began without quorum
+        if self._mode is Mode.WAITING or self._mode is not self._current_mode():  # a new mode needs a new pass
+            return NO_QUORUM
+        if self._mode is not Mode.QUORUM and ("lock" in config.main or self._rule.refusal(guest_id)):
             return NO_QUORUM
         if message := await self._missing(config):
             return message
@@ -221,10 +236,10 @@ class BootStart:
         """In startup order. The first call with quorum fixes the list; from then on it only shrinks."""
         progress, own = self._progress, self._files.own_ids()
         due = {each for each in own if self._is_wanted(each)}
-        if not self._has_quorum():
-            self._order_deadline_s = 0.0
-        else:
-            self._order_deadline_s = self._order_deadline_s or time.monotonic() + ORDER_WAIT_S
+        if (mode := self._current_mode()) is not self._mode:
+            self._mode, self._order_deadline_s = mode, time.monotonic() + ORDER_WAIT_S
+        if mode is Mode.QUORUM:
+            self._alone_since_s = time.monotonic()
             if progress.pending is None:
                 self._ha_deadlines_s = dict.fromkeys(own, time.monotonic() + HA_WAIT_S)
             if progress.pending != due:
@@ -233,12 +248,20 @@ class BootStart:
         orders = {each: start_order(GuestConfig(main=self._files.settings(each))) for each in due}
         return sorted(due, key=lambda each: (orders[each], each))
 
+    def _current_mode(self) -> Mode:
+        if self._rule.quorum.is_present():
+            return Mode.QUORUM
+        if self._rule.quorum.is_overridden():
+            return Mode.OVERRIDDEN
+        wait_s = boot_wait_s(self._files.read(OPTIONS) or b"")
+        return Mode.ALONE if time.monotonic() - self._alone_since_s >= wait_s else Mode.WAITING
+
     def _is_wanted(self, guest_id: int) -> bool:
         progress = self._progress
         if guest_id in progress.skipped or (progress.pending is not None and guest_id not in progress.pending):
             return False
         values = self._files.settings(guest_id)
-        return values.get("onboot") == "1" and values.get("template") != "1" and not self._is_protected(guest_id)
+        return values.get("onboot") == "1" and values.get("template") != "1" and not self._rule.has_ha(guest_id)
 
     def _is_due(self, guest_id: int) -> bool:
         return not self._suspended.is_set() and self._files.is_here(guest_id) and self._is_wanted(guest_id)

@@ -13,6 +13,7 @@ from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Hypervisor, Run, disk_errors
 from cluster.model import MachineState, StorageState
 from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.storage.watch import StorageWatch
 
 EVERY_S = 2.0
@@ -22,35 +23,30 @@ log = logging.getLogger(__name__)
 
 
 class OutOfSpace:
-    """Without quorum nothing is resumed, because the VM may run on another node by now."""
-
     def __init__(
         self,
         files: GuestFiles,
         hypervisor: Hypervisor,
         storages: StorageWatch,
         states: Callable[[], Iterable[MachineState]],
-        has_quorum: Callable[[], bool],
+        rule: StartRule,
     ) -> None:
         self._files, self._hypervisor, self._storages = files, hypervisor, storages
-        self._states, self._has_quorum = states, has_quorum
+        self._states, self._rule = states, rule
 
     async def watch(self) -> None:
         while True:
             await asyncio.sleep(EVERY_S)
             for guest_id in [each.guest_id for each in self._states() if each.run == Run.IO_ERROR.value]:
-                with contextlib.suppress(QuireError):  # it has stopped or left
+                with contextlib.suppress(QuireError):  # it has stopped or left, or must wait for quorum
                     await self._resume(guest_id)
 
     async def _resume(self, guest_id: int) -> None:
+        await self._rule.check(guest_id)
         errors = await disk_errors(self._hypervisor, guest_id)
         config = self._files.here(guest_id).config
         volumes = dict(snapshots.volumes(config, config.main))
-        if (
-            set(errors.values()) != {"nospace"}
-            or not self._has_quorum()
-            or config.main.get("lock") not in (None, "backup")
-        ):
+        if set(errors.values()) != {"nospace"} or config.main.get("lock") not in (None, "backup"):
             return
         if all(key in volumes and _has_space(self._storages.state(storage_of(volumes[key]))) for key in errors):
             log.info("Resuming VM %d, because its storage has space again.", guest_id)

@@ -37,6 +37,7 @@ from cluster.node.guests.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.hooks import Hooks
 from cluster.node.guests.host import this_node
 from cluster.node.guests.operations import Operations
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tagged_nics import restore_paused
 from cluster.node.guests.tasks import Task
 
@@ -62,12 +63,14 @@ class PowerControl:
         hypervisor: Hypervisor,
         disks: Disks,
         folder: Path,
+        rule: StartRule,
         room: Room = ANY_ROOM,
         guard: Guard = unguarded,
         vlans: VlanBridges = SIMULATED_VLANS,
     ) -> None:
         self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
         self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans
+        self._rule = rule
         self.hibernation = Hibernation(files, operations, hypervisor, disks)
         self.devices = HostDevices(files, hypervisor, folder)
         self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
@@ -92,6 +95,9 @@ class PowerControl:
 
         return self._begin("qmstop", guest_id, user, work, skip_lock)
 
+    def stop_stray(self, guest_id: int, user: str) -> str:
+        return self._operations.tasks.start("qmstop", str(guest_id), user, lambda _task: self.power_off(guest_id))
+
     def shut_down(
         self, guest_id: int, user: str, timeout_s: float | None = None, force: bool = False, skip_lock: bool = False
     ) -> str:
@@ -108,6 +114,7 @@ class PowerControl:
         async def work(task: Task) -> None:
             async with self._operations.mutex(guest_id):
                 snapshots.check_unlocked(self._files.here(guest_id).config)  # otherwise it could not start again
+            await self._rule.check(guest_id)
             await self.soft_off(task, guest_id, wait_s, force=False)
             await self.power_on(task, guest_id)
 
@@ -125,7 +132,11 @@ class PowerControl:
     def resume(self, guest_id: int, user: str) -> str:
         if self.hibernation.holds(guest_id):
             return self._begin("qmresume", guest_id, user, lambda task: self.power_on(task, guest_id))
-        return self._simple("qmresume", guest_id, user, self._hypervisor.resume)
+        return self._simple("qmresume", guest_id, user, self._resume)
+
+    async def _resume(self, guest_id: int) -> None:
+        await self._rule.check(guest_id)
+        await self._hypervisor.resume(guest_id)
 
     async def power_on(
         self, task: Task, guest_id: int, *, memory: str = "", paused: bool = False, despite: str = ""
@@ -147,6 +158,7 @@ class PowerControl:
         return folder
 
     async def _power_on(self, task: Task, guest_id: int, memory: str, paused: bool, despite: str) -> None:
+        await self._rule.check(guest_id)  # saving the firmware state already writes to the VM's volumes
         self.make_folder(guest_id)
         if self.hibernation.holds(guest_id):
             await self._wake(task, guest_id)
@@ -172,7 +184,7 @@ class PowerControl:
             retest_kvm=is_true((stored.main | stored.pending).get("kvm"), True)
         )
         async with self._operations.mutex(guest_id):
-            await self._files.change(guest_id, begin, task.user)
+            await self._rule.begin(task, guest_id, begin)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
         async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):

@@ -15,6 +15,7 @@ from cluster.node.guests.boot import BootStart
 from cluster.node.guests.bulk_actions import BulkActions
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.power import PowerControl
+from cluster.node.guests.strays import Strays
 
 
 @dataclass(frozen=True)
@@ -25,6 +26,7 @@ class PowerHandlers:
     bulk: BulkActions
     boot: BootStart
     agent: GuestAgent
+    strays: Strays
 
     @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
     async def start(self, request: requests.StartGuest) -> TaskStarted:
@@ -37,7 +39,9 @@ class PowerHandlers:
         guest_id, user, skip_lock = request.vmid, request.user, request.ignores_lock
         if request.how in ("stop", "shutdown"):
             self.boot.skip(guest_id)  # also if the request fails because the guest is still waiting to start
-        if request.how == "reset":
+        if request.how == "stop" and self.strays.has(guest_id):
+            upid = (self.containers if self.files.is_container(guest_id) else self.vms).stop_stray(guest_id, user)
+        elif request.how == "reset":
             self.files.check_vm(guest_id)
             upid = self.vms.reset(guest_id, user)
         elif self.files.is_container(guest_id):

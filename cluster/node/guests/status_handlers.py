@@ -16,6 +16,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests import listing
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.inventory import Inventory, visible
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.usage_history import UsageHistory
 from cluster.node.metrics.archive import FRAMES
 from cluster.node.status.board import Board
@@ -32,6 +33,7 @@ class GuestStatusHandlers:
     ha: Report
     directory: Directory
     rights: Rights
+    start_rule: StartRule
 
     @handles(requests.Guests, require.active_user)
     async def list_guests(self, request: requests.Guests) -> list[requests.GuestStatus]:
@@ -56,6 +58,12 @@ class GuestStatusHandlers:
                 row["adopted"] = 1
             rows.append(row)
         return rows
+
+    @handles(requests.StartableGuests, require.active_user)
+    async def list_startable(self, request: requests.StartableGuests) -> list[requests.GuestStatus]:
+        own = (row for row in await self.list_guests(requests.Guests(request.user)) if row["node"] == self.files.node)
+        stopped = (row for row in own if row["status"] == "stopped" and not row["template"] and not row.get("lock"))
+        return [row for row in stopped if not self.start_rule.refusal(row["vmid"])]
 
     @handles(requests.GuestInventory, require.active_user)
     async def list_inventory(self, request: requests.GuestInventory) -> list[requests.InventoryRow]:

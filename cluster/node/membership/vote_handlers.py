@@ -10,12 +10,17 @@ from cluster.control.responses import TaskStarted
 from cluster.control.witness_requests import PlanWitness, RemoveWitness, SetUpWitness, WitnessTold
 from cluster.errors import NotInCluster
 from cluster.membership.configuration import NOT_IN_CLUSTER
+from cluster.message import Message
 from cluster.model import WitnessState
 from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.membership.expected_votes import Expected
 from cluster.node.membership.witness import Witness
+from cluster.node.polling import until
 from cluster.node.status.publisher import Publisher
+from cluster.node.store.quorum import StoreQuorum
+
+QUORATE_S = 4.0
 
 
 @dataclass(frozen=True)
@@ -23,6 +28,7 @@ class VoteHandlers:
     witness: Witness
     expected: Expected
     publisher: Publisher
+    quorum: StoreQuorum
 
     @handles(SetUpWitness, require.root)
     async def set_up_witness(self, request: SetUpWitness) -> TaskStarted:
@@ -49,4 +55,11 @@ class VoteHandlers:
 
     @handles(SetExpected, require.root)
     async def set_expected(self, request: SetExpected) -> ExpectedPlan:
-        return await self.expected.set(request)
+        plan = await self.expected.set(request)
+        if plan.quorate and self.expected.lowered:  # so that the caller can start a guest next
+            await until(
+                lambda: self.quorum.is_overridden() or not self.expected.lowered,
+                QUORATE_S,
+                Message("The expected votes were lowered, but corosync does not report quorum."),
+            )
+        return plan

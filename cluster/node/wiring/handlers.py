@@ -204,7 +204,7 @@ def _membership(node: Services) -> list[object]:
         JoinHandlers(store, host, workflows, node.publisher, node.served),
         RoleHandlers(store),
         MembershipStatusHandlers(store, node.keys),
-        VoteHandlers(node.witness, node.expected, node.publisher),
+        VoteHandlers(node.witness, node.expected, node.publisher, node.quorum),
         LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),
         check_handlers(node),
     ]
@@ -260,7 +260,15 @@ def _guests(node: Services) -> list[object]:
     inventory = Inventory(files, node.jobs.files, ha.of_guest)
     return [
         GuestStatusHandlers(
-            files, inventory, guests.usage, node.publisher, node.board, ha, node.access.directory, rights
+            files,
+            inventory,
+            guests.usage,
+            node.publisher,
+            node.board,
+            ha,
+            node.access.directory,
+            rights,
+            guests.start_rule,
         ),
         ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings),
         ProvisioningHandlers(
@@ -278,7 +286,7 @@ def _guests(node: Services) -> list[object]:
         DeviceHandlers(guests.power.devices, files, ApiDoor(node.local_store), rights),
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
-        PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent),
+        PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent, guests.strays),
         DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
         ContainerHandlers(files, containers.host, containers.provisioning, catalog),

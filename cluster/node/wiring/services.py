@@ -16,6 +16,7 @@ from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys, corosync_key
 from cluster.node.access.tickets import FormerKeys
 from cluster.node.acme.certificates import AcmeCertificates
+from cluster.node.alerts.heartbeat import Heartbeat
 from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.assembly import Availability
 from cluster.node.backup.assembly import Backups
@@ -88,6 +89,7 @@ from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.mount_door import MountDoor
 from cluster.node.store.mounting import StoreMount
+from cluster.node.store.quorum import StoreQuorum
 from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.task_runner import TaskRunner
@@ -142,6 +144,7 @@ class Services:
             self.health,
             self.sampling,
             self.alerting,
+            self.heartbeat,
             self.links,
             self.departures,
             self.link_changes,
@@ -194,6 +197,8 @@ class Services:
         self.workflow_running = asyncio.Event()
         busy = self.workflow_running.is_set
         self.renaming = Renaming(options, given_name, store, self.archive, busy, self.background.ended.set)
+        self.removed = removed = Removed(options, store, busy, self.renaming.pending)
+        self.quorum = StoreQuorum(store, self.publisher.current, lambda: removed.sentence)
         self.files = OwnFiles(options, store, self.served, busy, self.renaming.pending)
         store.committed.connect(self.files.committed)
         self.health = StoreHealth(store, board, options.scrub_every_s, busy, self.sender.send)
@@ -298,16 +303,18 @@ class Services:
             guard=self.guest_starting.emit,
             is_protected=lambda guest_id: self.ha_files.is_managed(self.ha_files.sid(guest_id)),
             endpoint=self.endpoint,
+            quorum=self.quorum,
             vlans=self.guest_networks.vlans,
         )
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
+        store.phase_changed.connect(self.guests.strays.changed.set)
         self.board.member_joined.connect(self.guests.watcher.tell)
         self.storage_cleanup = StorageCleanup(
             runtime=options.storage_runtime,
             storages=self.storages,
             volumes=self.volumes,
             busy=self.guests.busy,
-            is_ready=lambda: store.is_open and store.replica.writable,
+            is_ready=self.quorum.is_present,
         )
         self.guest_ids = IdReservations(self.guests.ids, self.guests.files, self.board, store.node_id, self.sender.say)
 
@@ -372,7 +379,6 @@ class Services:
 
     def _build_membership(self) -> None:
         options, store, board = self.options, self.local_store, self.board
-        self.removed = Removed(options, store, self.workflow_running.is_set, self.renaming.pending)
         self.host = host = NodeHost(
             options,
             store,
@@ -436,7 +442,9 @@ class Services:
             lambda: self.served.ends_s,
             self.timeline.recorder.record,
             self.refresh.soon,
+            self.quorum.removal,
             sources=(
+                self.guests.strays.conditions,
                 self.jobs.conditions,
                 self.replication.conditions,
                 self.availability.conditions,
@@ -445,6 +453,7 @@ class Services:
             ),
         )
         self.tasks.state_changed.connect(self.alerting.task)
+        self.heartbeat = Heartbeat(self.alerting, self.quorum.is_present, self.timeline.recorder.record)
         self.collector = StateCollector(
             engine=options.engine,
             store=store,

@@ -33,14 +33,12 @@ def test_exactly_one_message_though_the_sender_is_killed(made_trio: Path, tmp_pa
             wait_until(lambda: "node-gone" in kinds_on(beta, sent=True), SOON_S, "beta has the mark")
             alpha.process.kill()
             alpha.process.wait()
-            # beta alone has no quorum: it must not send, and shows what it could not tell.
-            wait_until(lambda: "quorum-lost" in kinds_on(beta, sent=False), SOON_S, "beta shows the unsent alert")
-            assert len(told_of(target, "gamma", "raised")) == 1
+            wait_until(lambda: told_of(target, "beta", "raised"), 2 * SOON_S, "beta reports that it has no quorum")
+            wait_until(lambda: told_of(target, "alpha", "raised"), SOON_S, "beta reports that alpha is offline")
             gamma.start()
-            wait_until(lambda: told_of(target, "alpha", "raised"), SOON_S, "beta stands in")
-            wait_until(lambda: told_of(target, "gamma", "over"), SOON_S, "and says that gamma is back")
-            wait_until(lambda: told_of(target, "beta", "raised"), SOON_S, "and, late, that it was without quorum")
-            wait_until(lambda: any("was delayed" in said for said in told_of(target, "beta", "raised")), SOON_S, "late")
+            wait_until(lambda: told_of(target, "gamma", "over"), SOON_S, "beta reports that gamma is back")
+            wait_until(lambda: told_of(target, "beta", "over"), SOON_S, "beta reports that quorum is back")
+            assert told_of(target, "beta", "raised") == ["beta has lost quorum: 1 of 3 votes, 2 needed."]
             assert [len(told_of(target, "gamma", word)) for word in ("raised", "over")] == [1, 1]
             assert all(headers["Authorization"] == "Bearer hush" for _, headers, _ in target.asked)
     finally:

@@ -26,7 +26,7 @@ VALUES = {"title": "[demo] Node gone", "text": 'gamma is "gone" – ü.', "kind"
 
 
 class Target:
-    def __init__(self) -> None:
+    def __init__(self, address: str = "127.0.0.1") -> None:
         self.asked: list[tuple[str, dict[str, str], bytes]] = []
         self.status, self.location, self.body = 200, "", b"heard\x1b[31m"
         outer = self
@@ -41,11 +41,13 @@ class Target:
                 self.end_headers()
                 self.wfile.write(outer.body)
 
+            do_GET = do_POST  # noqa: N815 - http.server's name
+
             def log_message(self, *_arguments: Any) -> None:
                 pass
 
-        self.server = http.server.ThreadingHTTPServer(("127.0.0.1", 0), Handler)
-        self.url = f"http://127.0.0.1:{self.server.server_port}"
+        self.server = http.server.ThreadingHTTPServer((address, 0), Handler)
+        self.url = f"http://{address}:{self.server.server_port}"
 
 
 @pytest.fixture

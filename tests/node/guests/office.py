@@ -34,11 +34,13 @@ from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
+from cluster.node.guests.start_rule import StartRule
 from cluster.replica.operations import AnyOperation, Command
 from cluster.replica.tree import Tree
 from cluster.storage.definition import storages
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import act
+from tests.node.guests.quorum import Quorum
 
 CONFIG = b"memory: 512\nname: web\nscsi0: local:100/vm-100-disk-0.qcow2,size=8G\n"
 STORAGES = {each.name: replace(each, properties={"format": "qcow2"}) for each in storages(b"dir: fast\n\tpath /fast\n")}
@@ -119,7 +121,11 @@ class Office:
         self.guard = AsyncMock()
         admission = Admission(self.files, self.disks, ONLY_ROOT)
         self.operations = Operations(self.files, self.tasks, self.disks, admission)
-        self.power = PowerControl(self.files, self.operations, self.hypervisor, self.disks, folder, guard=self.guard)
+        self.quorum, self.ha_guests = Quorum(), set()
+        self.rule = StartRule(self.files, self.quorum, STORAGES.values, self.ha_guests.__contains__)
+        self.power = PowerControl(
+            self.files, self.operations, self.hypervisor, self.disks, folder, self.rule, guard=self.guard
+        )
         lxc = SimulatedContainers(lambda: 0.0)
         self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks, lxc)
         self.settings = Settings(
@@ -143,7 +149,7 @@ class Office:
         self.agent = GuestAgent(self.files, self.hypervisor)
         self.containers = Containers(
             self.files, self.operations, lxc, self.disks, self.provisioning,
-            self.deleted, ANY_ROOM, AsyncMock(), folder, self.guard,
+            self.deleted, ANY_ROOM, AsyncMock(), folder, self.rule, self.guard,
         )  # fmt: skip
         self.disk_moves = DiskMoves(
             self.files,

@@ -26,6 +26,7 @@ from cluster.storage import secrets
 from cluster.storage.drivers import volumes_of
 from cluster.storage.volumes import act
 from tests.node.guests.office import ONLY_ROOT
+from tests.node.guests.quorum import Quorum
 
 ROOT = "root@pam"
 
@@ -66,6 +67,7 @@ class Node:
             guard=AsyncMock(),
             is_protected=lambda _: False,
             endpoint=Endpoint(options.address, options.port),
+            quorum=Quorum(),
         )
         self.backups = Backups(
             options, ApiDoor(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests

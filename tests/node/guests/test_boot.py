@@ -15,6 +15,7 @@ from cluster.node.guests.power import PowerControl
 from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.polling import until
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.replica.operations import Write
 
 ROOT, NAS = "root@pam", "Waiting for storage nas."
 
@@ -23,7 +24,7 @@ class Host:
     """Guests are identified by their names. Those in `blocked` wait for the NAS."""
 
     def __init__(self, office) -> None:
-        self.office, self.has_quorum, self.blocked, self.waiting = office, True, set(), {}
+        self.office, self.quorum, self.blocked, self.waiting = office, office.quorum, set(), {}
         self.file = office.folder / "guests.started"
 
     async def add(self, guest_id: int, settings: str = "") -> None:
@@ -33,15 +34,14 @@ class Host:
         office, self.runner = self.office, TaskRunner(self.office.folder / "tasks", "alpha", time.time)
         tasks = GuestTasks(self.runner)
         operations = Operations(office.files, tasks, office.disks, office.operations.admission)
-        self.power = PowerControl(office.files, operations, office.hypervisor, office.disks, office.folder)
+        self.power = PowerControl(office.files, operations, office.hypervisor, office.disks, office.folder, office.rule)
         self.boot = boot.BootStart(
             office.files,
             tasks,
             {Kind.MACHINE: self.power},
             progress_file=self.file,
             is_open=lambda: True,
-            has_quorum=lambda: self.has_quorum,
-            is_protected=lambda guest_id: False,
+            rule=office.rule,
             missing=self.missing,
             publish=lambda waiting: setattr(self, "waiting", dict(waiting)),
         )
@@ -79,10 +79,10 @@ async def host(office, monkeypatch):
 async def test_guests_wait_for_quorum_and_storage_and_start_in_order(host) -> None:
     for guest_id, order in ((101, 2), (102, 1), (103, 1)):
         await host.add(guest_id, f"startup: order={order}")
-    host.has_quorum, host.blocked = False, {102}
+    host.quorum.present, host.blocked = False, {102}
     await host.start_daemon()
     await host.waits(dict.fromkeys((101, 102, 103), "Waiting for quorum."))
-    host.has_quorum = True
+    host.quorum.present = True
     await host.waits({102: NAS, 101: "Waiting for VM 102, which starts earlier."})
     host.blocked = set()
     assert await host.outcome() == ("OK", [103, 102, 101])
@@ -102,12 +102,12 @@ async def test_a_waiting_guest_holds_later_ones_back_for_a_limited_time(host, mo
 
 async def test_the_configuration_counts_as_it_is_once_there_is_quorum(host) -> None:
     await host.add(101)
-    host.has_quorum = False
+    host.quorum.present = False
     await host.start_daemon()
     await host.waits({101: "Waiting for quorum."})
     await host.office.files.hand_over(101, "beta", lambda config: None, ROOT)
     await host.add(102)
-    host.has_quorum = True
+    host.quorum.present = True
     assert await host.outcome() == ("OK", [102])
 
 
@@ -213,3 +213,29 @@ def test_requirements_follow_pending_changes_and_leave_out_unused_disks() -> Non
     )
     assert requirements(vm) == Requirements(("nas", "snips"), ("/srv/a:b.raw",), ("vmbr1",))
     assert requirements(container) == Requirements(("fast",), ("/mnt/media",), ("lxcbr0",))
+
+
+async def test_without_quorum_local_guests_start_in_order_and_do_not_wait_for_shared_ones(host) -> None:
+    await host.office.store.propose([Write("datacenter.cfg", b"onboot-quorum-wait: 0\n")], ROOT)
+    await host.add(101, "startup: order=1\nscsi0: local:100/vm-100-disk-0.qcow2,shared=1")
+    await host.add(102, "startup: order=3")
+    await host.add(103, "startup: order=2")
+    host.quorum.present, host.blocked = False, {103}
+    await host.start_daemon()
+    await host.waits({101: boot.NO_QUORUM, 102: "Waiting for VM 103, which starts earlier.", 103: NAS})
+    host.blocked = set()
+    await until(lambda: "102: started" in str(host.runner.log(host.upid)), 20, "not started")
+    assert list(await host.office.hypervisor.running()) == [103, 102]
+    await host.power.power_off(102)
+    host.quorum.present = True
+    assert await host.outcome() == ("OK", [103, 101])
+
+
+async def test_lowering_the_expected_votes_ends_an_unlimited_wait(host) -> None:
+    await host.office.store.propose([Write("datacenter.cfg", b"onboot-quorum-wait: forever\n")], ROOT)
+    await host.add(101)
+    host.quorum.present = False
+    await host.start_daemon()
+    await host.waits({101: boot.NO_QUORUM})
+    host.quorum.overridden = True
+    await until(lambda: "101: started" in str(host.runner.log(host.upid)), 20, "not started")

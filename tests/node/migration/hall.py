@@ -34,6 +34,7 @@ from cluster.node.guests.ownership import Ownership
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.recovery import Recovery
+from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
@@ -45,6 +46,7 @@ from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
 from tests.node.guests.office import ONLY_ROOT, MemoryStore
+from tests.node.guests.quorum import Quorum
 
 ROOT, MEMORY = "root@pam", 1000 << 20
 CONTENT = b"first" + bytes(1 << 20) + b"last"
@@ -80,7 +82,8 @@ class Node:
         disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
         admission = Admission(self.files, disks, ONLY_ROOT)
         self.operations = operations = Operations(self.files, tasks, disks, admission)
-        self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder)
+        rule = StartRule(self.files, Quorum(), list, lambda _: False)
+        self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder, rule)
         self.lxc, self.deleted = (
             SimulatedContainers(time.time),
             DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
@@ -99,6 +102,7 @@ class Node:
             ANY_ROOM,
             AsyncMock(),
             self.folder,
+            rule,
         )
         self.migration = Migration(
             self.files, own, operations, self.runner, hypervisor, disks, self.power, self.containers.power,

@@ -1,0 +1,76 @@
+"""Decides which guests may start on a node without quorum. Pure.
+
+Such a node's configuration may be outdated, so a guest starts only if the other nodes cannot be running it.
+"""
+
+from __future__ import annotations
+
+import math
+from collections.abc import Collection
+from dataclasses import dataclass
+
+from cluster.formats.bounds import is_whole
+from cluster.formats.key_values import before_comment, read_key_values
+from cluster.guests.config import GuestConfig
+from cluster.guests.firmware import TPM_DISK
+from cluster.guests.keys import is_drive, is_mount
+from cluster.guests.properties import is_true, parse_properties
+from cluster.guests.volume_ids import is_iso, storage_of
+from cluster.message import Message
+
+BOOT_WAIT_OPTION, BOOT_WAIT_S = "onboot-quorum-wait", 60
+
+
+@dataclass(frozen=True, slots=True)
+class Guest:
+    """`is_in_doubt`: a change that moves the guest or its disks is unfinished, or its outcome is unknown."""
+
+    config: GuestConfig
+    has_ha: bool
+    has_replica: bool
+    is_in_doubt: bool
+
+
+def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: bool) -> str:
+    """Why the guest must wait for quorum, or "". `others_are_off` is the administrator's statement."""
+    values = guest.config.main
+    if guest.has_ha:
+        return Message("It is managed by HA.")
+    if guest.is_in_doubt or values.get("lock") == "migrate":
+        return Message("A migration or another change to it is unfinished.")
+    if values.get("lock") == "suspended":
+        return Message("It is hibernated, and resuming it changes its configuration.")
+    if TPM_DISK in values and "uuid" not in parse_properties(values.get("smbios1", "")):
+        return Message("Its first start must store a UUID for the TPM.")
+    if others_are_off:
+        return ""
+    advice = Message("If the missing nodes are powered off, lower the expected votes to start it.")
+    if guest.has_replica:
+        return Message("It is replicated to another node. {advice}", advice=advice)
+    for key, disk in _disks(guest.config).items():
+        if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
+            return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
+    return ""
+
+
+def may_move(config: GuestConfig, changed: GuestConfig) -> bool:
+    """Whether a change moves the guest's disks, or begins an operation that might."""
+    return "lock" in changed.main or _disks(changed) != _disks(config)
+
+
+def boot_wait_s(datacenter_cfg: bytes) -> float:
+    """How long `onboot` guests wait for quorum. A value that is not a number counts as `forever`."""
+    text = before_comment(read_key_values(datacenter_cfg).values.get(BOOT_WAIT_OPTION, str(BOOT_WAIT_S)))
+    return int(text) if is_whole(text) else math.inf
+
+
+def _disks(config: GuestConfig) -> dict[str, dict[str, str]]:
+    """The properties of the drives and mount points, without ISO images."""
+    disks = {}
+    for key, value in config.main.items():
+        if is_drive(key) or is_mount(key):
+            properties = parse_properties(value, "volume")
+            properties.setdefault("volume", properties.pop("file", ""))
+            if not is_iso(properties["volume"]):
+                disks[key] = properties
+    return disks

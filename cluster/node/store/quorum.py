@@ -1,0 +1,47 @@
+"""Whether this node has quorum, and what it knows about its configuration when it has none."""
+
+from __future__ import annotations
+
+from collections.abc import Callable
+from dataclasses import dataclass
+
+from cluster.errors import Busy, NoQuorum, Unavailable
+from cluster.model import ClusterState
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.operations import AnyOperation, Command, decode_body
+
+CONFIRM_S = 30.0  # covers a membership change
+
+
+@dataclass(frozen=True)
+class StoreQuorum:
+    """The store's majority counts, not corosync's. `removal` returns a notice if this node is no longer a member."""
+
+    store: LocalStore
+    state: Callable[[], ClusterState | None]
+    removal: Callable[[], str]
+
+    def is_present(self) -> bool:
+        return self.store.is_open and self.store.replica.writable
+
+    async def confirm(self) -> bool:
+        """Costs a round trip, because a node that was just cut off has not noticed it yet."""
+        if not self.store.is_open:
+            return False
+        try:
+            await self.store.driver.barrier(CONFIRM_S)
+        except (NoQuorum, Busy, Unavailable):
+            return False
+        return True
+
+    def is_overridden(self) -> bool:
+        """Whether an administrator has lowered the expected votes on this node far enough."""
+        state = self.state()
+        return bool(state and state.lowered and state.quorum and state.quorum.quorate)
+
+    def others_are_off(self) -> bool:
+        return not self.store.clustered or self.is_overridden()
+
+    def uncommitted(self) -> list[AnyOperation]:
+        bodies = (decode_body(entry.body) for entry in self.store.replica.machine.log.suffix)
+        return [operation for body in bodies if isinstance(body, Command) for operation in body.operations]

@@ -1,0 +1,110 @@
+"""Starts, resumes and reboots on a node without quorum."""
+
+import math
+
+import pytest
+
+from cluster.guests.config import parse
+from cluster.guests.keys import Kind
+from cluster.guests.without_quorum import Guest, boot_wait_s, refusal
+from cluster.hypervisor.base import Run
+from cluster.replica.operations import Mkdir, Remove, Rename, Write
+from tests.node.guests.office import CONFIG
+
+ROOT, PATH = "root@pam", "nodes/alpha/qemu-server/100.conf"
+JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
+
+
+@pytest.mark.parametrize(
+    ("line", "starts", "starts_if_others_are_off"),
+    [
+        ("scsi0: local:100/vm-100-disk-0.raw", True, True),
+        ("scsi0: /dev/sdb", True, True),
+        ("ide2: nas:iso/debian.iso,media=cdrom", True, True),
+        ("unused0: nas:100/vm-100-disk-0.raw", True, True),
+        ("mp0: /srv,mp=/srv", True, True),
+        ("scsi0: nas:100/vm-100-disk-0.raw", False, True),
+        ("scsi0: size=1G,file=nas:vm-100-disk-0", False, True),
+        ("scsi0: /dev/mapper/lun,shared=1", False, True),
+        ("efidisk0: nas:100/vm-100-disk-0.raw", False, True),
+        ("ide2: nas:100/vm-100-cloudinit.raw,media=cdrom", False, True),
+        ("mp0: mp=/srv,volume=nas:100/vm-100-disk-0.raw", False, True),
+        ("tpmstate0: nas:100/vm-100-disk-0.raw\nsmbios1: uuid=1", False, True),
+        ("tpmstate0: local:100/vm-100-disk-0.raw", False, False),
+        ("lock: migrate", False, False),
+        ("lock: suspended", False, False),
+    ],
+)
+def test_which_settings_need_quorum(line, starts, starts_if_others_are_off):
+    config = parse(line.encode(), Kind.CONTAINER if line.startswith("mp") else Kind.MACHINE)
+    guest = Guest(config, has_ha=False, has_replica=False, is_in_doubt=False)
+    assert [not refusal(guest, {"nas"}, others_are_off=off) for off in (False, True)] == [
+        starts,
+        starts_if_others_are_off,
+    ]
+
+
+@pytest.mark.parametrize(("text", "seconds"), [("0", 0), ("90 # UPS\r", 90), ("Forever", math.inf), ("-1", math.inf)])
+def test_the_wait_at_boot_is_read_from_the_datacenter_options(text, seconds):
+    assert (boot_wait_s(b""), boot_wait_s(f"onboot-quorum-wait: {text}\n".encode())) == (60, seconds)
+
+
+async def test_a_local_vm_starts_without_a_write_and_warns_about_pending_changes(office):
+    await office.files.change(100, lambda config: config.pending.update(memory="1024"), ROOT)
+    office.quorum.present, version = False, office.store.tree.version
+    office.quorum.operations = [Write(PATH, CONFIG + b"tags: web\n"), Remove("nodes/alpha/qemu-server/101.conf")]
+    office.power.start(100, ROOT)
+    assert await office.tasks.outcome() == "OK" and await office.hypervisor.running() == {100: Run.RUNNING}
+    assert office.store.tree.version == version and "WARN: The pending changes" in str(office.tasks.lines)
+
+
+@pytest.mark.parametrize(("action", "before"), [("start", []), ("reboot", ["start"]), ("resume", ["start", "pause"])])
+@pytest.mark.parametrize("guest_id", [100, 200])
+async def test_a_refusal_changes_nothing_until_the_expected_votes_are_lowered(office, guest_id, action, before):
+    await office.volumes.work("local", "allocate", guest=200, size=1 << 30, format="raw")
+    await office.files.create(200, parse(b"rootfs: local:200/vm-200-disk-0.raw\n", Kind.CONTAINER), ROOT)
+    await office.store.propose([Write("replication.cfg", JOB)], ROOT)
+    host = office.hypervisor if guest_id == 100 else office.containers.host
+
+    async def do(name):
+        if guest_id == 100:
+            getattr(office.power, name)(100, ROOT)
+        elif name == "reboot":
+            await office.containers.power.end(200, ROOT, name)
+        else:
+            await getattr(office.containers.power, name)(200, ROOT)
+        return await office.tasks.outcome()
+
+    for name in before:
+        assert await do(name) == "OK"
+    office.quorum.present, state = False, dict(await host.running())
+    assert "has no quorum. It is replicated" in await do(action) and await host.running() == state
+    office.quorum.overridden = True
+    assert await do(action) == "OK" and await host.running() == {guest_id: Run.RUNNING}
+
+
+@pytest.mark.parametrize(
+    "obstacle",
+    [
+        "ha",
+        "removed",
+        "replica",
+        Rename(PATH, PATH.replace("alpha", "beta")),
+        Remove(PATH),
+        Write(PATH, CONFIG + b"lock: migrate\n"),
+        Write(PATH, CONFIG.replace(b"local:", b"fast:")),
+    ],
+)
+async def test_lowered_votes_do_not_help(office, obstacle):
+    if obstacle == "ha":
+        office.ha_guests.add(100)
+    elif obstacle == "removed":
+        office.quorum.notice = "alpha was removed."
+    elif obstacle == "replica":
+        await office.store.propose([Mkdir("nodes/alpha/copies"), Write("nodes/alpha/copies/100", b"{}")], ROOT)
+    else:
+        office.quorum.operations = [obstacle]
+    office.quorum.present, office.quorum.overridden = False, True
+    office.power.start(100, ROOT)
+    assert "cannot start while alpha has no quorum" in await office.tasks.outcome()
+    assert await office.hypervisor.running() == {}
