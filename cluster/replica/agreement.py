@@ -26,7 +26,7 @@ from cluster.replica.effects import (
 from cluster.replica.events import Declared, FetchFailed, HistoryFetched
 from cluster.replica.log import Entry
 from cluster.replica.machine import Durable, Machine, Nodelist
-from cluster.replica.messages import AnyMessage, Gone, Point, Promise, State, encode
+from cluster.replica.messages import MARK_BYTES, AnyMessage, Gone, Point, Promise, State, encode
 from cluster.replica.operations import ElectorateChange, EpochStart, encode_body
 from cluster.replica.phases import Phase, Work
 from cluster.replica.snapshot import Snapshot
@@ -57,6 +57,7 @@ class Agreement:
         self.failed_errno = 0
         self._ticket = self._persisted = 0
         self.sure_index = self.machine.log.last.index
+        self.ordered_index = 0
 
     # --- choosing an epoch and a history ----------------------------------------------------------------------------
 
@@ -75,8 +76,18 @@ class Agreement:
         self.work.state_sent = True
         log, claimed = self.machine.log, self.claimed
         electorates = tuple(one for one in self.machine.electorates() if one.since <= claimed.index)
+        hashes = b"".join(point.hash[:MARK_BYTES] for point in log.points() if point.index <= claimed.index)
         state = State(
-            self.work.view, self.uuid, self.blank, claimed, self.promised, log.commit, electorates, self.contact
+            self.work.view,
+            self.uuid,
+            self.blank,
+            claimed,
+            self.promised,
+            log.commit,
+            electorates,
+            self.contact,
+            hashes,
+            self.ordered_index,
         )
         now.append(Multicast(encode(state)))
 
@@ -188,7 +199,7 @@ class Agreement:
         if log.last.epoch != epoch:
             entries = (*entries, *(log.append(epoch, encode_body(body)) for body in self._beginning()))
         dropped = tuple(entry for entry in dropped if self.machine.would_lose(entry))
-        self.blank, self.sure_index = False, log.last.index
+        self.blank, self.sure_index, self.ordered_index = False, log.last.index, log.last.index
         self.work.install_ticket = self._persist(InstallRecord(epoch, keep, snapshot, entries, dropped), now)
         self._become(Phase.INSTALLING, AGREEING)
 

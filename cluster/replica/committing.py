@@ -8,13 +8,12 @@ from __future__ import annotations
 
 from cluster.replica import electorate as votes
 from cluster.replica.effects import Alarm, Effect, Multicast, SetTimer
-from cluster.replica.messages import Ack, AnyMessage, Append, encode
+from cluster.replica.messages import MARK_BYTES, Ack, AnyMessage, Append, encode
 from cluster.replica.operations import ElectorateChange, encode_body
 from cluster.replica.phases import Phase
 from cluster.replica.proposing import Proposing
 
 ACK_LATER_MS = 20
-MARK_BYTES = 8  # of an entry's hash, in an Ack
 
 
 class Committing(Proposing):
@@ -58,6 +57,7 @@ class Committing(Proposing):
         self.work.acked[sender] = max(self.work.acked.get(sender, 0), message.index)
         if sender == self.node_id:
             self.sure_index = max(self.sure_index, message.index)
+            self.ordered_index = max(self.ordered_index, message.index)
         if writing:
             self._commit(now)
 

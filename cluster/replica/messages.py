@@ -17,6 +17,7 @@ from cluster.model import Member, RingId
 VERSION = 1
 PART_BYTES = 768 << 10  # of a message in pieces; an engine takes nearly 1 MiB at once
 WHOLE_BYTES_MAX = 4 << 20
+MARK_BYTES = 8  # of an entry's hash, in an Ack or a State
 
 
 # A message with other numbers than these is malformed: an epoch must stay one that can be counted on from.
@@ -57,6 +58,8 @@ class State(Message, frozen=True):
     commit: Point
     electorates: Annotated[tuple[InForce, ...], msgspec.Meta(min_length=1)]
     contact: str = ""
+    hashes: bytes = b""  # the start of each hash from `commit` to `last`
+    ordered: Natural = 0  # up to this index, the entries are known to be in the agreed order
 
 
 class Proceed(Message, frozen=True):

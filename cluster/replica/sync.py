@@ -12,10 +12,15 @@ from dataclasses import dataclass
 from cluster.message import Message
 from cluster.replica import electorate as votes
 from cluster.replica.events import HistoryFetched
+from cluster.replica.forks import safe_sources
 from cluster.replica.log import is_chain
 from cluster.replica.messages import InForce, Point, State
 
 EPOCHS_PER_RING = 1 << 20  # regroupings within one ring; the ring's sequence is the upper part of an epoch
+FORKED = Message(
+    "The nodes have different last changes, and either may have been acknowledged. Start the missing nodes. "
+    "If their data is lost, create a new cluster from one of the remaining nodes."
+)
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +62,10 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int
     holders = {node_id: state for node_id, state in ours.items() if not state.blank}
     if not holders:
         return Impasse(Message("No node that is present has the cluster's store yet."))
-    source = max(holders, key=lambda node_id: (holders[node_id].last.epoch, holders[node_id].last.index, -node_id))
+    sources = safe_sources(holders)
+    source = max(
+        sources or holders, key=lambda node_id: (holders[node_id].last.epoch, holders[node_id].last.index, -node_id)
+    )
     reach = holders[source].last.index
     committed = max(
         (one.commit for one in holders.values() if one.commit.index <= reach), key=lambda point: point.index
@@ -76,6 +84,8 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int
             present,
             needed,
         )
+    if not sources:
+        return Impasse(FORKED, votes.present(last, holders), sum(last.values()))
     highest = max(state.promised for state in ours.values())
     epoch = max(ring_sequence * EPOCHS_PER_RING, highest + 1)
     chosen, present, needed = holders[source], votes.present(last, ours), votes.needed(last)

@@ -3,6 +3,8 @@ transitional delivery). What was acknowledged outlives that, and nobody takes su
 
 from __future__ import annotations
 
+import pytest
+
 from cluster.replica.effects import Alarm, Done
 from cluster.replica.events import Delivered, ViewLost
 from cluster.replica.messages import Ack
@@ -130,3 +132,37 @@ def test_an_ack_names_the_entry_it_speaks_of() -> None:
     said = table[BETA].said()[0]
     last = table[BETA].replica.machine.log.last
     assert isinstance(said, Ack) and (said.index, said.hash) == (last.index, last.hash[:8])
+
+
+def forked(*, beta_knows: str) -> Table:
+    """Gamma's change is acknowledged with beta's help. Alpha has its own in that place, and restarts."""
+    table = table_of(ALPHA, BETA, GAMMA)
+    request = table.propose(GAMMA, Write("user.cfg", b"acknowledged"))
+    deliver(table, GAMMA, BETA, GAMMA)
+    table.flush(BETA)
+    deliver(table, BETA, BETA, GAMMA)
+    table.flush(GAMMA)
+    deliver(table, GAMMA, *([BETA] if beta_knows == "the commit" else []), GAMMA)
+    assert isinstance(table[GAMMA].answers[request], Done)
+    own_changes_in_the_wrong_place(table, ALPHA)
+    for node_id in (ALPHA, BETA) if beta_knows == "nothing" else (ALPHA,):
+        table[node_id].outbox.clear()
+        table[node_id].sit_down()
+    table.seat((ALPHA, BETA), (GAMMA,))
+    table.settle()
+    return table
+
+
+@pytest.mark.parametrize("beta_knows", ["the commit", "the order"])
+def test_misplaced_entries_do_not_win_after_a_restart(beta_knows: str) -> None:
+    table = forked(beta_knows=beta_knows)
+    assert table[ALPHA].read("user.cfg") == table[BETA].read("user.cfg") == b"acknowledged"
+
+
+def test_a_fork_that_the_present_nodes_cannot_resolve_waits_for_the_missing_node() -> None:
+    table = forked(beta_knows="nothing")
+    assert not table[ALPHA].replica.writable and "different last changes" in table[BETA].replica.reason
+    assert not table[BETA].replica.may_go_on_without(GAMMA)
+    table[GAMMA].sit_down()
+    table.form()
+    assert {table[node_id].read("user.cfg") for node_id in (ALPHA, BETA, GAMMA)} == {b"acknowledged"}

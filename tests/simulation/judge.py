@@ -14,8 +14,10 @@ from cluster.model import Member
 from cluster.replica.effects import Committed, Done, Outcome, PromiseRecord, Refused
 from cluster.replica.messages import Point
 from cluster.replica.replica import Phase
+from cluster.replica.sync import FORKED
 from cluster.store.base import Record
 from tests.history.check import Verdict
+from tests.history.check import judge as judge_history
 from tests.simulation.properties import always, sometimes
 from tests.simulation.properties.at_rest import AT_REST
 from tests.simulation.properties.eventually import EVENTUALLY
@@ -163,5 +165,12 @@ class Judge:
 
     def check_the_end(self) -> None:
         """Everything is healed and had time to settle."""
+        voters = self.world.voters()
+        if any(one.blank for one in voters) and all(one.reason == FORKED for one in voters):
+            # The contract promises no progress here (C8). The clients' history must still be correct.
+            self.saw("a fork that only a wiped disk could resolve")
+            self.history = judge_history(self.world.clients.calls)
+            assert not (self.history.trusting or self.history.black_box), str(self.history)
+            return
         for check in (*EVENTUALLY, *AT_REST):
             self.found(check.__name__, check(self))

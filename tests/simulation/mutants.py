@@ -13,7 +13,7 @@ from typing import Any
 from unittest.mock import patch
 
 from cluster.model import Revision
-from cluster.replica import agreement, electorate
+from cluster.replica import agreement, electorate, sync
 from cluster.replica.agreement import Agreement
 from cluster.replica.effects import Done, Effect, ReadReady, Reply
 from cluster.replica.events import Persisted, PersistFailed
@@ -207,6 +207,10 @@ def dropping_silently(stack: ExitStack) -> None:
     _set(stack, Machine, "would_lose", lambda self, entry: False)
 
 
+def ignoring_forks(stack: ExitStack) -> None:
+    _set(stack, sync, "safe_sources", lambda holders: holders)
+
+
 BOTH = frozenset({"trusting", "black box"})
 MUTANTS: dict[str, tuple[Broken, frozenset[str]]] = {
     broken.__name__.replace("_", "-"): (broken, seen_by)
@@ -227,6 +231,7 @@ MUTANTS: dict[str, tuple[Broken, frozenset[str]]] = {
         (forgetting_request_ids, BOTH),
         (going_on_after_a_failed_fsync, BOTH),
         (dropping_silently, frozenset()),
+        (ignoring_forks, frozenset()),
         (witness_vote_counts, BOTH),
         (witness_vote_counts_out_of_a_writable_view, frozenset()),
     )

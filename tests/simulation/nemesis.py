@@ -11,6 +11,7 @@ from tests.simulation.load import Load
 from tests.simulation.world import FOREIGN_NODE, World
 
 Enough = Callable[[votes.Electorate, list[int]], bool]
+FORKING_EVERY = 11  # one seed in so many also has forks, which the other faults almost never cause
 
 
 class Nemesis:
@@ -25,6 +26,8 @@ class Nemesis:
             self.raise_the_dead, self.invade, self.lose_half,
         ]  # fmt: skip
         self.kinds = self.dice.sample(every, self.dice.randint(2, len(every)))
+        if world.seed % FORKING_EVERY == FORKING_EVERY - 1:
+            self.kinds += [self.fork] * len(self.kinds)
         self.gap_s = self.dice.choice(load.pace.gaps_s)
         self.at_views = self.dice.choice((0.0, 0.0, 0.1, 0.3))
         self.patience = self.dice.choice((0.05, 0.3, 1.0))
@@ -74,6 +77,36 @@ class Nemesis:
         if self.dice.random() < 0.5:
             self.world.clock.after(self.dice.random() * self.world.weather.reform_s, self._kill, node_id)
         self.world.clock.after(self.dice.uniform(0.05, 3.0), self._heal)
+
+    def fork(self) -> None:
+        """A node misses what the others commit, flushes its own entries instead, and dies before the next view."""
+        world, victim = self.world, self.someone()
+        if victim not in world.processes or world.network.deaf:
+            return
+        world.tell(f"node {victim} loses the messages of the others")
+        world.network.deaf.add(victim)
+        for node_id in sorted(world.processes, key=lambda each: each == victim):
+            for _ in range(self.dice.randint(1, 12 if node_id == victim else 2)):
+                world.requests.ask(self.load.random_operations(), node_id=node_id)
+        commit_s = 4 * world.weather.latency_s + world.weather.flush_s
+        world.clock.after(self.dice.uniform(0.3, 4) * commit_s + 0.01, self._break_ring, victim)
+
+    def _break_ring(self, victim: int) -> None:
+        world, network = self.world, self.world.network
+        doomed = {victim, *(each for each in sorted(network.hosts) if self.dice.random() < 0.3)}
+
+        def die(node_id: int) -> None:
+            if node_id in doomed and (process := world.processes.get(node_id)):
+                doomed.remove(node_id)
+                process.disk.complete(process.disk.waiting)
+                self._kill(node_id)
+
+        network.deaf.clear()
+        if self.active:
+            network.on_hole = die
+            network.split({each: 100 + each for each in network.hosts})
+            apart_s = 2 * world.weather.reform_s + 4
+            world.clock.after(apart_s, self._split, dict.fromkeys(network.hosts, 0) | {self.someone(): 1})
 
     def _isolate(self, node_id: int) -> None:
         self._split({node_id: 100 + node_id})

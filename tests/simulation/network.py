@@ -117,6 +117,8 @@ class Network:
         self.hosts: dict[int, Host] = {}
         self.side: dict[int, int] = {}
         self.on_view: Callable[[tuple[Member, ...]], None] = lambda members: None
+        self.on_hole: Callable[[int], None] = lambda node_id: None  # between misplaced messages and the next view
+        self.deaf: set[int] = set()  # these nodes pass the token on, but lose the messages of others
         self._reforms = 0
         self._holed: set[int] = set()
         self.trace = 0  # of every delivery, in order
@@ -205,7 +207,7 @@ class Network:
         if host.ring is not ring:
             return
         sender = ring.order[place].sender
-        if sender != node_id and not self.connected(node_id, sender):
+        if sender != node_id and (node_id in self.deaf or not self.connected(node_id, sender)):
             self.clock.after(0.25, self._arrive, ring, node_id, place)
             return
         host.arrived.add(place)
@@ -324,6 +326,8 @@ class Network:
                 for host in group:
                     if host.up and host.ring is ring and host.in_group and host.listener is not None:
                         self._hear(host, item)
+        for host in group if reach < len(ring.order) else ():
+            self.on_hole(host.node_id)
 
     def _show_parts(self, ring: Ring, parts: list[list[Host]]) -> None:
         """Sometimes those who stayed together see themselves alone in the new ring before they see the others."""

@@ -24,6 +24,7 @@ CAUGHT_BY = {
     "forgetting-request-ids": 25,
     "going-on-after-a-failed-fsync": 31,
     "half-of-the-votes": 9,
+    "ignoring-forks": 32,
     "lock-without-fencing": 5,
     "merge-by-length": 247,
     "merge-by-mtime": 2,
