@@ -164,6 +164,9 @@ class Trends:
     memory: tuple[int | None, ...] = ()
 
 
+Unmet = tuple[tuple[str, tuple[int, ...]], ...]  # the networks and devices that a node lacks, each with its HA guests
+
+
 @dataclass(frozen=True, slots=True)
 class NodeState:
     """A node as a page shows it. `online` is None while unknown; `since_s` (unix) is when `online` last changed.
@@ -199,6 +202,7 @@ class NodeState:
     simulates: bool = False  # its guests are simulated
     is_witness: bool = False  # it votes and stores the configuration, but runs no guests
     lacks_cpu_for: tuple[int, ...] = ()  # the HA VMs whose CPU it cannot provide
+    unmet: Unmet = ()
 
     def storage(self, name: str) -> StorageState | None:
         return next((each for each in self.storages if each.name == name), None)

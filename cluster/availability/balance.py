@@ -58,7 +58,7 @@ def _moves(now: Situation, placing: Placing) -> Iterator[tuple[str, str]]:
         ):
             nodes = set(highest(placing.rules.priorities(sid, placing.open))) - placing.opponents(sid) - {service.node}
             for each in bundle:
-                nodes -= set(now.guests[each].without_cpu)
+                nodes -= set(now.guests[each].unfit)
                 if not now.hosts[service.node].emulates:
                     nodes = set(placing.accelerated(each, nodes))
             yield from ((sid, node) for node in nodes if placing.loads.has_room(sid, node))

@@ -55,8 +55,12 @@ class Placing:
             return Choice("", guest.tie or Message("No other node is available."))
         if not able:
             return Choice("", Message("No other node is available."))
-        if not (able := [node for node in able if node not in guest.without_cpu]):
-            return Choice("", Message("No other online node can provide the VM's CPU."))
+        first = able[0]
+        if not (able := [node for node in able if node not in guest.unfit]):
+            lack = guest.unfit[first]
+            return Choice(
+                "", Message("No other online node can start the guest. {node}: {lack}", node=first, lack=lack)
+            )
         if not (able := [node for node in able if node == here or self.loads.has_room(sid, node)]):
             return Choice("", Message("No node has enough free memory."))
         allowed = self.rules.priorities(sid, able)
@@ -160,7 +164,7 @@ class Placing:
             return Choice(
                 max(nodes, key=lambda node: copies.get(node, 0)), Message("This node has the newest replica.")
             )
-        unfit = {node for each in self.bundle(sid) for node in self._now.guests[each].without_cpu}
+        unfit = {node for each in self.bundle(sid) for node in self._now.guests[each].unfit}
         nodes = [node for node in nodes if node not in unfit] or nodes
         nodes = self.accelerated(sid, nodes) or nodes
         fewest = Message("This node has the fewest HA guests.") if self.loads.scheduler == "basic" else ""

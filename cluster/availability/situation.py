@@ -41,7 +41,7 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
     tie: str = ""
     copies: dict[str, int] = {}
     migrating_to: str = ""  # the target that its config reserves
-    without_cpu: tuple[str, ...] = ()  # the other nodes that cannot provide its CPU
+    unfit: dict[str, str] = {}  # the other nodes that lack its CPU, a network or a device, each with the reason
 
 
 class Situation(msgspec.Struct, frozen=True, omit_defaults=True):

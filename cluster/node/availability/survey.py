@@ -80,11 +80,16 @@ def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: M
     its = described(tree, node, sid)
     places, tie, copied = _places(tree, sid, node, its, nodes)
     used = (state.cpu_cores, state.memory_host) if state else (0.0, 0)
-    guest_id = guest_of(sid)
-    without_cpu = tuple(name for name, each in nodes.items() if name != node and guest_id in each.lacks_cpu_for)
+    unfit = {name: lack for name, each in nodes.items() if name != node and (lack := _lack(each, guest_of(sid)))}
     return Guest(
-        node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to, without_cpu
+        node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to, unfit
     )
+
+
+def _lack(node: NodeState, guest_id: int) -> str:
+    if guest_id in node.lacks_cpu_for:
+        return Message("The node cannot provide the VM's CPU.")
+    return next((reason for reason, guests in node.unmet if guest_id in guests), "")
 
 
 def _places(

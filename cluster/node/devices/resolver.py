@@ -68,6 +68,17 @@ class Resolver:
             raise NotFound(Message("The directory {path} does not exist on this node.", path=path))
         return path
 
+    async def absence(self, kind: str, entry: Properties) -> str:
+        """Why a mapping's PCI device or directory is not on this node, or ""."""
+        try:
+            if kind == "dir":
+                await self.directory(entry)
+            else:
+                selection.mapped_functions(await self.pci(), entry)
+        except QuireError as error:
+            return error.message
+        return ""
+
     async def check_settings(self, values: Mapping[str, str]) -> None:
         """Refuse what the host needs itself. A missing device may still be added. Raises InvalidInput."""
         for resource in host_resources(values):

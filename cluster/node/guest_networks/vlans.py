@@ -10,6 +10,7 @@ from typing import Any
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig
+from cluster.guests.requirements import requirements
 from cluster.guests.vlans import Vlan, vlans_of
 from cluster.message import Message
 from cluster.netconfig import iproute
@@ -37,6 +38,21 @@ class VlanBridges:
         if self._vnets:
             await self._vnets.check(config)
         await _check(self._wanted(config))
+
+    async def links(self) -> vlan_plan.Links:
+        return await iproute.links() if self._is_real else {}
+
+    def problem(self, config: GuestConfig, links: vlan_plan.Links) -> str:
+        """Why the guest's NICs could not be attached on this node now, or ""."""
+        try:
+            if self._vnets:
+                self._vnets.check_now(config)
+            for key, vlan in self._wanted(config).items():
+                vlan_plan.check(key, vlan, links)
+        except TaskFailed as error:
+            return error.message
+        missing = [name for name in requirements(config).bridges if name not in links] if self._is_real else []
+        return Message("Bridge {name} does not exist.", name=missing[0]) if missing else ""
 
     async def prepare(self, config: GuestConfig, warn: Callable[[str], None], only_key: str = "") -> None:
         """Call before a guest's NICs are attached. Raises TaskFailed if a VNet or a VLAN cannot be provided."""

@@ -82,6 +82,11 @@ class Vnets:
             await self.reconcile(retry=True)
             self._admit(wanted, lambda _warning: None)
 
+    def check_now(self, config: GuestConfig) -> None:
+        """Like `check`, without an attempt to repair a VNet."""
+        if wanted := self._wanted(config):
+            self._admit(wanted, lambda _warning: None)
+
     async def prepare(self, config: GuestConfig, warn: Callable[[str], None], only_key: str = "") -> None:
         """Raises TaskFailed. The pass also gives the DHCP server an address that was allocated a moment ago."""
         if wanted := self._wanted(config, only_key):

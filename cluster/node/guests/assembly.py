@@ -42,6 +42,7 @@ from cluster.node.guests.power import Guard, PowerControl
 from cluster.node.guests.provisioning import Provisioning
 from cluster.node.guests.readiness import Readiness
 from cluster.node.guests.recovery import Recovery
+from cluster.node.guests.requirement_watch import RequirementWatch
 from cluster.node.guests.settings import Settings
 from cluster.node.guests.snapshots import GuestSnapshots
 from cluster.node.guests.start_rule import StartRule
@@ -128,6 +129,9 @@ class Guests(NodeService):
         self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, rule)
         self.vlans = vlans
         self.power = PowerControl(files, operations, hypervisor, disks, folder, rule, room, guard, self.vlans)
+        self._requirements = RequirementWatch(
+            files, vlans, self.power.devices.resolver, is_protected, self.watcher.show_unmet
+        )
         self.settings = Settings(
             files, operations, hypervisor, disks, live_copies, os.urandom, self.power.devices, self.vlans
         )
@@ -227,6 +231,7 @@ class Guests(NodeService):
             group.create_task(self.vlans.watch(self.files, self._is_ready))
             group.create_task(self.watcher.watch())
             group.create_task(self._cpus.watch(self._is_ready))
+            group.create_task(self._requirements.watch(self._is_ready))
             group.create_task(self.usage.watch())
             group.create_task(self.addresses.watch())
             group.create_task(self.power.firmware.watch())

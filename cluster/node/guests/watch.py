@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections import defaultdict
 from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
@@ -11,7 +12,7 @@ from functools import partial
 from cluster.errors import QuireError
 from cluster.hypervisor.base import Abilities, Hypervisor, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ContainerHost
-from cluster.model import MachineState
+from cluster.model import MachineState, Unmet
 from cluster.node.status.messages import Machines
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 
@@ -24,6 +25,7 @@ class GuestWatch:
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
         self._unsupported: tuple[int, ...] = ()
+        self._unmet: Unmet = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._on_event, 0)),
             MachineWatch(containers, partial(self._on_event, 1)),
@@ -40,6 +42,7 @@ class GuestWatch:
                 vms.simulated,
                 self._addresses,
                 self._unsupported,
+                self._unmet,
             )
         )
 
@@ -47,6 +50,15 @@ class GuestWatch:
         """The HA VMs whose CPU this node cannot provide."""
         if guest_ids != self._unsupported:
             self._unsupported = guest_ids
+            self.tell()
+
+    def show_unmet(self, reasons: Mapping[int, str]) -> None:
+        """Why HA guests of other nodes could not start here. Many guests share a reason, so it is sent once."""
+        guests = defaultdict[str, list[int]](list)
+        for guest_id, reason in reasons.items():
+            guests[reason].append(guest_id)
+        if (unmet := tuple((reason, tuple(ids)) for reason, ids in guests.items())) != self._unmet:
+            self._unmet = unmet
             self.tell()
 
     def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:

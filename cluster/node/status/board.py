@@ -13,7 +13,7 @@ from dataclasses import dataclass
 from typing import Any, TypeVar
 
 from cluster.engine.base import Delivered, GroupChanged
-from cluster.model import LinkState, MachineState, RingId, Sample, StorageState, TotemState, WitnessSeen, runs
+from cluster.model import LinkState, MachineState, RingId, Sample, StorageState, TotemState, Unmet, WitnessSeen, runs
 from cluster.node.signals import Signal
 from cluster.node.status.messages import (
     Announcement,
@@ -50,6 +50,7 @@ class Card:
     emulates: bool = False
     simulates: bool = False
     lacks_cpu_for: tuple[int, ...] = ()
+    unmet: Unmet = ()
     waiting: tuple[tuple[int, str], ...] = ()
     guest_addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
 
@@ -118,7 +119,7 @@ class Board:
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
                 card.simulates, card.guest_addresses = message.simulated, message.addresses
-                card.lacks_cpu_for = message.lacks_cpu_for
+                card.lacks_cpu_for, card.unmet = message.lacks_cpu_for, message.unmet
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)

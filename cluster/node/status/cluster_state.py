@@ -109,6 +109,7 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Rep
         no_machines=card.no_machines,
         emulates=card.emulates,
         lacks_cpu_for=card.lacks_cpu_for,
+        unmet=card.unmet,
         simulates=card.simulates,
         waiting=card.waiting,
         maintenance=replica.machine.tree.find(f"nodes/{node.name}/maintenance") is not None,

@@ -15,7 +15,7 @@ from cluster import codec
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Mark
 from cluster.engine.base import MESSAGE_SIZE_MAX
-from cluster.model import LinkState, MachineState, StorageState, TotemState, WitnessSeen
+from cluster.model import LinkState, MachineState, StorageState, TotemState, Unmet, WitnessSeen
 from cluster.node.checks.host_messages import HostChecksRequest, HostReport
 from cluster.node.checks.survey_messages import SurveyAsked, Surveyed
 from cluster.node.guest_networks.messages import VnetsReported
@@ -161,6 +161,7 @@ class Machines(msgspec.Struct, array_like=True, tag=True, frozen=True):
     simulated: bool = False
     addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()  # the IP addresses of running guests, by guest ID
     lacks_cpu_for: tuple[int, ...] = ()  # the HA VMs whose CPU the sender cannot provide
+    unmet: Unmet = ()
 
 
 class IdReserved(msgspec.Struct, array_like=True, tag=True, frozen=True):

@@ -1,0 +1,77 @@
+"""Finds the cluster's HA guests whose networks or devices this node lacks, so that HA places them elsewhere."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection, Mapping
+from dataclasses import dataclass
+from functools import lru_cache
+
+from cluster.devices import mappings
+from cluster.errors import QuireError
+from cluster.guests import changes
+from cluster.guests.config import GuestConfig, parse
+from cluster.guests.host_resources import host_resources
+from cluster.guests.keys import Kind
+from cluster.message import Message, clipped
+from cluster.node.devices.resolver import Resolver
+from cluster.node.guest_networks.vlans import VlanBridges
+from cluster.node.guests.files import GuestFiles, path_of
+
+EVERY_S = 5.0
+BATCH, REASON_LENGTH_MAX = 50, 200
+
+log = logging.getLogger(__name__)
+
+
+@dataclass(frozen=True)
+class RequirementWatch:
+    files: GuestFiles
+    vlans: VlanBridges
+    devices: Resolver
+    has_ha: Callable[[int], bool]
+    publish: Callable[[Mapping[int, str]], None]
+
+    async def watch(self, is_ready: Callable[[], bool]) -> None:
+        while True:
+            await asyncio.sleep(EVERY_S)
+            try:
+                if is_ready():
+                    self.publish(await self.unmet())
+            except (QuireError, OSError) as error:
+                log.debug("Cannot check the requirements of HA guests: %s", error)
+                self.publish({})  # an outdated result must not block a failover
+
+    async def unmet(self) -> dict[int, str]:
+        """For each HA guest of another node that could not start here, the reason."""
+        files = self.files
+        guests = [(each, *at) for each, at in files.ids().items() if at[0] != files.node and self.has_ha(each)]
+        links = await self.vlans.links() if guests else {}
+        by_mapping, found = dict[tuple[str, str], str](), {}
+        for count, (guest_id, node, kind) in enumerate(guests, 1):
+            config, mapped = _at_next_start(files.read(path_of(node, kind, guest_id)) or b"", kind)
+            by_mapping |= {each: await self._mapping_problem(*each) for each in mapped if each not in by_mapping}
+            if reason := self.vlans.problem(config, links) or next(filter(None, map(by_mapping.get, mapped)), ""):
+                found[guest_id] = clipped(reason, REASON_LENGTH_MAX)
+            if not count % BATCH:
+                await asyncio.sleep(0)
+        return found
+
+    async def _mapping_problem(self, kind: str, name: str) -> str:
+        """A VM starts without an unplugged USB device, and needs only one of a mapping's entries."""
+        mapping, node = mappings.parse(self.files.read(mappings.PATHS[kind])).get(name), self.files.node
+        if mapping is None or not mapping.on(node):
+            return Message("Mapping {name} has no entry for {node}.", name=name, node=node)
+        if kind == "usb":
+            return ""
+        problems = [await self.devices.absence(kind, entry) for entry in mapping.on(node)]
+        return problems[0] if all(problems) else ""
+
+
+@lru_cache(maxsize=8192)
+def _at_next_start(data: bytes, kind: Kind) -> tuple[GuestConfig, Collection[tuple[str, str]]]:
+    """The config, and the kind and name of each of its mappings."""
+    config = parse(data, kind)
+    changes.apply_pending(config)
+    return config, [(each.kind, each.mapping) for each in host_resources(config.main) if each.mapping]
