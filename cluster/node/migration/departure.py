@@ -68,6 +68,7 @@ class Departure:
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, transfers.open_line
         self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
         self._transfers, self._operations = transfers, operations
+        self._crashed: dict[int, str] = {}  # the UPID of the migration during which a VM exited, until it is started
 
     async def begin(self, wish: Wish, user: str) -> str:
         """Returns the UPID. Raises Conflict with all blockers."""
@@ -120,10 +121,14 @@ class Departure:
             if run == Run.RUNNING.value:
                 await cold_start(self._power, task, guest_id)
         elif run:
-            await self._keep(task, guest_id, run)
-            # The VM could not reopen its disks. A later recovery could not distinguish that from a shutdown.
-            if at_once and run == Run.RUNNING.value and not await self._power.is_up(guest_id):
+            try:
+                await self._keep(task, guest_id, run)
+            finally:  # also without quorum: a later recovery could not distinguish a crash from a shutdown
+                if at_once and run == Run.RUNNING.value and not await self._power.is_up(guest_id):
+                    self._crashed[guest_id] = upid
+            if self._crashed.get(guest_id) == upid:
                 await self._files.change(guest_id, _ending(upid), task.user)
+                del self._crashed[guest_id]
                 await cold_start(self._power, task, guest_id)
                 return f"VM {guest_id} stays on {found.node}."
         await self._files.change(guest_id, _ending(upid), task.user)

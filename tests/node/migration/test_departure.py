@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from cluster.errors import Conflict, Forbidden, QuireError
+from cluster.errors import Conflict, Forbidden, NoQuorum, QuireError
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.migrator import Progress
 from cluster.node.guests.tasks import Account
@@ -77,6 +77,21 @@ async def test_one_that_crashes_here_as_the_move_fails_is_started_from_its_disks
 
     hall.alpha.hypervisor.migrator.send = send
     assert "stays on alpha" in await hall.alpha.migrate("beta")
+    await hall.recover()
+    assert is_settled(hall) == "alpha"
+
+
+async def test_a_vm_that_crashes_while_its_node_is_cut_off_is_started_when_quorum_returns(hall: Hall) -> None:
+    await hall.alpha.make()
+
+    async def send(guest_id: int, *_: object) -> None:
+        await hall.alpha.hypervisor.stop(guest_id)
+        outage.enter_context(patch.object(hall.store, "propose", side_effect=NoQuorum("The store is read-only.")))
+        raise Conflict("beta has not responded.")
+
+    hall.alpha.hypervisor.migrator.send = send
+    with contextlib.ExitStack() as outage:
+        assert "will be decided" in await hall.alpha.migrate("beta")
     await hall.recover()
     assert is_settled(hall) == "alpha"
 
