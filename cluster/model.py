@@ -311,6 +311,15 @@ class AvailabilityState:
 
 
 @dataclass(frozen=True, slots=True)
+class PartialPartition:
+    """`broken` has the (receiver, sender) pairs of running nodes without any working link. The `withdrawn` nodes have
+    stopped their corosync because of that."""
+
+    broken: tuple[tuple[str, str], ...]
+    withdrawn: tuple[str, ...]
+
+
+@dataclass(frozen=True, slots=True)
 class ClusterState:
     """Everything a page needs about the cluster, seen from one node. `name` is empty on a stand-alone node.
     `configuration_fault` says what is wrong with the committed corosync.conf, and what holds meanwhile; `encrypted` is
@@ -334,6 +343,7 @@ class ClusterState:
     configuration_fault: str = ""
     encrypted: bool | None = None
     availability: AvailabilityState | None = None  # while guests are protected
+    partition: PartialPartition | None = None
 
     @property
     def in_cluster(self) -> bool:
@@ -342,6 +352,9 @@ class ClusterState:
     @property
     def guest_nodes(self) -> tuple[NodeState, ...]:
         return tuple(node for node in self.nodes if not node.is_witness)
+
+    def is_withdrawn(self, name: str) -> bool:
+        return self.partition is not None and name in self.partition.withdrawn
 
     def node(self, name: str) -> NodeState | None:
         return next((node for node in self.nodes if node.name == name), None)

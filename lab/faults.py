@@ -24,13 +24,13 @@ from lab.kernel import ip, ip_batch, nft, until
 def cut(lab: Lab, ones: Iterable[str], others: Iterable[str], link: int | None = None, oneway: bool = False) -> None:
     """Nothing from `ones` reaches `others`, and nothing comes back unless `oneway`. On all links, or on one."""
     pairs = [(one, other) for one, other in itertools.product(list(ones), list(others)) if one != other]
-    _cut(lab, pairs if oneway else [*pairs, *((other, one) for one, other in pairs)], link)
+    cut_pairs(lab, pairs if oneway else [*pairs, *((other, one) for one, other in pairs)], link)
 
 
 def split(lab: Lab, sides: Sequence[Sequence[str]]) -> None:
     """Cut every side from every other."""
     parted = itertools.permutations(sides, 2)
-    _cut(lab, [pair for side, other in parted for pair in itertools.product(side, other)], None)
+    cut_pairs(lab, [pair for side, other in parted for pair in itertools.product(side, other)], None)
 
 
 @contextlib.contextmanager
@@ -79,8 +79,8 @@ def _links(lab: Lab, link: int | None) -> Iterable[int]:
     return range(lab.links) if link is None else [link]
 
 
-def _cut(lab: Lab, pairs: Sequence[tuple[str, str]], link: int | None) -> None:
-    """All of it in one transaction of the kernel's."""
+def cut_pairs(lab: Lab, pairs: Sequence[tuple[str, str]], link: int | None = None) -> None:
+    """Cuts each (sender, receiver) pair, all in one transaction."""
     lines = _table(lab)
     for number in _links(lab, link):
         ports = (itertools.product(_ports(lab, one, number), _ports(lab, other, number)) for one, other in pairs)

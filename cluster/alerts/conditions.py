@@ -10,6 +10,7 @@ import msgspec
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
 from cluster.alerts.storage_conditions import storage_conditions
+from cluster.health import partial_partition
 from cluster.health.summary import certificate_ends
 from cluster.message import Message, clipped
 from cluster.model import ClusterState
@@ -18,6 +19,7 @@ KINDS = {
     "quorum-lost": Message("Quorum lost"),
     "node-gone": Message("Node offline"),
     "link-down": Message("Link down"),
+    "partial-partition": Message("Partial network partition"),
     "latency": Message("High link latency"),
     "store-read-only": Message("Configuration read-only"),
     "disk": Message("Disk failing or full"),
@@ -68,6 +70,8 @@ def _own(
     full_percent = thresholds["disk"] - (DISK_EASED_PERCENT if f"disk/{me}" in before else 0)
     if state.configuration_fault:
         yield _one("configuration", me, state.configuration_fault, "corosync.conf")
+    if state.partition is not None and not state.is_withdrawn(me):
+        yield _one("partial-partition", me, partial_partition.describe(state.partition), state.name)
     if quorum is not None and not quorum.quorate:
         sentence = Message(
             "{node} has lost quorum: {votes} of {expected} votes, {needed} needed.",

@@ -63,6 +63,9 @@ class Files:
     def is_managed(self, sid: str | None) -> bool:
         return sid in self.resources and self.resources[sid].state != "ignored"
 
+    def manages(self, guest_id: int) -> bool:
+        return self.is_managed(self.sid(guest_id))
+
     def unchanged(self, path: str) -> Expect:
         data = self.tree.read(path)
         return Expect(path, "" if data is None else digest_of(data))

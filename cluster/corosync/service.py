@@ -78,12 +78,12 @@ class CorosyncService:
             self._start_child()
         await self._wait_for_answer()
 
-    async def stop(self) -> None:
+    async def stop(self, timeout_s: float | None = None) -> None:
         """Stop it in order; after a while, end it. One that does not run is stopped."""
-        asked_s = STOP_TIMEOUT_S
+        asked_s = timeout_s or STOP_TIMEOUT_S
         if self._under_systemd():
             try:
-                await run(["systemctl", "stop", UNIT], STOP_TIMEOUT_S)
+                await run(["systemctl", "stop", UNIT], asked_s)
             except Unavailable as error:  # it has sent SIGTERM, and would wait for a minute and a half
                 log.warning("%s; corosync is killed.", error.message)
                 asked_s = 0.0

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from django.utils.translation import gettext, ngettext
 
+from cluster.health import partial_partition
 from cluster.health.summary import names, votes
 from cluster.model import ClusterState, NodeState, Quorum
 from datacenter.language.translation import translate
@@ -34,6 +35,10 @@ def read_only(cluster: ClusterState) -> ReadOnly | None:
     if not cluster.in_cluster:
         step = gettext("Check this node's log and disk, then restart quire-node.")
         return ReadOnly("bad", gettext("This node is read-only."), translate(cluster.store.reason), (), step)
+    if cluster.partition is not None and cluster.is_withdrawn(cluster.local_node):
+        headline = gettext("Partial network partition: this node has withdrawn and is read-only.")
+        step = gettext("Repair the network. The node then rejoins automatically.")
+        return ReadOnly("bad", headline, translate(partial_partition.describe(cluster.partition)), (), step)
     if cluster.quorum is None:
         headline = gettext("No cluster connection: this node is read-only.")
         problem = translate(cluster.problem) or gettext("The cluster engine is not responding.")

@@ -13,13 +13,15 @@ from typing import Any
 
 from django.utils.translation import gettext, ngettext
 
-from cluster.model import ClusterState, NodeState, WitnessState
+from cluster.health import partial_partition
+from cluster.model import ClusterState, NodeState, PartialPartition, WitnessState
 from datacenter.language.translation import translate
 
 WIDTH, HEIGHT = 640, 440
 LABEL_CHARS_MAX = 16
 EACH_PAIR_MAX = 9  # with more nodes only what is not well is drawn between them
 WITNESS_PLACE, WITNESS_LINK = (WIDTH - 76, HEIGHT - 62), 8  # links of nodes are numbered below
+ALL_LINKS = 9
 APART = 5  # pixels between the links of one pair
 
 Heard = dict[tuple[int, int, int], bool]  # (node id, peer's id, link): does the node hear the peer on it?
@@ -58,7 +60,7 @@ class Line:
 
     @property
     def name(self) -> str:
-        return str(self.link) if self.link < WITNESS_LINK else "QDevice"
+        return {WITNESS_LINK: "QDevice", ALL_LINKS: gettext("All")}.get(self.link, str(self.link))
 
     @property
     def middle(self) -> tuple[int, int]:
@@ -85,8 +87,10 @@ def seen(cluster: ClusterState) -> Drawing:
     """Who sees whom now, by what each end of every link tells."""
     nodes = _ordered(cluster.nodes)
     places = _places(len(nodes))
-    spots = tuple(_spot(node, *place, *_state(node)) for node, place in zip(nodes, places, strict=True))
+    spots = tuple(_spot(node, *place, *_state(cluster, node)) for node, place in zip(nodes, places, strict=True))
     lines = tuple(_lines_seen(nodes, places))
+    if cluster.partition is not None:
+        lines += tuple(_partition_lines(cluster.partition, {spot.name: spot for spot in spots}))
     if cluster.witness is not None and cluster.witness.host:
         spots += (_witness_spot(cluster.witness),)
         lines += tuple(_witness_lines(cluster.witness, nodes, places))
@@ -103,6 +107,14 @@ def seen(cluster: ClusterState) -> Drawing:
         gettext("{online} of {nodes} nodes are online. {links}").format(online=online, nodes=len(nodes), links=links),
         len(nodes) > 12,
     )
+
+
+def _partition_lines(partition: PartialPartition, spots: Mapping[str, Spot]) -> Iterator[Line]:
+    for pair, sentence in partial_partition.broken_links(partition).items():
+        one, other = map(spots.get, pair)
+        level, word = ("bad", gettext("down")) if pair[::-1] in partition.broken else ("warning", gettext("one-way"))
+        if one and other:
+            yield Line(one.x, one.y, other.x, other.y, ALL_LINKS, level, word, translate(sentence))
 
 
 def _witness_spot(witness: WitnessState) -> Spot:
@@ -222,7 +234,9 @@ def _between(one: NodeState, other: NodeState, link: int, heard: Heard) -> tuple
     return "good", gettext("up"), gettext("Link {link} between {one} and {other} is up.").format(**pair)
 
 
-def _state(node: NodeState) -> tuple[str, str]:
+def _state(cluster: ClusterState, node: NodeState) -> tuple[str, str]:
+    if cluster.is_withdrawn(node.name):
+        return "warning", gettext("withdrawn")
     return {
         True: ("good", gettext("online")),
         False: ("bad", gettext("offline")),

@@ -140,6 +140,11 @@ APPLIED: dict[str, Input | Structured] = {
         _("Guests that cannot run on another node then start without quorum. Enter forever to disable that."),
         _("Enter a number of seconds, or forever."),
     ),
+    "partition-healing": Input(
+        _("Heal partial partitions"),
+        _("Yes"),
+        _("A node that reaches only part of the majority withdraws until its links are stable."),
+    ),
     "setup-checklist": Input(_("Show setup checklist"), _("Yes")),
     "description": Input(_("Notes"), kind="area"),
 }

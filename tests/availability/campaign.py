@@ -1,4 +1,4 @@
-"""Seeded stories of faults. A guest never runs twice, and once all is healed every guest runs within a bound.
+"""Runs the stories of the HA simulation.
 
 `python -m tests.availability.campaign FIRST COUNT` runs many and says what they held; with one seed it tells its story.
 """
@@ -8,13 +8,10 @@ from __future__ import annotations
 import sys
 from dataclasses import dataclass
 
-from cluster.availability import resources
-from cluster.availability.files import COMMANDS
-from cluster.replica.events import PersistFailed
-from tests.availability.world import Cluster, conf_path
+from tests.availability.partitions import PartitionStory
+from tests.availability.story import Story
 
-FAULTS_S, HEALED_S, MAJORITY_S = 70.0, 180.0, 25.0
-NAMES = ("alpha", "beta", "gamma", "delta", "epsilon")
+PARTITION_SEEDS = 1_000_000  # and all later ones
 
 
 @dataclass
@@ -25,211 +22,8 @@ class Verdict:
     takeovers: int
 
 
-class Story:
-    def __init__(self, seed: int, told=None) -> None:
-        names, self.sids = list(NAMES[: (3, 3, 3, 4, 5, 2)[seed % 6]]), ["vm:100", "vm:101", "ct:102", "vm:103"]
-        files = {conf_path(names[number % len(names)], sid): b"" for number, sid in enumerate(self.sids)}
-        files[resources.PATH] = "".join(f"{sid.replace(':', ': ')}\n" for sid in self.sids[:3]).encode()
-        files["datacenter.cfg"] = (
-            f"ha: shutdown_policy={('conditional', 'failover', 'migrate')[seed % 7 % 3]}\n".encode()
-        )
-        self.cluster = cluster = Cluster(seed, names, files, told)
-        self.dice, self.names, self.faults = cluster.dice, names, 0
-        self.healed_s = 0.0
-        cluster.switchable = frozenset(name for name in names if self.dice.random() < 0.25)
-        cluster.failing = self.dice.choice((0.0, 0.5))
-        for machine in cluster.machines.values():
-            machine.has_watchdog, machine.rate = self.dice.random() < 0.8, self.dice.uniform(0.991, 1.009)
-            cluster.power_on(machine.name)
-        every = [
-            self.isolate, self.isolate, self.split, self.cut_power, self.kill, self.hang_daemon, self.hang_host,
-            self.break_disk, self.slow_disk, self.hang_hypervisor, self.leave, self.crash_guest, self.want, self.move,
-            self.disarm, self.start_by_hand, self.protect_late,
-        ]  # fmt: skip
-        self.kinds, self.gap_s = self.dice.sample(every, self.dice.randint(2, 8)), self.dice.choice((3.0, 8.0, 30.0))
-        cluster.clock.after(self.dice.uniform(0, 12), self.next_fault)
-        self.spite, cluster.answering = self.dice.choice((0.0, 0.01, 0.03)), self.answering
-
-    def answering(self, daemon, error: str) -> None:
-        """The most delicate moments: between an answer and its use, and the first answer to one that was revoked."""
-        name, is_revoked = daemon.machine.name, daemon.member.agent.lease.is_revoked
-        if (
-            not error
-            and self.cluster.clock.now_s < FAULTS_S
-            and self.dice.random() < self.spite * (30 if is_revoked else 1)
-        ):
-            self.faults += 1
-            self.isolate(name) if is_revoked else self.hang_daemon(name)
-
-    def next_fault(self) -> None:
-        if self.cluster.clock.now_s < FAULTS_S:
-            self.faults += 1
-            self.dice.choice(self.kinds)(self.dice.choice(self.names))
-            self.cluster.clock.after(self.dice.expovariate(1 / self.gap_s), self.next_fault)
-
-    def later(self, call, *arguments) -> None:
-        """Around the end of a lease as often as well before and after it."""
-        delay_s = self.dice.choice((1, 8, 15, 20, 40)) * self.dice.uniform(0.5, 1.3)
-        self.healed_s = max(self.healed_s, self.cluster.clock.now_s + delay_s)
-        self.cluster.clock.after(delay_s, call, *arguments)
-
-    def number(self, name: str) -> int:
-        return self.cluster.machines[name].node_id
-
-    # --- faults -------------------------------------------------------------------------------------------------------
-
-    def isolate(self, name: str) -> None:
-        self.cluster.tell(f"{name} is cut off")
-        self.cluster.network.split({self.number(name): 100 + self.number(name)})
-        self.later(self.rejoin, name)
-        if self.dice.random() < 0.5:
-            self.later(self.start_by_hand, name)
-
-    def rejoin(self, name: str) -> None:
-        if not self.cluster.machines[name].hangs:
-            self.cluster.network.split({self.number(name): 0})
-
-    def split(self, name: str) -> None:
-        for each in self.names:
-            if not self.cluster.machines[each].hangs:
-                self.cluster.network.split({self.number(each): self.dice.randrange(2)})
-                self.later(self.rejoin, each)
-
-    def cut_power(self, name: str) -> None:
-        self.cluster.power_off(name)
-        self.later(self.cluster.power_on, name)
-
-    def kill(self, name: str) -> None:
-        if not self.cluster.machines[name].hangs:
-            self.cluster.kill(self.number(name))
-            self.later(self.cluster.start, self.number(name))
-
-    def hang_daemon(self, name: str) -> None:
-        self.cluster.pause(name, whole_host=False)
-        if self.dice.random() < 0.5:
-            self.isolate(name)
-        self.later(lambda: self.cluster.machines[name].hangs or self.cluster.resume(name))
-
-    def hang_host(self, name: str) -> None:
-        self.cluster.pause(name, whole_host=True)
-        self.later(lambda: (self.cluster.resume(name), self.rejoin(name)))
-
-    def break_disk(self, name: str) -> None:
-        if process := self.cluster.processes.get(self.number(name)):
-            process.feed(PersistFailed("The disk is full."))
-
-    def slow_disk(self, name: str) -> None:
-        self.cluster.slow[self.number(name)] = self.dice.choice((0.5, 3.0))
-        self.later(self.cluster.slow.pop, self.number(name), None)
-
-    def hang_hypervisor(self, name: str) -> None:
-        """With a start under way, at times."""
-        self.cluster.machines[name].hangs or self.cluster.machines[name].running.clear()
-        machine, clock = self.cluster.machines[name], self.cluster.clock
-        clock.after(
-            self.dice.random(), lambda: setattr(machine, "stuck_until_s", clock.now_s + self.dice.uniform(5, 40))
-        )
-        clock.after(1.0, self.isolate, name)
-
-    def leave(self, name: str) -> None:
-        host = self.dice.choice(("stays", "reboot", "poweroff"))
-        self.cluster.tell(f"{name} leaves, and its host {host}")
-        self.healed_s = max(self.healed_s, self.cluster.clock.now_s + 35)
-        self.cluster.leave(name, host, lambda: (self.kill if host == "stays" else self.cut_power)(name))
-
-    def crash_guest(self, name: str) -> None:
-        if not self.cluster.machines[name].hangs:
-            self.cluster.machines[name].running.discard(self.dice.choice(self.sids))
-
-    def want(self, name: str) -> None:
-        sid, state = self.dice.choice(self.sids), self.dice.choice(("started", "started", "stopped", "ignored", None))
-        self.cluster.tell(f"{sid} is wanted {state}")
-        self.set_state(sid, state)
-
-    def protect_late(self, name: str) -> None:
-        sid = self.dice.choice(self.sids)
-        self.set_state(sid, "ignored")
-        for node in self.cluster.where(sid):
-            self.cluster.clock.after(2.0, self.isolate, node)
-        self.cluster.clock.after(4.0, self.set_state, sid, "started")
-        self.healed_s = max(self.healed_s, self.cluster.clock.now_s + 5)
-
-    def set_state(self, sid: str, state: str | None) -> None:
-        def changed(files):
-            return files.writing(
-                resources.PATH, resources.changed(files.tree.read(resources.PATH), sid, state and {"state": state})
-            )
-
-        self.cluster.change(changed)
-
-    def move(self, name: str) -> None:
-        self.command(f"migrate {self.dice.choice(self.sids)} {name}")
-
-    def disarm(self, name: str) -> None:
-        self.command(f"disarm-ha {self.dice.choice(('freeze', 'ignore'))}")
-        self.later(self.command, "arm-ha")
-
-    def command(self, *lines: str) -> None:
-        self.cluster.tell(f"somebody asks: {lines}")
-        self.cluster.change(lambda files: files.writing(COMMANDS, "\n".join((*files.commands, *lines)).encode()))
-
-    def start_by_hand(self, name: str) -> None:
-        """As a rollback or a reboot does, past the agent."""
-        if daemon := self.cluster.machines[name].daemon:
-            for sid in self.sids:
-                daemon.do(daemon.start_by_hand, sid)
-
-    # --- the end ------------------------------------------------------------------------------------------------------
-
-    def heal(self) -> None:
-        cluster = self.cluster
-        cluster.slow.clear()
-        for name in self.names:
-            cluster.resume(name)
-            cluster.power_on(name)
-        cluster.network.heal()
-
-    def await_all(self, what: str, within_s: float, meanwhile) -> None:
-        cluster, until_s = self.cluster, self.cluster.clock.now_s + within_s
-        while not all(self.runs(sid) for sid in self.sids):
-            assert cluster.clock.now_s < until_s, f"not every guest runs {what}: {cluster.newest().status}"
-            meanwhile()
-            cluster.run(5.0)
-
-    def runs(self, sid: str) -> bool:
-        files = self.cluster.newest()
-        service, agent = files.status.service_status.get(sid), files.agent(files.owner(sid))
-        is_pledged = len(self.names) == 2 or bool(agent and agent.is_active and sid in agent.guards)
-        return bool(service and service.running and is_pledged) and self.cluster.where(sid) == [files.owner(sid)]
-
-    def put_right(self) -> None:
-        self.heal()
-        files = self.cluster.newest()
-        for sid in self.sids:
-            if sid not in files.resources or files.resources[sid].state != "started":
-                self.set_state(sid, "started")
-        given_up = [f"retry {sid}" for sid, each in files.status.service_status.items() if each.state == "error"]
-        if given_up or files.status.disarm:
-            self.command("arm-ha", *given_up)
-
-    def play(self) -> None:
-        cluster = self.cluster
-        cluster.run(FAULTS_S)
-        while cluster.clock.now_s < self.healed_s:  # every fault ends by itself
-            cluster.run(1.0)
-        self.await_all("after all is healed", HEALED_S, self.put_right)
-        cluster.run(8.0)
-        victim = cluster.newest().owner("vm:100")
-        if len(self.names) > 2 and cluster.machines[victim].has_watchdog and all(map(self.runs, self.sids)):
-            self.faults += 1
-            cluster.tell(f"{victim} is cut off for good")
-            cluster.network.split({self.number(victim): 99})
-            cluster.run(15.0)  # its guests are stopped by then
-            self.await_all(f"without {victim}", MAJORITY_S, lambda: None)
-
-
 def simulate(seed: int, told=None) -> Verdict:
-    story, finding = Story(seed, told), ""
+    story, finding = (Story if seed < PARTITION_SEEDS else PartitionStory)(seed, told), ""
     try:
         story.play()
     except AssertionError as error:

@@ -10,6 +10,8 @@ from cluster.availability import fencing, lease, master
 from cluster.availability.agent import Agent
 from cluster.availability.lease import Lease
 from cluster.availability.mastership import Mastership
+from cluster.guests import without_quorum
+from cluster.membership.partitions.withdrawal import Withdrawal
 
 # name: (where, which function, what it says, what it says instead)
 MUTANTS = {
@@ -33,6 +35,15 @@ MUTANTS = {
     "a node that is back stays fenced": (fencing, "standing", "if not is_online(now, node)", "if True"),
     "a frozen guest never thaws": (master._Round, "_freeze", "self._go_on(sid, service)", "pass"),
 }  # fmt: skip
+PARTITION_MUTANTS = {
+    "a withdrawn node keeps its lease": (
+        Lease, "_renewing", "if sight.indispensable and", "if len(sight.in_ring) == 1 or sight.indispensable and",
+    ),
+    "a withdrawn node counts as fenced": MUTANTS["the master does not wait"],
+    "shared disks start without quorum": (without_quorum, "refusal", "in shared_storages", "in ()"),
+    "a migrating guest starts without quorum": (without_quorum, "refusal", '== "migrate"', '== ""'),
+    "no node withdraws": (Withdrawal, "step", "self._switch()", "pass"),
+}  # fmt: skip
 FOUND_BY = {
     "a revoked lease is renewed": 86, "a start needs no lease": 51, "a fence device that failed is believed": 15,
     "a lease speaks for every guest": 145, "the lease is given back while guests run": 6,
@@ -41,7 +52,7 @@ FOUND_BY = {
 
 @contextlib.contextmanager
 def broken(name: str):
-    owner, attribute, right, wrong = MUTANTS[name]
+    owner, attribute, right, wrong = (MUTANTS | PARTITION_MUTANTS)[name]
     function = getattr(owner, attribute)
     source = textwrap.dedent(inspect.getsource(function))
     assert source.count(right) == 1, f"{name}: the code no longer says {right!r}"

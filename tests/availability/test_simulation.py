@@ -2,8 +2,8 @@
 
 import pytest
 
-from tests.availability.campaign import simulate
-from tests.availability.mutants import FOUND_BY, MUTANTS, broken
+from tests.availability.campaign import PARTITION_SEEDS, simulate
+from tests.availability.mutants import FOUND_BY, MUTANTS, PARTITION_MUTANTS, broken
 from tests.cheap import EXHAUSTIVE
 
 pytestmark = pytest.mark.slow
@@ -24,6 +24,21 @@ def test_a_deliberate_mistake_is_found(mutant: str) -> None:
     with broken(mutant):
         seed = next((each for each in (FOUND_BY.get(mutant, 1), *range(1, SEARCHED)) if simulate(each).finding), None)
     assert seed is not None and not simulate(seed).finding
+
+
+def test_no_guest_runs_twice_in_partial_partitions_or_without_quorum():
+    seeds = range(PARTITION_SEEDS, PARTITION_SEEDS + (300 if EXHAUSTIVE else 20))
+    assert {seed: finding for seed in seeds if (finding := simulate(seed).finding)} == {}
+
+
+@pytest.mark.timeout(400)
+@pytest.mark.parametrize("mutant", PARTITION_MUTANTS)
+def test_a_deliberate_mistake_in_partitions_is_found(mutant):
+    expected = "has not settled" if mutant == "no node withdraws" else " runs on "
+    with broken(mutant):
+        seeds = range(PARTITION_SEEDS, PARTITION_SEEDS + SEARCHED)
+        seed = next(each for each in seeds if expected in simulate(each).finding)
+    assert not simulate(seed).finding
 
 
 def test_a_seed_is_always_the_same_story() -> None:

@@ -10,6 +10,7 @@ import pytest
 
 from cluster.control.store_requests import StoreWrite
 from cluster.errors import QuireError
+from demo import partitions
 from demo.availability import SOON_S, add_fence_device, protected_counter, runs_on
 from demo.machines import Machine, furnish, lab_of
 from demo.visitor import Refused, eventually
@@ -135,20 +136,14 @@ def test_a_dies_b_takes_over_writes_and_dies_and_a_returns_with_everything(trio)
     assert trio.has(a, "without-a")
 
 
-def test_only_the_link_between_a_and_b_breaks_and_disconnecting_one_ends_the_outage(trio):
-    """corosync may keep forming new memberships, so that no lease is renewed: corosync/corosync#750."""
+def test_only_the_link_between_a_and_b_breaks_and_the_vm_keeps_running(trio):
     a, b = trio.roles()
+    qemu = trio.qemu(a)
     faults.cut(trio.lab, [a], [b])
-
-    def has_stopped_or_settled():
-        assert not (trio.qemu(b) and trio.qemu(a))
-        return not trio.qemu(a) or trio[W].online() == {a, W}
-
-    eventually("the VM stops, or stays on the witness's side", has_stopped_or_settled, SOON_S)
-    faults.cut(trio.lab, [a], [W])
-    trio.write(b, "one-link")
-    trio.await_vm_on(b)
-    assert not trio.qemu(a)
+    assert partitions.await_majority(trio.visit, {(a, b)}) == {a, W}
+    trio.write(a, "one-link")
+    assert trio.qemu(a) == qemu and not trio.qemu(b)
+    partitions.repair(trio.visit)
 
 
 def test_the_witness_dies_and_the_vm_keeps_running(trio):

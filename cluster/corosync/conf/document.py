@@ -103,6 +103,11 @@ class Document:
             declared = {link.number for node in self.nodes() for link in node.links}
         return tuple(sorted(declared))
 
+    def link_port(self, number: int) -> int | None:
+        """None if the link uses its default port."""
+        text = dict(self._interfaces()).get(number, Section()).get("mcastport")
+        return int(text) if re.fullmatch(r"[0-9]{1,5}", text) and int(text) < 65536 else None
+
     def totem_section(self) -> dict[str, Any] | None:
         """The totem section as the API shows it: strings, and `interface` as an object keyed by link number."""
         if self.totem is None:

@@ -85,6 +85,7 @@ def _of_side(side: Side) -> Iterable[str]:
     if side.apart:
         pairs = [listed(pair) for pair in side.apart]
         yield Message("No link would connect {names}, so the membership would be unstable.", names=_names(pairs))
+        yield Message("With partition healing, nodes withdraw in favor of a fully connected majority, if there is one.")
         return
     votes = {"votes": side.votes, "expected": side.expected_votes, "needed": side.needed_votes}
     if side.witness:

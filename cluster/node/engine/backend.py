@@ -31,7 +31,7 @@ class Backend(Protocol):
 
     async def start(self) -> None: ...
 
-    async def stop(self) -> None: ...
+    async def stop(self, timeout_s: float | None = None) -> None: ...
 
     async def is_running(self) -> bool: ...
 
@@ -60,8 +60,8 @@ class CorosyncBackend:
     async def start(self) -> None:
         await self._service.start()
 
-    async def stop(self) -> None:
-        await self._service.stop()
+    async def stop(self, timeout_s: float | None = None) -> None:
+        await self._service.stop(timeout_s)
 
     async def is_running(self) -> bool:
         return await self._service.is_running()
@@ -106,7 +106,7 @@ class LoopbackBackend:
     async def start(self) -> None:
         return
 
-    async def stop(self) -> None:
+    async def stop(self, timeout_s: float | None = None) -> None:
         return
 
     async def is_running(self) -> bool:

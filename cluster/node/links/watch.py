@@ -34,6 +34,11 @@ class LinkWatch(NodeService):
         self._states: tuple[LinkState, ...] = ()
         self._totem: TotemState | None = None
         self._published: tuple[tuple[object, ...], ...] = ()
+        self._is_current = False
+
+    def connected_peers(self) -> set[int]:
+        """Empty while corosync does not report its links."""
+        return {state.peer_id for state in self._states if state.connected and self._is_current}
 
     async def watch(self) -> None:
         """Measures on its own schedule, so that several nodes on one host do not all query corosync at once."""
@@ -65,6 +70,7 @@ class LinkWatch(NodeService):
         if not wanted or not self._local_store.is_open or not self._local_store.connection.connected:
             return (), None
         measured = await self._local_store.connection.engine.measure(wanted)
+        self._is_current = measured is not None
         if measured is None:
             return self._states, self._totem
         return self._readings.next(time.monotonic(), measured.links), measured.totem

@@ -94,7 +94,7 @@ class World:
         task.add_done_callback(_report)
         return task
 
-    async def stop(self) -> None:
+    async def stop(self, timeout_s: float | None = None) -> None:
         return  # ends with the process: other nodes do not end when this one leaves them
 
     async def end(self) -> None:

@@ -16,6 +16,7 @@ from cluster.node.membership.expected_votes import Expected
 from cluster.node.membership.removed import Removed
 from cluster.node.membership.witness import Witness
 from cluster.node.metrics.trends import TrendBoard
+from cluster.node.partitions.healing import PartitionHealing
 from cluster.node.signals import Signal
 from cluster.node.status.announcer import Announcer
 from cluster.node.status.board import Board
@@ -41,6 +42,7 @@ class StateCollector(NodeService):
     files: OwnFiles
     availability: Availability
     witness: Witness
+    partitions: PartitionHealing
     publisher: Publisher
     collected: Signal[[ClusterState]] = field(default_factory=Signal)
 
@@ -61,7 +63,9 @@ class StateCollector(NodeService):
         store, me = self.store, self.announcer.myself
         if not store.is_open:
             return
-        problem = self.removed.sentence or store.connection.problem or self.removed.readmission.strangers
+        problem = (
+            self.removed.sentence or store.suspension or store.connection.problem or self.removed.readmission.strangers
+        )
         state = cluster_state(
             me(), self.engine, store.document(), self.view.current(), self.board, store.replica, problem, self.trends.of
         )
@@ -74,6 +78,7 @@ class StateCollector(NodeService):
             configuration_fault=self.configuration_fault(),
             encrypted=self.files.encrypted,
             availability=self.availability.shown,
+            partition=self.partitions.shown,
         )
         state = replace(state, witness=self.witness.shown(state))
         self.collected.emit(state)

@@ -65,6 +65,7 @@ class LocalStore(NodeService):
         self.path, self._name, self._own_configuration = path, name, own_configuration
         self._make_engine, self._make_histories, self._contact = make_engine, make_histories, contact
         self.is_open = False
+        self.suspension = ""  # why the engine is kept disconnected
         self.opened: Signal[[Disk, Replica]] = Signal()
         self.committed: Signal[[tuple[Committed, ...], bool]] = Signal()  # True: the whole tree may have changed
         self.phase_changed: Signal[[]] = Signal()
@@ -162,10 +163,23 @@ class LocalStore(NodeService):
 
     async def begin(self) -> None:
         """Connect: at once when stand-alone, in the background when the engine may take its time."""
-        if self.clustered:
-            self.connection.keep_trying()
-        else:
+        if not self.clustered:
             await self.connection.connect()
+        elif self.suspension:
+            self._hear(EngineLost(self.suspension))
+        else:
+            self.connection.keep_trying()
+
+    async def suspend(self, reason: str) -> None:
+        """Disconnect until `resume`."""
+        self.suspension = reason
+        await self.connection.disconnect(stop_service=False)
+        self._hear(EngineLost(reason))
+
+    def resume(self) -> None:
+        self.suspension = ""
+        if self.is_listed or self.replica.blank:
+            self.connection.keep_trying()
 
     async def watch(self) -> None:
         """For ever: forget the oldest log entries beyond the disk's budget, so that the store's file stays bounded."""

@@ -58,6 +58,8 @@ from cluster.node.migration.addresses import Endpoint
 from cluster.node.network_test.service import NetworkTest
 from cluster.node.options import Options
 from cluster.node.outgoing.web_file import WebFiles
+from cluster.node.partitions.exchange import Exchange
+from cluster.node.partitions.healing import PartitionHealing
 from cluster.node.peer_lines import PeerLines
 from cluster.node.power import systemd
 from cluster.node.power.required_mounts import RequiredMounts
@@ -122,6 +124,7 @@ class Services:
             self.environment,
             self.local_store,
             self.workflows,  # rolls back an interrupted join before the store is opened
+            self.partitions,  # keeps a withdrawn node from starting corosync
             self.removed,  # opens the store
             self.files,
             self.collector,
@@ -301,7 +304,7 @@ class Services:
             others=lambda: self.forwarding.others(offline_too=True),
             container_host=make_container_host(options.machines_by),
             guard=self.guest_starting.emit,
-            is_protected=lambda guest_id: self.ha_files.is_managed(self.ha_files.sid(guest_id)),
+            is_protected=self.ha_files.manages,
             endpoint=self.endpoint,
             quorum=self.quorum,
             vlans=self.guest_networks.vlans,
@@ -396,6 +399,18 @@ class Services:
         self.expected = Expected(options, store, board, self.backend, self.cluster_log.write)
         self.witness = Witness(options, store, board, host, self.tasks, self.sender.say, self.publisher.current)
         self.links = LinkWatch(options.name, store, store.document, self.sender.say)
+        self.partitions = PartitionHealing(
+            options,
+            store,
+            self.health,
+            self.backend,
+            Exchange(self.keys.corosync),
+            connected=self.links.connected_peers,
+            running_guests=self.guests.watcher.running,
+            has_ha=self.ha_files.manages,
+            write_log=self.cluster_log.write,
+            changed=self.refresh.soon,
+        )
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)
 
@@ -469,6 +484,7 @@ class Services:
             files=self.files,
             availability=self.availability,
             witness=self.witness,
+            partitions=self.partitions,
             publisher=self.publisher,
         )
         self.collector.collected.connect(self.door.shown)

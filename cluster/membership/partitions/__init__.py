@@ -1,0 +1,1 @@
+"""Decides which nodes withdraw from corosync in a partial partition. Pure."""

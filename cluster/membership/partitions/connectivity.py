@@ -1,0 +1,78 @@
+"""What one node knows about the links between all nodes.
+
+Time is counted in this node's ticks, so a stalled daemon does not mistake its own pause for packet loss.
+"""
+
+from __future__ import annotations
+
+from collections import Counter, defaultdict, deque
+from collections.abc import Iterable, Set
+
+from cluster.membership.partitions.reports import Report, Standing
+
+MISSES, FRESH_TICKS, MEMORY_TICKS = 3, 12, 240
+FLAPS = 3  # a link that fails this often within MEMORY_TICKS counts as broken in between, too
+CLOCK_WINDOW_MS = 60_000
+
+
+class Connectivity:
+    def __init__(self, node_id: int) -> None:
+        self.node_id, self.ticks = node_id, 0
+        self._reports: dict[int, tuple[int, Report]] = {}  # with the tick at which each arrived
+        self._probed: set[int] = set()
+        self._misses = Counter[int]()
+        self._failures: defaultdict[int, deque[int]] = defaultdict(lambda: deque(maxlen=FLAPS))
+        self._time_ms = 0
+
+    def on_probe(self, sender: int) -> None:
+        self._probed.add(sender)
+
+    def on_reports(self, reports: Iterable[Report], now_ms: int) -> None:
+        for report in reports:
+            known = self._reports.get(report.node_id)
+            is_new = known is None or known[1].time_ms < report.time_ms
+            if is_new and report.node_id != self.node_id and abs(report.time_ms - now_ms) < CLOCK_WINDOW_MS:
+                self._reports[report.node_id] = self.ticks, report
+
+    def tick(self, peers: Set[int], connected: Set[int], standing: Standing, now_ms: int, is_withdrawn: bool) -> None:
+        """Counts the missed probes, and updates this node's report."""
+        for peer in peers:
+            if peer in connected or peer in self._probed:
+                self._misses[peer] = 0
+            elif self.has_reported(peer, self.ticks):
+                self._misses[peer] += 1
+                if self._misses[peer] == MISSES:
+                    self._failures[peer].append(self.ticks)
+            elif not self.has_reported(peer, self.ticks - FRESH_TICKS):
+                self._misses[peer] += 1  # the peer may be running, and this node may be the one that receives nothing
+        self._probed.clear()
+        self.ticks += 1
+        self._reports = {
+            each: self._reports[each] for each in peers if self.has_reported(each, self.ticks - MEMORY_TICKS)
+        }
+        was_set_back = self._time_ms - now_ms > CLOCK_WINDOW_MS // 2
+        self._time_ms = now_ms if was_set_back else max(now_ms, self._time_ms + 1)
+        unheard = frozenset(filter(self._is_unheard, peers))
+        own = Report(self.node_id, self._time_ms, standing, frozenset(peers - connected), unheard, is_withdrawn)
+        self._reports[self.node_id] = self.ticks, own
+
+    def has_reported(self, node_id: int, since_tick: int) -> bool:
+        return node_id in self._reports and self._reports[node_id][0] >= since_tick
+
+    def fresh(self) -> list[Report]:
+        return [report for tick, report in self._reports.values() if tick >= self.ticks - FRESH_TICKS]
+
+    def silent(self) -> list[Report]:
+        """The last reports of nodes whose daemon has stopped while their corosync is still connected."""
+        fresh = self.fresh()
+        stale = (report for tick, report in self._reports.values() if tick < self.ticks - FRESH_TICKS)
+        return [report for report in stale if any(report.node_id not in each.unconfirmed for each in fresh)]
+
+    def outgoing(self) -> list[Report]:
+        """The reports to send to every peer, along with a probe. A healthy cluster sends none."""
+        fresh = self.fresh()
+        return fresh if any(each.unconfirmed or each.unheard for each in fresh) else []
+
+    def _is_unheard(self, peer: int) -> bool:
+        failures = self._failures[peer]
+        return self._misses[peer] >= MISSES or (len(failures) == FLAPS and failures[0] > self.ticks - MEMORY_TICKS)

@@ -1,0 +1,50 @@
+"""A node's report on its links, and the signed datagram that carries its own and relayed reports."""
+
+from __future__ import annotations
+
+import hmac
+from collections.abc import Iterable
+
+import msgspec
+
+PURPOSE, MAC_BYTES = b"quire link reports 1\n", 32
+
+
+class Standing(msgspec.Struct, array_like=True, frozen=True):
+    """What a node contributes to a majority. `votes` is 0 while its store has failed."""
+
+    votes: int = 1
+    ha_guests: int = 0
+    guests: int = 0
+    is_witness: bool = False
+
+
+class Report(msgspec.Struct, array_like=True, frozen=True):
+    """`unconfirmed` are the peers to which corosync reports no link. `unheard` are those whose probes do not
+    arrive either. `time_ms` grows with every report."""
+
+    node_id: int
+    time_ms: int
+    standing: Standing
+    unconfirmed: frozenset[int]
+    unheard: frozenset[int]
+    is_withdrawn: bool
+
+
+_decoder = msgspec.msgpack.Decoder(list[Report])
+
+
+def encode(reports: Iterable[Report], key: bytes) -> bytes:
+    body = msgspec.msgpack.encode(list(reports))
+    return hmac.digest(key, PURPOSE + body, "sha256") + body
+
+
+def decode(datagram: bytes, key: bytes) -> list[Report]:
+    """Returns no reports if the datagram is malformed, or signed with another key."""
+    mac, body = datagram[:MAC_BYTES], datagram[MAC_BYTES:]
+    if not key or not hmac.compare_digest(mac, hmac.digest(key, PURPOSE + body, "sha256")):
+        return []
+    try:
+        return _decoder.decode(body)
+    except msgspec.DecodeError:
+        return []

@@ -1,0 +1,1 @@
+"""Heals partial partitions. `cluster/membership/partitions/` decides."""
