@@ -49,6 +49,7 @@ JOIN_OPTIONS = (
     *LINK_OPTIONS,
     flag("import", "Import this node's guests and configuration; preview the result with --dry-run"),
     flag("witness", "Join as a witness node, which stores the configuration and runs no guests"),
+    flag("replace", "Replace the dead node of the same name, and keep its guests and settings"),
     NODE_ID,
     VOTES,
     flag("force", "Join even if this node's preflight checks fail"),
@@ -106,7 +107,8 @@ def add(values: Values, daemon: BlockingClient) -> int:
 
 
 def join_cluster(values: Values, daemon: BlockingClient, credentials: Mapping[str, str]) -> int:
-    fields = pick(values, "nodeid", "votes", "force", "witness") | ({"brings": True} if values.get("import") else {})
+    fields = pick(values, "nodeid", "votes", "force", "witness", "replace")
+    fields |= {"brings": True} if values.get("import") else {}
     request = {"method": "cluster.join", "links": given_links(values), **credentials, **fields}
     return run_or_plan(values, daemon, request)
 

@@ -203,3 +203,26 @@ class Screenshot(TypedDict):
 class RestoreTestScreenshot(Request[Screenshot], tag="backup.drill-picture"):
     vmid: int
     user: str = "root@pam"
+
+
+class GuestWithoutDisks(TypedDict):
+    vmid: int
+    type: str
+    name: str
+    volumes: list[str]
+    surviving: list[str]
+    error: str  # a storage is unavailable, so the volumes may still exist
+    replica: str  # the online node with the newest replica, or empty
+    replica_time: int
+    backup: str  # the newest backup on this node's storages, or empty
+    backup_time: int
+
+
+class ListMissingDisks(Request[list[GuestWithoutDisks]], tag="guests.missing-disks"):
+    user: str = "root@pam"
+
+
+class RecoverFromReplica(Request[TaskStarted], tag="guest.recover-from-replica"):
+    vmid: int
+    target: str
+    user: str = "root@pam"

@@ -51,6 +51,7 @@ class CheckJoin(Request[CheckStarted], tag="check.join"):
     token: Secret = Secret()
     cluster_uuid: str = ""
     user: str = "root@pam"
+    replace: bool = False
 
 
 class CheckMembers(Request[CheckStarted], tag="check.members"):

@@ -63,6 +63,17 @@ class JoinCluster(Request[TaskStarted], tag="cluster.join"):
     brings: bool = False
     user: str = "root@pam"
     witness: bool = False
+    replace: bool = False
+
+
+class RetireNode(Request[None], tag="cluster.retire-node"):
+    """The member's side of a replacement. `address` and `links` are those of the new host."""
+
+    node: str
+    address: str
+    links: dict[int, str] = {}
+    dry_run: bool = False
+    user: str = "root@pam"
 
 
 class SetRole(Request[None], tag="node.role"):

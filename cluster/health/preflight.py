@@ -220,7 +220,7 @@ def about_uniqueness(wanted: Wanted, members: Sequence[Listed]) -> list[Finding]
 def _unique_name(name: str, members: Sequence[Listed]) -> Finding:
     if same := next((member.name for member in members if member.name.lower() == name.lower()), ""):
         sentence = Message("The cluster already has a node named {name}.", name=same)
-        advice = Message("If this host was reinstalled, remove the old node first; otherwise rename this node.")
+        advice = Message("If this host was reinstalled, replace the old node; otherwise rename this node.")
         return finding("unique-name", "error", sentence, name, advice)
     return finding("unique-name", "ok", Message("No other node is named {name}.", name=name))
 

@@ -7,7 +7,7 @@ at as they would be over HTTPS. A request about another node is carried there wi
 from __future__ import annotations
 
 import asyncio
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
 from functools import cache
 from typing import Any
 from urllib.parse import quote, urlencode
@@ -15,7 +15,7 @@ from urllib.parse import quote, urlencode
 from cluster import codec
 from cluster.control.node_requests import ForwardCall
 from cluster.errors import InvalidInput, PeerError, QuireError
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api import envelope, forward, parameters
@@ -48,7 +48,12 @@ async def ask(request: Any, method: str, path: str, given: Mapping[str, Any] | N
     return answer.rows if isinstance(answer, Listed | WithChanges) else answer
 
 
-async def ask_nodes(request: Any, path: str, given: Mapping[str, Any] | None = None) -> list[dict[str, Any]]:
+async def ask_nodes(
+    request: Any,
+    path: str,
+    given: Mapping[str, Any] | None = None,
+    on_error: Callable[[str], None] = lambda message: None,
+) -> list[dict[str, Any]]:
     """The row or rows of every node that answers this caller, each with its `node`."""
     turn = asyncio.Semaphore(NODES_AT_ONCE)
 
@@ -56,7 +61,8 @@ async def ask_nodes(request: Any, path: str, given: Mapping[str, Any] | None = N
         try:
             async with turn:
                 rows = await ask(request, "GET", path, {**(given or {}), "node": node})
-        except QuireError:
+        except QuireError as error:
+            on_error(joined((node, error.message), ": "))
             return []
         return [{**row, "node": node} for row in codec.to_builtins(rows if isinstance(rows, list) else [rows])]
 

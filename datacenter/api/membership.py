@@ -15,6 +15,7 @@ from cluster.control.membership_requests import (
     JoinCluster,
     JoinInfo,
     JoinInformation,
+    RetireNode,
     SetRole,
     UndoAddNode,
 )
@@ -76,6 +77,13 @@ class JoiningParameters(LinkParameters, kw_only=True):
     force: bool = False
     brings: bool = msgspec.field(default=False, name="import")
     witness: bool = False
+    replace: bool = False
+
+
+class RetireParameters(LinkParameters, kw_only=True):
+    node: NodeName
+    address: Address
+    dry_run: bool = False
 
 
 class RoleParameters(Parameters, kw_only=True):
@@ -161,6 +169,7 @@ async def join_at(peer: JoinCluster, call: Call, params: JoiningParameters) -> s
         force=params.force,
         brings=params.brings,
         witness=params.witness,
+        replace=params.replace,
         user=call.user,
     )
     return (await gateway.call(request))["upid"]
@@ -178,6 +187,11 @@ async def add_node(call: Call, params: AddParameters) -> AddedNode:
         user=call.user,
     )
     return await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
+
+
+async def retire_node(call: Call, params: RetireParameters) -> None:
+    request = RetireNode(params.node, params.address, params.links(), params.dry_run, call.user)
+    await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
 
 
 async def undo_add_node(_call: Call, params: UndoParameters) -> None:
@@ -250,6 +264,14 @@ ENDPOINTS = (
         AddParameters,
         AddedNode,
         secret=True,
+    ),
+    Endpoint(
+        "POST",
+        "/cluster/config/nodes/{node}/retire",
+        "Retire a dead node, and keep its guests and settings. Called by the node that replaces it.",
+        retire_node,
+        ROOT,
+        RetireParameters,
     ),
     # Public: the joining node's ticket may no longer be valid. The undo token works for this one addition.
     Endpoint(

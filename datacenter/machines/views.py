@@ -14,6 +14,7 @@ from cluster.control.guest_requests import StartableGuests
 from datacenter import gateway
 from datacenter.machines import table
 from datacenter.machines.adoption import UNMANAGED
+from datacenter.machines.missing_disks import MISSING_DISKS
 from datacenter.machines.trash import TRASH
 from datacenter.pages import fragment, load_picture, show
 from datacenter.session.page import page
@@ -21,7 +22,7 @@ from datacenter.sheets import views as sheets
 from datacenter.sheets.own import Own
 from datacenter.sheets.tab import Room
 
-ROOM = Room("machines", _("Guests"), "machines-sheet", {each.name: each for each in (TRASH, UNMANAGED)})
+ROOM = Room("machines", _("Guests"), "machines-sheet", {each.name: each for each in (TRASH, UNMANAGED, MISSING_DISKS)})
 MOVED = {"machines": "machines", "maintenance": "cluster"}  # former subpage: URL name
 STARTABLE_SHOWN = 8
 

@@ -54,7 +54,7 @@ async def _asked(form: QueryDict, user: str) -> CheckJoin:
     wanted = read_join(form, invitation, user)
     return CheckJoin(
         hostname=wanted.hostname, fingerprint=wanted.fingerprint, password=wanted.password, links=wanted.links,
-        token=wanted.token, cluster_uuid=wanted.cluster_uuid, user=user,
+        token=wanted.token, cluster_uuid=wanted.cluster_uuid, user=user, replace=wanted.replace,
     )  # fmt: skip
 
 

@@ -71,7 +71,8 @@ def read_join(form: QueryDict, invitation: DecodedInvitation | None, user: str) 
         links=links,
         token=Secret(token),
         cluster_uuid=invitation["cluster_uuid"] if invitation else "",
-        brings=form.get("brings") == "1",
+        brings=form.get("brings") == "1" and form.get("role") != "replace",
+        replace=form.get("role") == "replace",
         witness=form.get("role") == "witness",
         user=user,
     )

@@ -21,6 +21,7 @@ from cluster.membership.host import Host
 from cluster.membership.join.pending import FormerEntry, PendingMember, PendingMembers, token_digest
 from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
+from cluster.membership.removal import tombstone
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.model import Link, Node
@@ -84,6 +85,8 @@ class Additions:
             warnings = await self._verified(document)
             earlier = self._pending.get(name)
             base = _without(document, earlier) if earlier is not None else document
+            if base.node(name) is None and (old := await self.predecessor(name)):
+                node_id, node_votes = _successor_id(base, old, node_id), old.votes if votes is None else node_votes
             planned = conf.plan_node(base, name, chosen, node_id, node_votes, replace=force)
             await witness_rule.check_votes(self._host, base, planned.votes)
             extended = await witness_rule.fit(self._host, conf.add_node(base, planned, replace=force))
@@ -101,6 +104,11 @@ class Additions:
             self._queue.drop(name)
             uuid = await self._host.cluster_uuid()
             return AddedNode(key.decode("latin-1"), changed.decode(), uuid, undo_token, warnings)
+
+    async def predecessor(self, name: str) -> Node | None:
+        """The retired installation of this name."""
+        stored = await self._host.store_read(tombstone.stone_path(name))
+        return stone.node if stored and (stone := tombstone.read(stored.data)).is_retired else None
 
     async def withdraw(self, node: str, undo_token: str) -> None:
         """Idempotent. Raises Forbidden, Conflict, NoQuorum."""
@@ -245,6 +253,13 @@ class Additions:
 def _check_version(apiversion: int) -> None:
     if apiversion < API_VERSION - 1:
         raise Conflict("The new node's version is too old for this cluster. Update it first.")
+
+
+def _successor_id(document: conf.Document, old: Node, requested: int | None) -> int:
+    if requested == old.node_id:
+        raise Conflict(f"The replaced installation had the node ID {requested}. Choose another one, or omit it.")
+    taken = {node.node_id for node in (old, *document.nodes())}
+    return requested or min(set(range(1, len(taken) + 2)) - taken)
 
 
 def _without(document: conf.Document, member: PendingMember) -> conf.Document:

@@ -36,6 +36,7 @@ class JoinPlan:
     cluster_uuid: str = ""
     brings: bool = False  # import this node's configuration
     witness: bool = False
+    replaces: bool = False  # take the place of the dead node of the same name
 
 
 def plan_join(
@@ -51,12 +52,17 @@ def plan_join(
     cluster_uuid: str = "",
     brings: bool = False,
     witness: bool = False,
+    replaces: bool = False,
 ) -> JoinPlan:
     """A join token replaces the password. Raises InvalidInput."""
     loopback = host.engine_name != "corosync"
     address = names.link_address(hostname, "hostname", allow_loopback=loopback)
     if token and not TOKEN.fullmatch(token.reveal()):
         raise InvalidInput(Message("This is not a join token."), fields={"token": Message("This is not a join token.")})
+    if replaces and token:
+        raise InvalidInput(Message("Replacing a node needs the password of root@pam, not a join token."))
+    if replaces and (brings or witness or nodeid is not None):
+        raise InvalidInput(Message("A replacement keeps the old node's role and guests, and gets a new node ID."))
     if token:
         password = Secret()
     elif not password or len(password.reveal()) > PASSWORD_LENGTH_MAX or "\0" in password.reveal():
@@ -73,4 +79,5 @@ def plan_join(
         cluster_uuid,
         brings,
         witness,
+        replaces,
     )

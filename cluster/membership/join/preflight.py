@@ -72,6 +72,10 @@ async def check_join(
     if not plan.links:
         report(await preflight.link_rows(host, links))
     members, addresses = _listed(information), {link.number: link.address for link in links}
+    sites = _sites(information)
+    if plan.replaces:
+        members = [each for each in members if each.name != host.name]
+        sites = {name: address for name, address in sites.items() if name != host.name}
     accepted = Message(
         "{hostname} is a member of {name} and accepted the credentials.", hostname=plan.hostname, name=cluster.name
     )
@@ -80,7 +84,7 @@ async def check_join(
     report(checks.about_networks(addresses, await host.local_addresses(), members))
     report(checks.about_uniqueness(Wanted(host.name, addresses, plan.node_id), members))
     joiner = Joiner(host.name, addresses, host.address, port, secrets.token_bytes(NONCE_BYTES))
-    await _check_connections(surveyor, session, joiner, members, _sites(information), clock, report)
+    await _check_connections(surveyor, session, joiner, members, sites, clock, report)
 
 
 def _link_numbers(cluster: peer_response.PeerCluster, links: Sequence[Link]) -> list[Finding]:

@@ -7,6 +7,7 @@ from __future__ import annotations
 import asyncio
 from collections import Counter
 from collections.abc import Mapping
+from functools import partial
 from typing import Any
 
 from msgspec.structs import replace
@@ -118,6 +119,16 @@ class _Joining:
             if self._plan.token
             else Message("Sign in on {peer}", peer=peer)
         )
+        retirement = [
+            Step(
+                "dead",
+                Message("Check that the old node is dead"),
+                partial(self._retire, dry_run=True),
+                ANSWER_S,
+                read_only=True,
+            ),
+            Step("retirement", Message("Retire the old installation"), self._retire, 2 * ANSWER_S),
+        ]
         steps = [
             Step("check", Message("Check this node"), self._check, 30.0, read_only=True),
             Step("sign-in", sign_in, self._sign_in, ANSWER_S, read_only=True),
@@ -129,6 +140,7 @@ class _Joining:
                 60.0,
                 read_only=True,
             ),
+            *(retirement if self._plan.replaces else ()),
             Step("addition", Message("Register this node with {peer}", peer=peer), self._request, ADDITION_S),
             Step("answer", Message("Verify the cluster's response"), self._check_answer, 30.0),
             Step("stop", Message("Make sure that {engine} is stopped", engine=engine), self._stop, 30.0),
@@ -153,6 +165,10 @@ class _Joining:
     async def _check(self, run: Run) -> None:
         if self._plan.witness and guests_in(own_paths(await self._host.store_paths(), self._host.name)):
             raise Conflict(Message("A witness node runs no guests. Delete this node's guests, or join as a full node."))
+        if self._plan.replaces and guests_in(await self._host.store_paths()):
+            raise Conflict(
+                Message("A host with guests cannot replace a node. Delete them, or join under another name.")
+            )
         findings = await preflight.inspect_join(self._host, self._plan.links)
         if self._plan.brings:  # the import renumbers guests whose IDs are in use
             findings = [one for one in findings if one.code not in ("guests-present", "content-replaced")]
@@ -181,8 +197,9 @@ class _Joining:
                     wanted=wanted,
                 )
             )
-        if self._host.name in self._cluster.nodes and not self._plan.force:
+        if self._host.name in self._cluster.nodes and not (self._plan.force or self._plan.replaces):
             run.log(f"The cluster already lists a node named {self._host.name}.")
+            run.log("If this host was reinstalled, join with the option to replace that node.")
         count = len(self._cluster.nodes)
         return f"OK, cluster {self._cluster.name} of {count} {'node' if count == 1 else 'nodes'}"
 
@@ -250,6 +267,16 @@ class _Joining:
         except PeerRefused:
             run.log("The cluster's contents are not known yet: names and IDs are kept unless the cluster uses them.")
             return Taken()
+
+    async def _retire(self, run: Run, *, dry_run: bool = False) -> None:
+        """This step is not rolled back. Repeating the replacement continues after it."""
+        links = {f"link{link.number}": _link_string(link) for link in self._links}
+        path = f"/cluster/config/nodes/{self._host.name}/retire"
+        await self._session.post(path, address=self._host.address, dry_run=dry_run, **links)
+        if not dry_run:
+            run.log("The cluster keeps the node's guests and settings. If a later step fails, repeat the replacement.")
+            await self._sign_in(run)  # the ticket key has changed
+            self._cluster = peer_response.read_join_information(await self._join_information(), self._plan.fingerprint)
 
     async def _request(self, run: Run) -> None:
         plan = self._plan

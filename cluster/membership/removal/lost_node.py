@@ -5,6 +5,8 @@ not respond at any address, and a witness, if there is one, must vote for this s
 
 from __future__ import annotations
 
+from collections.abc import Collection
+
 from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_of
 from cluster.errors import Conflict, NoQuorum
@@ -13,8 +15,10 @@ from cluster.membership.host import Host
 from cluster.model import Node
 
 
-async def declare_gone(host: Host, document: conf.Document, node: Node, user: str) -> None:
-    """Raises NoQuorum with fewer than half of the votes, and Conflict if a check fails."""
+async def declare_gone(
+    host: Host, document: conf.Document, node: Node, user: str, reused: Collection[str] = ()
+) -> None:
+    """`reused` addresses belong to the node's successor. Raises NoQuorum without half of the votes, and Conflict."""
     name = node.name
     if not await host.may_go_on_without(node.node_id):
         raise NoQuorum(
@@ -25,7 +29,7 @@ async def declare_gone(host: Host, document: conf.Document, node: Node, user: st
         raise Conflict(
             f"Quire on {older} is older than {DECLARES_GONE} and cannot continue without {name}. Upgrade it first."
         )
-    if addresses := ", ".join((await host.answering_nodes()).get(name, ())):
+    if addresses := ", ".join(each for each in (await host.answering_nodes()).get(name, ()) if each not in reused):
         raise Conflict(f"{name} answers at {addresses}, so it is not gone. Repair its links, or power it off.")
     quorum = (await host.engine_status()).quorum
     if device_of(document) is not None and (quorum is None or not quorum.quorate):

@@ -24,7 +24,8 @@ UNDO_S = 24 * 3600
 
 class Tombstone(msgspec.Struct, frozen=True):
     """`cleaned` maps each cleaned file to its new digest. `left` means that the node left on its own. `reinstated`
-    means that the removal was undone, and the node has not returned yet."""
+    means that the removal was undone, and the node has not returned yet. `replaced` means that its
+    directory and references are kept for a successor."""
 
     name: str
     node_id: int
@@ -36,6 +37,11 @@ class Tombstone(msgspec.Struct, frozen=True):
     left: bool = False
     cleaned: dict[str, str] = {}
     reinstated: bool = False
+    replaced: bool = False
+
+    @property
+    def is_retired(self) -> bool:
+        return self.replaced and not self.reinstated
 
     @property
     def node(self) -> Node:

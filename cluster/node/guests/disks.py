@@ -84,7 +84,7 @@ class Disks:
             task.log(f"Bandwidth limit: {limit_kib_s} KiB/s.")
         return limit_kib_s
 
-    def _check_holds_disks(self, storage: str, field: str) -> None:
+    def check_holds_disks(self, storage: str, field: str) -> None:
         """Any other storage does not list its images, so a name that is taken would look free."""
         if not {"images", "rootdir"} & set(self.storage(storage).content):
             reason = Message("storage '{storage}' does not support disk images", storage=storage)
@@ -118,7 +118,7 @@ class Disks:
                 raise wrong_field(wish.key, "is a disk in an OVA: write STORAGE:0,import-from=VOLUME")
             found = await self._volumes.look(wish.storage, "look", name=wish.source.partition(":")[2])
             return wish.value(wish.source, found["size"])
-        self._check_holds_disks(wish.storage, wish.key)
+        self.check_holds_disks(wish.storage, wish.key)
         format_, file = self._format(wish), file_of(volume)
         if wish.wish is Wish.COPY:
             name = await self._copy(guest_id, replace(wish, format=format_), file, limit_kib_s)
@@ -220,7 +220,7 @@ class Disks:
         ]
 
     async def _files_of(self, guest_id: int, storage: str) -> set[str]:
-        self._check_holds_disks(storage, "storage")
+        self.check_holds_disks(storage, "storage")
         there = await self._volumes.look(storage, "list", content="images", guest=guest_id)
         return {each["name"].rpartition("/")[2] for each in there} | self.ownership.reserved(guest_id, storage)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -45,6 +45,7 @@ class MembershipHandlers:
     served: ServedCertificate
     configuration_fault: Callable[[], str]
     evacuation: Evacuation
+    report_disks: Callable[[Task], Awaitable[None]]
 
     @handles(requests.ClusterConfig, require.no_user)
     async def configuration(self, request: requests.ClusterConfig) -> requests.ClusterConfiguration:
@@ -66,7 +67,14 @@ class MembershipHandlers:
     async def join(self, request: requests.JoinCluster) -> TaskStarted:
         if not request.force:
             check_standalone(self.store)
-        return {"upid": self.workflows.join(request)}
+        return {"upid": self.workflows.join(request, self.report_disks)}
+
+    @handles(requests.RetireNode, require.root)
+    async def retire_node(self, request: requests.RetireNode) -> None:
+        check_clustered(self.store)
+        await self.workflows.retire_node(request)
+        if not request.dry_run:
+            await self.rotation.after_removal()
 
     @handles(requests.FormerStores, require.no_user)
     async def state_before_join(self, request: requests.FormerStores) -> requests.StateBeforeJoin:

@@ -14,7 +14,7 @@ import time
 from collections.abc import Callable, Sequence
 from pathlib import Path
 
-from cluster.errors import QuireError
+from cluster.errors import QuireError, Unavailable
 from cluster.membership.keys import (
     KEY,
     KEY_ACTIVE,
@@ -26,7 +26,7 @@ from cluster.membership.keys import (
     older_keys,
     write_older_keys,
 )
-from cluster.membership.removal.tombstone import stone_path
+from cluster.membership.removal import tombstone
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
@@ -103,10 +103,10 @@ class KeyRotation:
 
     def _drop_tombstones(self) -> list[AnyOperation]:
         """All nodes are online, so the tombstones of undone removals can go. Otherwise a node that is removed now could
-        use the old key to get the new one in their name."""
+        use the old key to get the new one in their name. A retired installation still needs its tombstone."""
         tree, document = self._local_store.tree, self._local_store.document()
-        paths = [stone_path(node.name) for node in document.nodes()] if document is not None else []
-        return [Remove(path) for path in paths if tree.find(path) is not None]
+        paths = [tombstone.stone_path(node.name) for node in document.nodes()] if document is not None else []
+        return [Remove(path) for path in paths if (data := tree.read(path)) is not None and not _is_retired(data)]
 
     def _older(self) -> bytes:
         """A node that was offline during several rotations authenticates with the key that it had then."""
@@ -148,3 +148,10 @@ class KeyRotation:
 
     async def _propose(self, operations: Sequence[AnyOperation]) -> None:
         await self._local_store.driver.propose(tuple(operations), user="root@pam", door="node")
+
+
+def _is_retired(stone: bytes) -> bool:
+    try:
+        return tombstone.read(stone).is_retired
+    except Unavailable:
+        return False

@@ -7,7 +7,6 @@ corosync.conf lists again gets the configuration if it proves that it has the cu
 from __future__ import annotations
 
 import contextlib
-import hmac
 import time
 from dataclasses import dataclass, field
 
@@ -45,20 +44,25 @@ class MembershipStatusHandlers:
     async def status(self, request: PeerStanding) -> MembershipStatus:
         query, unknown = _read_query(request.body), MembershipStatus()
         document, tree = self.store.document(), self.store.tree
-        if document is None or not self.store.replica.writable:
+        if document is None:
             return unknown
         certificate = tree.read(first_start.certificate_paths(query.node)[0])
         known = certificate is not None and certificate_authority.fingerprint(certificate) == query.fingerprint
         listed = document.node(query.node)
         stored = tree.read(tombstone.stone_path(query.node))
         stone = tombstone.read(stored) if stored is not None else None
+        is_own = stone is not None and (stone.node_id, stone.fingerprint) == (request.node_id, query.fingerprint)
+        if stone and is_own and stone.is_retired and listed and listed.node_id != stone.node_id:
+            return MembershipStatus(removed=Removal(stone.time_s, stone.user))  # final, so no quorum is needed
+        if not self.store.replica.writable:
+            return unknown
         if stone is None or not (stone.reinstated or was_removed(tree, query.node)):
             if listed is None or listed.node_id != request.node_id or not known:
                 return unknown
             key = self.keys.corosync()
             check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
             return _admission(document, key)
-        if not hmac.compare_digest(stone.fingerprint, query.fingerprint) or stone.node_id != request.node_id:
+        if not is_own:
             return unknown
         if listed is None:
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))

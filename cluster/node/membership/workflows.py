@@ -20,6 +20,7 @@ from cluster.control.membership_requests import (
     RemovalResult,
     RemoveNode,
     Rename,
+    RetireNode,
     UndoableJoin,
     UndoAddNode,
     UndoJoin,
@@ -38,6 +39,7 @@ from cluster.membership.join.workflow import join, preview_join
 from cluster.membership.links.move_node import Move, move_node
 from cluster.membership.removal.leave import leave, preview_leave, undo_join
 from cluster.membership.removal.remove_node import read_plan, remove_node
+from cluster.membership.removal.retire import retire_node
 from cluster.membership.removal.undo import undo_removal
 from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from cluster.membership.resume import resume_or_undo
@@ -81,10 +83,15 @@ class Workflows(NodeService):
         work = partial(create, self._host, plan, self._journal)
         return self._begin("clustercreate", plan.cluster_name, request.user, work)
 
-    def join(self, request: JoinCluster) -> str:
+    def join(self, request: JoinCluster, report_disks: Callable[[TaskContext], Awaitable[None]]) -> str:
         plan = self.checked_join(request)
-        work = partial(join, self._host, plan, self.peer, self._memory, self._journal)
-        return self._begin("clusterjoin", "", request.user, work)
+
+        async def work(context: TaskContext, clock: Clock) -> None:
+            await join(self._host, plan, self.peer, self._memory, self._journal, context, clock)
+            if plan.replaces:
+                await report_disks(context)
+
+        return self._begin("clusterjoin", self._host.name if plan.replaces else "", request.user, work)
 
     def leave(self, request: LeaveCluster, prepare: Prepare | None = None) -> str:
         work = partial(leave, self._host, request.force, self._journal, even_if_alive=request.even_if_alive)
@@ -139,6 +146,7 @@ class Workflows(NodeService):
             cluster_uuid=full.cluster_uuid,
             brings=full.brings,
             witness=full.witness,
+            replaces=full.replace,
         )
 
     async def undo_join(self, request: UndoJoin) -> str:
@@ -189,6 +197,20 @@ class Workflows(NodeService):
         warnings = await remove()
         await rotate_keys()
         return {"warnings": list(warnings)}
+
+    async def retire_node(self, request: RetireNode) -> None:
+        if self.busy:
+            raise Conflict(BUSY)
+        await retire_node(
+            self._host,
+            self._additions,
+            self._clock,
+            request.node,
+            request.user,
+            links=request.links,
+            address=request.address,
+            dry_run=request.dry_run,
+        )
 
     def move(self, move: Move, user: str) -> str:
         async def work(context: TaskContext) -> None:

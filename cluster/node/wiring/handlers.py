@@ -20,6 +20,7 @@ from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
+from cluster.node.backup.missing_disks import MissingDisks
 from cluster.node.backup.repository_handlers import RepositoryHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
 from cluster.node.checks.handlers import CheckHandlers
@@ -167,6 +168,10 @@ def _evacuation(node: Services) -> Evacuation:
     )
 
 
+def _missing_disks(node: Services) -> MissingDisks:
+    return MissingDisks(node.local_store, node.guests, node.storages, node.volumes, node.forwarding.others)
+
+
 def _host_network(node: Services) -> HostNetworkHandlers:
     access, name = node.access, node.options.name
     return HostNetworkHandlers(name, node.host_network, access.rights, BridgeAccess(access.rights, node.local_store))
@@ -200,6 +205,7 @@ def _membership(node: Services) -> list[object]:
             node.served,
             node.collector.configuration_fault,
             _evacuation(node),
+            _missing_disks(node).report,
         ),
         JoinHandlers(store, host, workflows, node.publisher, node.served),
         RoleHandlers(store),
@@ -244,6 +250,7 @@ def _storage(node: Services) -> list[object]:
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
         DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
         BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
+        _missing_disks(node),
         RepositoryHandlers(backups.repositories),
         JobHandlers(node.jobs, guest_files, rights),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),

@@ -1,0 +1,143 @@
+"""Finds this node's guests whose local disks are missing, and the replica or backup to recover each one from."""
+
+from __future__ import annotations
+
+import asyncio
+import contextlib
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from cluster.control.backup_requests import GuestWithoutDisks, ListMissingDisks, RecoverFromReplica
+from cluster.control.responses import TaskStarted
+from cluster.errors import Conflict, QuireError, Unavailable
+from cluster.guests import cloud_init, snapshots
+from cluster.guests.volume_ids import storage_of, without_base
+from cluster.message import Message, joined
+from cluster.node.access import require
+from cluster.node.dispatch import handles
+from cluster.node.guests.assembly import Guests
+from cluster.node.guests.tasks import Task
+from cluster.node.polling import until
+from cluster.node.replication.replicas import present_disks, replica_times
+from cluster.node.storage.volumes import NodeVolumes
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.local_store import LocalStore
+from cluster.replication import records
+
+MEASURED_S = 30.0
+
+
+@dataclass(frozen=True)
+class _Contents:
+    volumes: Mapping[str, Any]  # by volume ID
+    errors: Mapping[str, str]  # by storage
+
+
+@dataclass(frozen=True)
+class MissingDisks:
+    store: LocalStore
+    guests: Guests
+    storages: StorageWatch
+    volumes: NodeVolumes
+    online: Callable[[], Iterable[str]]
+
+    @handles(ListMissingDisks, require.root)
+    async def list_guests(self, request: ListMissingDisks) -> list[GuestWithoutDisks]:
+        return await self._find(self.guests.files.own_ids())
+
+    @handles(RecoverFromReplica, require.root)
+    async def recover(self, request: RecoverFromReplica) -> TaskStarted:
+        """As in a failover, the guest's next start turns the replica into its disks."""
+        guests, guest_id, target = self.guests, request.vmid, request.target
+        guests.files.here(guest_id)
+
+        async def work(task: Task) -> None:
+            if not (rows := await self._find([guest_id])):
+                raise Conflict(Message("Guest {guest_id} has all of its disks.", guest_id=guest_id))
+            if rows[0]["error"]:
+                raise Unavailable(rows[0]["error"])
+            if await guests.power.is_up(guest_id) or await guests.containers.power.is_up(guest_id):
+                raise Conflict(Message("Guest {guest_id} is running. Shut it down first.", guest_id=guest_id))
+            if target not in self._replicas(guest_id):
+                raise Conflict(Message("{node} is offline or has no complete replica of this guest.", node=target))
+            await guests.files.hand_over(
+                guest_id, target, lambda config: snapshots.check_unlocked(config, "suspended"), task.user
+            )
+            task.log(f"The guest is now on {target}. Start it there to activate the replica.")
+
+        return {"upid": guests.operations.start("replicarecover", guest_id, request.user, work)}
+
+    async def report(self, task: Task) -> None:
+        """For the end of a replacement, when the cluster's storages are new to this node."""
+        storages, own = self.storages, self.guests.files.own_ids()
+        task.step(Message("Look for the guests' disks"), 1.0)
+        with contextlib.suppress(Unavailable):  # the rows name the storages that did not respond
+            await until(lambda: all(storages.state(each.name) for each in storages.enabled()), MEASURED_S, "")
+        rows = await self._find(own)
+        task.log(f"{len(own) - len(rows)} of {len(own)} guests have all of their local volumes.")
+        for row in rows:
+            task.warn(f"Guest {row['vmid']}: {row['error'] or _advice(row)}")
+
+    async def _find(self, guest_ids: Iterable[int]) -> list[GuestWithoutDisks]:
+        needed = {each: self._needed(each) for each in guest_ids}
+        local = await self._contents({storage_of(volume) for each in needed.values() for volume in each}, "images")
+        absent = {guest_id: rest for guest_id, each in needed.items() if (rest := each - local.volumes.keys())}
+        with_backups = [each.name for each in self.storages.enabled() if absent and "backup" in each.content]
+        backups = (await self._contents(with_backups, "backup")).volumes
+        by_age = sorted(backups.items(), key=lambda each: each[1]["made_s"])
+        newest = {(each["guest"], each["kind"]): (volume, each["made_s"]) for volume, each in by_age}
+        files, rows = self.guests.files, list[GuestWithoutDisks]()
+        for guest_id, volumes in absent.items():
+            if not files.is_here(guest_id) or self._needed(guest_id) != needed[guest_id]:
+                continue  # changed while the storages were listed
+            found, replicas = files.here(guest_id), self._replicas(guest_id)
+            replica = max(replicas, key=replicas.__getitem__, default="")
+            backup, backup_time = newest.get((guest_id, found.kind.value), ("", 0))
+            rows.append(
+                GuestWithoutDisks(
+                    vmid=guest_id,
+                    type=found.kind.value,
+                    name=found.config.main.get(found.kind.name_key, ""),
+                    volumes=sorted(volumes),
+                    surviving=sorted(needed[guest_id] - volumes),
+                    error=joined(local.errors.get(each, "") for each in sorted(set(map(storage_of, volumes)))),
+                    replica=replica,
+                    replica_time=replicas.get(replica, 0),
+                    backup=backup,
+                    backup_time=backup_time,
+                )
+            )
+        return rows
+
+    def _needed(self, guest_id: int) -> set[str]:
+        """None for a guest that is about to start from a replica here. A start recreates the cloud-init disc."""
+        tree = self.store.tree
+        disks = () if records.copy_on(tree, self.guests.files.node, guest_id) else present_disks(tree, guest_id)
+        return {without_base(each.volume) for each in disks if not cloud_init.is_disc(each.volume)}
+
+    def _replicas(self, guest_id: int) -> dict[str, int]:
+        online = set(self.online())
+        return {node: time_s for node, time_s in replica_times(self.store.tree, guest_id).items() if node in online}
+
+    async def _contents(self, storages: Iterable[str], content: str) -> _Contents:
+        volumes, errors = {}, {}
+
+        async def read(storage: str) -> None:
+            try:
+                if content == "images":
+                    self.guests.disks.check_holds_disks(storage, "storage")
+                for each in await self.volumes.look(storage, "list", content=content):
+                    volumes[without_base(f"{storage}:{each['name']}")] = each
+            except QuireError as error:
+                errors[storage] = error.message
+
+        await asyncio.gather(*map(read, storages))
+        return _Contents(volumes, errors)
+
+
+def _advice(row: GuestWithoutDisks) -> str:
+    sources = [row["replica"] and f"the replica on {row['replica']}", row["backup"] and f"the backup {row['backup']}"]
+    found = " or ".join(filter(None, sources))
+    advice = f"Recover it from {found}: see Guests → Missing disks." if found else "No replica or backup was found."
+    return f"missing {', '.join(row['volumes'])}. {advice}"

@@ -1,0 +1,46 @@
+"""/nodes/{node}/missing-disks: guests whose local disks are lost. Not in Proxmox VE."""
+
+from __future__ import annotations
+
+from cluster.control.backup_requests import GuestWithoutDisks, ListMissingDisks, RecoverFromReplica
+from datacenter.api.call import Call
+from datacenter.api.endpoint import Endpoint
+from datacenter.api.guests import OfGuest, OfNode, begun
+from datacenter.api.pass_through import asks
+from datacenter.api.permission import ROOT
+from datacenter.api.types import NodeName, Upid
+
+PATH = "/nodes/{node}/missing-disks"
+LIST_TIMEOUT_S = 60.0
+
+
+class RecoverParameters(OfGuest, kw_only=True):
+    target: NodeName
+
+
+async def recover(call: Call, params: RecoverParameters) -> str:
+    return await begun(RecoverFromReplica(params.vmid, params.target, call.user))
+
+
+ENDPOINTS = (
+    Endpoint(
+        "GET",
+        PATH,
+        "List the guests whose local disks are missing, with their newest replica and backup.",
+        asks(ListMissingDisks, LIST_TIMEOUT_S),
+        ROOT,
+        OfNode,
+        list[GuestWithoutDisks],
+        on_node=True,
+    ),
+    Endpoint(
+        "POST",
+        f"{PATH}/{{vmid}}/recover",
+        "Move a guest whose disks are missing to a node that has its replica.",
+        recover,
+        ROOT,
+        RecoverParameters,
+        Upid,
+        on_node=True,
+    ),
+)

@@ -1,0 +1,106 @@
+"""Guests whose local disks are missing, for example after a node was replaced."""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import Any
+
+from django.utils.translation import gettext_noop as _
+
+from cluster.errors import Conflict
+from cluster.message import Message, joined
+from datacenter.api.internal_call import ask, ask_nodes
+from datacenter.api.missing_disks import PATH
+from datacenter.cells import guest_cell
+from datacenter.sheets.own import Own
+from datacenter.sheets.sheet import Act, Column, Sheet, Values
+
+
+async def _rows(request: Any) -> list[dict[str, Any]]:
+    request.unchecked_nodes = []
+    return [
+        {
+            **row,
+            "label": f"{row['vmid']} ({row['name']})" if row["name"] else str(row["vmid"]),
+            "guest": guest_cell(row["vmid"], row["name"], "backup", row["type"]),
+            "target": row["replica"],
+            "problem": row["error"] or _problem(row),
+        }
+        for row in await ask_nodes(request, PATH, on_error=request.unchecked_nodes.append)
+    ]
+
+
+async def _notes(request: Any, _own: Own) -> list[str]:
+    return sorted(request.unchecked_nodes)
+
+
+def _problem(row: Values) -> str:
+    surviving = Message("Still present: {volumes}", volumes=", ".join(row["surviving"])) if row["surviving"] else ""
+    return joined([", ".join(row["volumes"]), surviving], ". ")
+
+
+async def _restore(request: Any, values: dict[str, Any]) -> Any:
+    """Checks again, because the restore would overwrite disks that have reappeared since the dialog was opened."""
+    guest = {key: values[key] for key in ("node", "vmid")}
+    rows = await ask(request, "GET", PATH, {"node": values["node"]})
+    row = next((each for each in rows if str(each["vmid"]) == str(values["vmid"])), None)
+    if row is None or row["error"]:
+        raise Conflict(
+            row["error"] if row else Message("Guest {guest_id} has all of its disks.", guest_id=guest["vmid"])
+        )
+    source = (
+        {"archive": values["backup"]} if row["type"] == "qemu" else {"ostemplate": values["backup"], "restore": "1"}
+    )
+    return await ask(request, "POST", f"/nodes/{{node}}/{row['type']}", guest | source | {"force": "1"})
+
+
+USE_REPLICA = Act(
+    "replica",
+    _("Use replica"),
+    _("Recover from replica"),
+    "POST",
+    f"{PATH}/{{vmid}}/recover",
+    keys=("node", "vmid", "target"),
+    lead=_(
+        "The guest moves to the node that has its newest replica; start it there. "
+        "Its snapshots and all later changes are lost, also on disks that are still present."
+    ),
+    applies=lambda row: bool(row["replica"]) and not row["error"],
+    opens_task=True,
+    prominent=True,
+)
+RESTORE = replace(
+    USE_REPLICA,
+    name="restore",
+    label=_("Restore backup"),
+    title=_("Restore the newest backup"),
+    path="/nodes/{node}/qemu",
+    keys=("node", "vmid", "backup"),
+    lead=_(
+        "The backup replaces the guest's configuration and disks. "
+        "Its snapshots and all later changes are lost, also on disks that are still present."
+    ),
+    applies=lambda row: bool(row["backup"]) and not row["error"],
+    run=_restore,
+)
+MISSING_DISKS = Sheet(
+    "missing-disks",
+    _("Missing disks"),
+    "warning",
+    (
+        Column("guest", _("Guest"), "drawn"),
+        Column("node", _("Node"), "name"),
+        Column("problem", _("Missing disks"), "message"),
+        Column("replica_time", _("Newest replica"), "moment"),
+        Column("backup_time", _("Newest backup"), "moment"),
+    ),
+    _rows,
+    (
+        _("No missing disks found"),
+        _("Guests appear here if their local disks are lost, for example with a replaced node."),
+    ),
+    of_row=(USE_REPLICA, RESTORE),
+    lead=_("Mount or import the disks that survived before you recover a guest."),
+    notes=_notes,
+    noted=_("This list is incomplete:"),
+)
