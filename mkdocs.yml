@@ -63,6 +63,7 @@ nav:
           - tasks/web-ui.md
           - tasks/users.md
           - tasks/certificates.md
+          - tasks/keys.md
           - tasks/reverse-proxies.md
           - tasks/config-files.md
       - Monitoring:

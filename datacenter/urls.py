@@ -19,7 +19,17 @@ from datacenter.language.views import choose as choose_language
 from datacenter.live.views import why_not
 from datacenter.log import views as log
 from datacenter.mappings import sheets as mappings
-from datacenter.membership import checks, expected, join_tokens, link_dialog, link_history, removal, renaming, witness
+from datacenter.membership import (
+    checks,
+    expected,
+    join_tokens,
+    key_rotation,
+    link_dialog,
+    link_history,
+    removal,
+    renaming,
+    witness,
+)
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
 from datacenter.options import views as options
@@ -56,6 +66,7 @@ urlpatterns = [
     path("datacenter/cluster/gone/<str:name>/undo", removal.undo, name="undo-removal"),
     path("datacenter/cluster/nodes/<str:name>/rename", renaming.rename, name="rename-node"),
     path("datacenter/cluster/rename", renaming.rename, name="rename-cluster"),
+    path("datacenter/cluster/keys", key_rotation.rotate, name="rotate-keys"),
     path("datacenter/cluster/links/history", link_history.link_history, name="link-history"),
     path("datacenter/cluster/links", link_dialog.change, name="change-links"),
     path("datacenter/cluster/links/trial", link_dialog.confirm, name="confirm-links"),

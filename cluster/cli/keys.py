@@ -1,4 +1,4 @@
-"""`pvecm keygen` and `updatecerts`: generate a corosync key, and renew this node's certificate.
+"""`pvecm keygen`, `updatecerts` and `rotate-keys`.
 
 `keygen` works without the daemon. It is for setting up corosync by hand; `pvecm create` generates its own key.
 """
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag
 from cluster.cli.output import present, show_plan
+from cluster.cli.task import run_task
 from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, Forbidden, NoQuorum, Unavailable
@@ -68,6 +69,15 @@ def updatecerts(values: Values, daemon: BlockingClient) -> int:
         return 0
     present(renewal, values, [renewal["fingerprint"]] if renewal["renewed"] and not silent else [])
     return 0
+
+
+@COMMANDS.add("rotate-keys", "Replace the CAs, node certificates, ticket keys and the corosync key.", failed=1)
+def rotate_keys(values: Values, daemon: BlockingClient) -> int:
+    if not values.get("dry-run"):
+        return run_task(values, daemon, {"method": "cluster.rotate-keys"}, REQUEST_S)
+    plan = daemon.call({"method": "cluster.plan-key-rotation"}, REQUEST_S)
+    manual = [f"Change these yourself if they were disclosed. {line}" for line in plan["manual"]]
+    return show_plan({**plan, "warnings": [*plan["warnings"], *manual]}, values)
 
 
 def _renew(daemon: BlockingClient, force: bool, wait_s: float) -> CertificateRenewal:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from typing import TYPE_CHECKING, Any
 
@@ -43,7 +44,13 @@ def delnode(values: Values, daemon: BlockingClient) -> int:
         started = daemon.call({**request, "task": True, "evacuate": True}, REQUEST_S)
         return follow(values, daemon, started["upid"], EVACUATION_S)
     result: RemovalResult = daemon.call(request, REQUEST_S)
-    present({"node": node, "warnings": result["warnings"]}, values, warnings=result["warnings"])
+    advice = f"If someone else gets the disks of {node}, run 'pvecm rotate-keys'."
+    present(
+        {"node": node, "warnings": result["warnings"]},
+        values,
+        [advice] if sys.stdout.isatty() else [],
+        warnings=result["warnings"],
+    )
     return 0
 
 

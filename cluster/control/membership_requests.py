@@ -386,3 +386,18 @@ class RenewCertificate(Request[CertificateRenewal], tag="node.renew-certificate"
 
     force: bool = False
     user: str = "root@pam"
+
+
+@dataclass(frozen=True, slots=True)
+class KeyRotationPlan(Preview):
+    """`manual` describes the secrets that only an administrator can change."""
+
+    manual: tuple[str, ...] = ()
+
+
+class PlanKeyRotation(Request[KeyRotationPlan], tag="cluster.plan-key-rotation"):
+    user: str = "root@pam"
+
+
+class RotateKeys(Request[TaskStarted], tag="cluster.rotate-keys"):
+    user: str = "root@pam"

@@ -7,8 +7,10 @@ from collections.abc import Iterable
 
 KEY, KEY_FORMER = "priv/corosync.key", "priv/corosync.key.former"
 KEY_ACTIVE = "priv/corosync.key.active"  # the digest of the key in use
+KEY_NEXT = "priv/corosync.key.next"  # the new key, until all nodes have it
 KEY_DUE = "priv/corosync.key.due"  # exists while a rotation is due
 KEY_OLDER = "priv/corosync.key.older"  # the keys before the former one, newest first, one line of hex each
+KEY_REVOKED = "priv/corosync.key.revoked"  # exists if the former key must be deleted when the rotation ends
 OLDER_MAX = 8
 KEY_BYTES, KEY_BYTES_MIN, KEY_BYTES_MAX = 256, 128, 4096  # corosync accepts 1024 to 32768 bits
 

@@ -7,7 +7,7 @@ from collections.abc import Awaitable, Callable, Sequence
 from cluster.engine.base import EngineStatus
 from cluster.errors import Unavailable
 from cluster.membership.host import Host
-from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_NEXT
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.steps import Run
 from cluster.model import Node, StoreState
@@ -55,8 +55,12 @@ async def until_key_rotated(host: Host, nodes: Sequence[Node], clock: Clock, tim
 
 
 async def _key_changes(host: Host, nodes: Sequence[Node]) -> bool:
-    due, key, active = [await host.store_read(path) for path in (KEY_DUE, KEY, KEY_ACTIVE)]
-    if due is None and (key is None or (active is not None and active.data == digest_of(key.data).encode())):
+    due, staged, key, active = [await host.store_read(path) for path in (KEY_DUE, KEY_NEXT, KEY, KEY_ACTIVE)]
+    if (
+        due is None
+        and staged is None
+        and (key is None or (active is not None and active.data == digest_of(key.data).encode()))
+    ):
         return False
     return {node.name for node in nodes} <= await host.online_nodes()
 

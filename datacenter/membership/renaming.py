@@ -36,7 +36,7 @@ async def rename(request: Any, name: str = "") -> HttpResponse:
     if request.method == "GET":
         typed = request.GET["name"].strip()
         plan = await _preview(Rename(typed, name, user)) if typed else None
-        return fragment(request, "membership/_rename_plan.html", plan=plan)
+        return fragment(request, "membership/_preview.html", plan=plan)
 
     async def renaming(values: Values) -> Rename:
         wanted = Rename(values["name"], name, user)

@@ -19,6 +19,7 @@ DESCRIPTIONS = {
     "clusterwitness": _("Set Up QDevice"),
     "witnessremove": _("Remove QDevice"),
     "clusterrename": _("Rename"),
+    "clusterkeys": _("Rotate Keys"),
     "replicarecover": _("Recover from Replica"),
     "aptupdate": _("Refresh Package Lists"),
     "aptupgrade": _("Install Updates"),

@@ -1,13 +1,19 @@
-"""Requests between the remaining nodes while the key is rotated after a removal."""
+"""Key rotations on real daemons: late nodes, crashes and standalone nodes."""
+
+import os
 
 import pytest
 
-from cluster.control.store_requests import StoreRead
+from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.control.update_requests import ClusterUpdates
-from cluster.membership.keys import KEY_ACTIVE
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_FORMER, KEY_NEXT, KEY_REVOKED
+from demo.partitions import accepts_write
 from demo.visitor import eventually
+from lab import corosync
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.evidence import ask
+from tests.scenarios.evidence import ask, tree_of
+from tests.scenarios.healing import await_one_store
+from tests.scenarios.office import NAMES, office_of
 
 pytestmark = pytest.mark.slow
 
@@ -26,3 +32,43 @@ def test_requests_from_and_to_a_node_that_installs_the_key_late_succeed():
             copy.write_bytes(old_key)
             copy.replace(key_file)  # until beta's next poll
             assert [row["error"] for row in ask(caller, ClusterUpdates("root@pam"))] == ["", ""]
+
+
+@pytest.mark.corosync
+@pytest.mark.timeout(600)
+@pytest.mark.parametrize("missed", [pytest.param("staging", marks=pytest.mark.exhaustive), "installation"])
+def test_a_rotation_completes_although_one_node_missed_a_step_and_another_lost_power(missed):
+    with office_of(disk_mib=64) as office:
+        alpha, beta, _ = office.nodes
+        lab = office.lab
+        old_key, new_key = lab.path("alpha", corosync.KEY).read_bytes(), os.urandom(256)
+
+        def cut_power(name):
+            office.cut_power([name])
+            eventually(f"{name} is offline", lambda: name not in beta.online(), 90)
+
+        cut_power("gamma" if missed == "staging" else "alpha")  # so that no leader continues
+        eventually("beta is writable", lambda: accepts_write(beta), 90)
+        for path, data in {KEY_FORMER: old_key, KEY_REVOKED: b"", KEY_NEXT: new_key, "flushed": b""}.items():
+            ask(beta, StoreWrite(path, data))
+        if missed == "installation":
+            cut_power("gamma")
+            office.power_on(["alpha"])
+            eventually("beta is writable", lambda: accepts_write(beta), 90)
+            ask(beta, StoreWrite(KEY, new_key))
+            assert beta.command("rm", f"/etc/pve/{KEY_NEXT}").returncode == 0
+        office.cut_power(["alpha"])
+        office.power_on(["alpha", "gamma"])
+        eventually("the rotation ends", lambda: ask(office["gamma"], StoreRead(KEY_ACTIVE)), 180)
+        await_one_store(office.nodes, 90)
+        assert {lab.path(name, corosync.KEY).read_bytes() for name in NAMES} == {new_key}
+        assert old_key not in tree_of(alpha).values()
+
+
+def test_a_standalone_node_rotates_its_keys():
+    with demo_of("loopback", 1) as visit:
+        before = tree_of(visit.first)
+        assert "Fingerprint of alpha" in visit.first.tool("pvecm", "rotate-keys")
+        after = tree_of(visit.first)
+        assert not [path for path in after if path.endswith((".key", ".pem")) and after[path] == before[path]]
+        assert visit.first.sign_in().get("/version")

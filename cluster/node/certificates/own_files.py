@@ -47,7 +47,7 @@ class OwnFiles(NodeService):
     ) -> None:
         self._renamed = renamed
         self._options, self._local_store, self._served, self._busy = options, local_store, served, busy
-        self._key = KeyRotation(options.authkey, local_store, busy)
+        self.corosync_key = KeyRotation(options.authkey, local_store, busy)
         self._rereading = Rereading(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
@@ -65,7 +65,7 @@ class OwnFiles(NodeService):
 
     async def watch(self) -> None:
         """For ever: make what is missing, and see to the corosync key and to what the engine has read."""
-        await asyncio.gather(self._watch(), self._key.watch(), self._rereading.watch())
+        await asyncio.gather(self._watch(), self.corosync_key.watch(), self._rereading.watch())
 
     async def _watch(self) -> None:
         """A node that starts under a new name has a certificate for the former one until its first look."""
@@ -86,7 +86,7 @@ class OwnFiles(NodeService):
         if configuration:
             self._copy_configuration()
         if (configuration or KEY in paths) and not self._busy():
-            self._key.install()
+            self.corosync_key.install()
         if whole or any(path.startswith(f"nodes/{self._options.name}/") for path in paths):
             self.serve_stored_certificate()
         if configuration and (document := self._local_store.document()) is not None:

@@ -1,9 +1,8 @@
-"""Rotates the corosync key after a removal: the new key is committed to the store, then all nodes reload once.
+"""Rotates the corosync key: the new key is staged in the store, then installed, and then all nodes reload once.
 
-A node without the new key would be locked out, so the rotation waits until exactly the configured nodes are online.
-Each node writes the key to disk when it is committed, so any later reload switches all of them. The member with the
-lowest ID leads, and every step is idempotent. A node that starts in between has the new key while the others still use
-the old one, so a node without quorum tries both."""
+The member with the lowest ID leads, and takes each step when exactly the configured nodes are online and have applied
+the previous one. So a node that crashes knows every key that the others may use, and tries both while it has no quorum.
+"""
 
 from __future__ import annotations
 
@@ -22,7 +21,9 @@ from cluster.membership.keys import (
     KEY_BYTES_MIN,
     KEY_DUE,
     KEY_FORMER,
+    KEY_NEXT,
     KEY_OLDER,
+    KEY_REVOKED,
     older_keys,
     write_older_keys,
 )
@@ -32,6 +33,8 @@ from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.tree import Tree
+from cluster.replication.records import unchanged
 
 POLL_S = 0.5
 HEARD_S = 1.0  # a member that is finishing a workflow installs the key at a later poll
@@ -40,6 +43,12 @@ HEARD_S = 1.0  # a member that is finishing a workflow installs the key at a lat
 PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
 
 log = logging.getLogger(__name__)
+
+
+def is_rotating(tree: Tree) -> bool:
+    """Whether a new key is stored that corosync does not use yet."""
+    key = tree.read(KEY)
+    return bool(tree.read(KEY_NEXT)) or (key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode())
 
 
 class KeyRotation:
@@ -77,7 +86,7 @@ class KeyRotation:
 
     def _is_older(self, present: bytes, key: bytes) -> bool:
         """A readmitted node has a newer key on disk than in its store, until it has synchronized."""
-        return present != key and (
+        return present not in (key, self._local_store.tree.read(KEY_NEXT)) and (
             self._local_store.replica.writable or present == self._local_store.tree.read(KEY_FORMER)
         )
 
@@ -85,21 +94,34 @@ class KeyRotation:
         if not self._leads():
             return
         tree = self._local_store.tree
-        due, key, active = tree.read(KEY_DUE), tree.read(KEY), tree.read(KEY_ACTIVE)
-        if due is not None and self._authkey.exists() and self._is_replicated():
-            # A node that has just joined synchronizes with the key it was given, and none may be added meanwhile.
-            listed = digest_of(tree.read(CONFIGURATION) or b"")
-            checks = [Expect(KEY_DUE, digest_of(due)), Expect(CONFIGURATION, listed)]
-            previous = [Write(KEY_OLDER, self._older()), Write(KEY_FORMER, self._authkey.read_bytes())]
-            rotate = [Write(KEY, secrets.token_bytes(KEY_BYTES)), Remove(KEY_DUE), *self._drop_tombstones()]
-            await self._propose([*checks, Mkdir("priv", parents=True), *previous, *rotate])
-        elif key is not None and active != digest_of(key).encode() and self._is_replicated():
+        due, key, listed = tree.read(KEY_DUE), tree.read(KEY), unchanged(tree, CONFIGURATION)
+        if due is not None and not is_rotating(tree) and self._authkey.exists() and self._is_replicated():
+            await self._propose([Expect(KEY_DUE, digest_of(due)), *self.beginning()])
+        if staged := tree.read(KEY_NEXT):
+            if await applied_everywhere(self._local_store.driver) and self._leads():
+                await self._propose([listed, Expect(KEY_NEXT, digest_of(staged)), Write(KEY, staged), Remove(KEY_NEXT)])
+        elif key is not None and is_rotating(tree) and self._is_replicated():
             await asyncio.sleep(HEARD_S)
             if not await applied_everywhere(self._local_store.driver) or not self._leads():
                 return
             await self._local_store.connection.engine.reload()
-            await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode())])
+            revoked = [Remove(KEY_FORMER, missing_ok=True), Remove(KEY_REVOKED)] if tree.find(KEY_REVOKED) else []
+            await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode()), *revoked])
             log.info("Every engine uses the new corosync key.")
+
+    def beginning(self) -> list[AnyOperation]:
+        """The change that stages a new key."""
+        tree = self._local_store.tree
+        return [
+            unchanged(tree, CONFIGURATION),
+            unchanged(tree, KEY),
+            Mkdir("priv", parents=True),
+            Write(KEY_OLDER, self._older()),
+            Write(KEY_FORMER, self._authkey.read_bytes()),
+            Write(KEY_NEXT, secrets.token_bytes(KEY_BYTES), create=True),
+            Remove(KEY_DUE, missing_ok=True),
+            *self._drop_tombstones(),
+        ]
 
     def _drop_tombstones(self) -> list[AnyOperation]:
         """All nodes are online, so the tombstones of undone removals can go. Otherwise a node that is removed now could
@@ -116,23 +138,29 @@ class KeyRotation:
     async def _seek(self) -> None:
         """Without quorum during a rotation, alternates between the new key and the previous one."""
         tree, now_s = self._local_store.tree, self._clock_s()
-        key, former = tree.read(KEY), tree.read(KEY_FORMER)
-        changing = key is not None and former is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode()
+        staged, former = tree.read(KEY_NEXT), tree.read(KEY_FORMER)
+        key = staged or tree.read(KEY)
+        changing = former is not None and is_rotating(tree)
         present = self._authkey.read_bytes() if self._authkey.exists() else b""
+        if former and present == staged and self._local_store.replica.writable:
+            await self._reload_with(former)  # a majority has met on a key that an absent node may not know
         if not changing or self._local_store.replica.writable or present not in (key, former):
             self._try_at_s, self._tries_former = None, False
             return
         if self._try_at_s is None:
-            self._try_at_s = now_s + PATIENCE_S
+            self._try_at_s, self._tries_former = now_s + PATIENCE_S, present == former
         if now_s < self._try_at_s:
             return
         self._tries_former = not self._tries_former
         self._try_at_s = now_s + (FORMER_S if self._tries_former else NEW_S)
         chosen = former if self._tries_former else key
         assert chosen is not None
-        write_durably(self._authkey, chosen, 0o400)  # `install` restores the new key after the reload
-        await self._local_store.connection.engine.reload()
+        await self._reload_with(chosen)  # `install` restores the new key afterwards, unless it is only staged
         log.warning("No quorum during the key rotation: trying the %s key.", "former" if self._tries_former else "new")
+
+    async def _reload_with(self, key: bytes) -> None:
+        write_durably(self._authkey, key, 0o400)
+        await self._local_store.connection.engine.reload()
 
     def _leads(self) -> bool:
         replica, document = self._local_store.replica, self._local_store.document()

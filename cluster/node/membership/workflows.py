@@ -189,6 +189,7 @@ class Workflows(NodeService):
             context.step(Message("Rotate the keys"), 0.8)
             await rotate_keys()
             context.log("Rotate the ticket key: OK")
+            context.log("If someone else gets the node's disks, use Rotate keys on the Cluster page.")
             context.log(f"{request.node} was removed from the cluster. The removal can be undone within 24 hours.")
 
         if request.task:

@@ -23,6 +23,7 @@ from cluster.node.backup.jobs.handlers import JobHandlers
 from cluster.node.backup.missing_disks import MissingDisks
 from cluster.node.backup.repository_handlers import RepositoryHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
+from cluster.node.certificates.key_replacement import KeyReplacement
 from cluster.node.checks.handlers import CheckHandlers
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.host_facts import HostCollector, HostFiles
@@ -208,6 +209,9 @@ def _membership(node: Services) -> list[object]:
             _missing_disks(node).report,
         ),
         JoinHandlers(store, host, workflows, node.publisher, node.served),
+        KeyReplacement(
+            store, host, node.files.corosync_key, node.tasks, node.publisher.current, node.workflow_running.is_set
+        ),
         RoleHandlers(store),
         MembershipStatusHandlers(store, node.keys),
         VoteHandlers(node.witness, node.expected, node.publisher, node.quorum),
