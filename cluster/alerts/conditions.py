@@ -9,6 +9,7 @@ import msgspec
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.link_conditions import link_conditions
+from cluster.alerts.sender import has_quorum
 from cluster.alerts.storage_conditions import storage_conditions
 from cluster.health import partial_partition
 from cluster.health.summary import certificate_ends
@@ -81,7 +82,9 @@ def _own(
             needed=quorum.quorum,
         )
         yield _one("quorum-lost", me, sentence)
-    if store is not None and not store.writable and (quorum is None or quorum.quorate):
+    elif quorum is not None and not has_quorum(state):
+        yield _one("quorum-lost", me, Message("{node} has no majority. Its expected votes were lowered.", node=me))
+    elif store is not None and not store.writable:
         sentence = Message("The configuration on {node} is read-only. {reason}", node=me, reason=store.reason)
         yield _one("store-read-only", me, sentence)
     if store is not None and store.trouble:
@@ -120,7 +123,9 @@ def _others(
     own = state.node(state.local_node)
     for node in state.nodes:
         if not node.local and node.online is False:
-            yield _one("node-gone", node.name, Message("Node {name} is offline.", name=node.name))
+            offline = Message("Node {name} is offline.", name=node.name)
+            unseen = Message("{node} has no cluster connection to {name}.", node=state.local_node, name=node.name)
+            yield _one("node-gone", node.name, offline if has_quorum(state) else unseen)
         elif not node.local and node.online and node.sample is not None:
             apart_s = node.sample.time_s - facts.now_s
             if abs(apart_s) > thresholds["clock"]:

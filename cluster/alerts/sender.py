@@ -8,6 +8,9 @@ SETTLE_S = 15.0  # a node that boots or joins has no quorum for a moment
 
 
 def has_quorum(state: ClusterState) -> bool:
+    """Lowered expected votes do not end an outage."""
+    if state.lowered and not (state.store and state.store.writable):
+        return False
     return not state.in_cluster or (state.quorum is not None and state.quorum.quorate)
 
 

@@ -10,6 +10,7 @@ from cluster.alerts.conditions import THRESHOLDS, Facts, conditions
 from cluster.model import (
     ClusterState,
     LinkState,
+    LoweredVotes,
     NodeState,
     Quorum,
     Revision,
@@ -94,3 +95,8 @@ def test_a_witness_that_is_gone_for_a_while_has_one_name_on_every_node() -> None
     assert keys(seen(False, 980.0)) == ["witness-gone/10.0.0.9"]
     assert keys(seen(False, 990.0)) == keys(seen(True, 900.0)) == keys(seen(False, 900.0, resting=True)) == []
     assert keys(replace(WELL, witness=WitnessState())) == []
+
+
+def test_lowered_votes_do_not_resolve_a_lost_quorum():
+    alone = replace(WELL, quorum=Quorum(True, 1, 1, 1), store=replace(STORE, writable=False))
+    assert keys(replace(alone, lowered=LoweredVotes(1, 2, 0.0, "root@pam"))) == ["quorum-lost/alpha"]

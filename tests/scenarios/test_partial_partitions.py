@@ -84,9 +84,18 @@ def test_three_nodes_settle(three, cuts):
         assert len(majority) == 2
 
 
-def test_a_withdrawn_node_returns_when_its_vote_is_needed(three):
+def test_a_restarted_node_still_notices_that_the_others_are_running(three):
+    with broken(three.visit, [*ONE_PAIR, ("gamma", "beta")]):
+        three.stop("gamma")
+        three.start(["gamma"])
+        refusal = f"alpha answers at {three.lab.management_address('alpha')}"
+        eventually("a refusal", lambda: refusal in three["gamma"].pvecm("expected", "1").stderr, SOON_S)
+
+
+def test_a_withdrawn_node_keeps_corosync_stopped_and_returns_when_its_vote_is_needed(three):
     with broken(three.visit, ONE_PAIR):
         assert is_withdrawn(three["gamma"])
+        three["gamma"].command("corosync", "-f", timeout_s=SOON_S)  # returns when the daemon has stopped it
         faults.cut(three.lab, ["alpha"], ["beta"])
         assert await_majority(three.visit, [*ONE_PAIR, ("alpha", "beta")]) == {"beta", "gamma"}
 

@@ -17,15 +17,15 @@ EVERY_S, POLL_S = 60.0, 1.0
 
 
 class Heartbeat(NodeService):
-    def __init__(self, alerting: Alerting, is_writable: Callable[[], bool], record: Callable[[Recorded], None]) -> None:
-        self._alerting, self._is_writable, self._record = alerting, is_writable, record
+    def __init__(self, alerting: Alerting, leads: Callable[[], bool], record: Callable[[Recorded], None]) -> None:
+        self._alerting, self._leads, self._record = alerting, leads, record
         self._failing: set[str] = set()
 
     async def watch(self) -> None:
         while True:
             began_s, sections = time.monotonic(), self._alerting.settings.sections
             targets = [each for each in sections if each.kind == HEARTBEAT and not each.is_on("disable")]
-            if targets and self._is_writable() and self._alerting.leads:
+            if targets and self._leads():
                 await asyncio.gather(*map(self._call, targets))
                 await asyncio.sleep(began_s + EVERY_S - time.monotonic())
             else:

@@ -135,6 +135,8 @@ class Alerting(NodeService):
             self._share(own=True)
         online = {node.node_id for node in state.nodes if node.online}
         active = {one.key: one for node_id, shared in self._of_peers.items() if node_id in online for one in shared}
+        last_known = (one for node in state.nodes if not node.online for one in self._of_peers.get(node.node_id, ()))
+        active |= {one.key: one for one in last_known if one.kind == "guest-stray"}  # it may still exist
         active |= {one.key: one for one in own}
         quiet = lambda one: self.settings.is_silenced(one, now_s)  # noqa: E731
         active = folded(active, [node.name for node in state.nodes])

@@ -78,7 +78,7 @@ class ContainerPower:
         return await self._of_running("vzresume", guest_id, user, lambda task: self._resume(guest_id))
 
     async def _resume(self, guest_id: int) -> None:
-        await self._rule.check(guest_id)
+        await self._rule.check_resume(guest_id)
         await self.host.resume(guest_id)
 
     async def is_up(self, guest_id: int) -> bool:

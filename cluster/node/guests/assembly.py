@@ -113,7 +113,7 @@ class Guests(NodeService):
         self._cpus = CpuWatch(files, hypervisor, is_protected, self.watcher.show_unsupported)
         self._publish = say
         self._is_ready = quorum.is_present
-        self.start_rule = rule = StartRule(files, quorum, storages.all, is_protected)
+        self.start_rule = rule = StartRule(files, quorum, storages.all, is_protected, folder)
         limits = BandwidthLimits(lambda path: store.tree.read(path), rights.may)
         self.disks = disks = Disks(
             volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
@@ -198,6 +198,8 @@ class Guests(NodeService):
             self.watcher.running,
             members=lambda: [each.name for each in local_store.nodes()] if quorum.is_present() else [],
             migrating=self.migration.leftovers.noted,
+            held=guest_tasks.held,
+            mark=rule.stale_mark,
         )
         self.recovery = Recovery(
             files,
@@ -239,6 +241,7 @@ class Guests(NodeService):
             group.create_task(self.power.hooks.watch())
             group.create_task(self.containers.power.hooks.watch())
             group.create_task(Ballooning(self.files, self.hypervisor).watch())
+            group.create_task(self.start_rule.watch())
             group.create_task(self.strays.watch())
             group.create_task(self.boot.begin())
             group.create_task(self._out_of_space.watch())

@@ -42,7 +42,7 @@ class OutOfSpace:
                     await self._resume(guest_id)
 
     async def _resume(self, guest_id: int) -> None:
-        await self._rule.check(guest_id)
+        await self._rule.check_resume(guest_id)
         errors = await disk_errors(self._hypervisor, guest_id)
         config = self._files.here(guest_id).config
         volumes = dict(snapshots.volumes(config, config.main))

@@ -121,7 +121,11 @@ class PowerControl:
         return self._begin("qmreboot", guest_id, user, work)
 
     def reset(self, guest_id: int, user: str) -> str:
-        return self._simple("qmreset", guest_id, user, self._hypervisor.reset)
+        return self._simple("qmreset", guest_id, user, self._reset)
+
+    async def _reset(self, guest_id: int) -> None:
+        await self._rule.check_resume(guest_id)
+        await self._hypervisor.reset(guest_id)
 
     def pause(self, guest_id: int, user: str) -> str:
         return self._simple("qmpause", guest_id, user, self._hypervisor.pause)
@@ -135,7 +139,7 @@ class PowerControl:
         return self._simple("qmresume", guest_id, user, self._resume)
 
     async def _resume(self, guest_id: int) -> None:
-        await self._rule.check(guest_id)
+        await self._rule.check_resume(guest_id)
         await self._hypervisor.resume(guest_id)
 
     async def power_on(
@@ -173,18 +177,22 @@ class PowerControl:
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a vm if it's a template"))
             changes.apply_pending(config)
+            record(config)
+            if not memory and not adoption.is_adopted(config):
+                ensure_uuid(config.main)
+
+        def record(config: GuestConfig) -> None:
             cloud_init.note_disc(config)
             if not memory and not adoption.is_adopted(config):
                 machine_type.pin(config.main, abilities.version)
                 record_layout(config.main)
-                ensure_uuid(config.main)
 
         stored = self._files.here(guest_id).config
         abilities = await self._hypervisor.abilities(
             retest_kvm=is_true((stored.main | stored.pending).get("kvm"), True)
         )
         async with self._operations.mutex(guest_id):
-            await self._rule.begin(task, guest_id, begin)
+            await self._rule.begin(task, guest_id, begin, record)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
         async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):

@@ -6,6 +6,7 @@ from dataclasses import dataclass
 
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
+from cluster.guests.keys import Kind
 from cluster.node.access import require
 from cluster.node.containers.power import ContainerPower
 from cluster.node.dispatch import handles
@@ -39,8 +40,8 @@ class PowerHandlers:
         guest_id, user, skip_lock = request.vmid, request.user, request.ignores_lock
         if request.how in ("stop", "shutdown"):
             self.boot.skip(guest_id)  # also if the request fails because the guest is still waiting to start
-        if request.how == "stop" and self.strays.has(guest_id):
-            upid = (self.containers if self.files.is_container(guest_id) else self.vms).stop_stray(guest_id, user)
+        if request.how == "stop" and (kind := self.strays.kind_of(guest_id)):
+            upid = (self.containers if kind is Kind.CONTAINER else self.vms).stop_stray(guest_id, user)
         elif request.how == "reset":
             self.files.check_vm(guest_id)
             upid = self.vms.reset(guest_id, user)

@@ -19,7 +19,7 @@ from cluster.node.devices.resolver import Resolver
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.files import GuestFiles, path_of
 
-EVERY_S = 5.0
+EVERY_S, READY_POLL_S = 5.0, 0.2
 BATCH, REASON_LENGTH_MAX = 50, 200
 
 log = logging.getLogger(__name__)
@@ -35,18 +35,20 @@ class RequirementWatch:
 
     async def watch(self, is_ready: Callable[[], bool]) -> None:
         while True:
-            await asyncio.sleep(EVERY_S)
+            if not is_ready():
+                await asyncio.sleep(READY_POLL_S)
+                continue
             try:
-                if is_ready():
-                    self.publish(await self.unmet())
+                self.publish(await self.unmet())
             except (QuireError, OSError) as error:
                 log.debug("Cannot check the requirements of HA guests: %s", error)
                 self.publish({})  # an outdated result must not block a failover
+            await asyncio.sleep(EVERY_S)
 
     async def unmet(self) -> dict[int, str]:
-        """For each HA guest of another node that could not start here, the reason."""
+        """For each HA guest that could not start here, the reason."""
         files = self.files
-        guests = [(each, *at) for each, at in files.ids().items() if at[0] != files.node and self.has_ha(each)]
+        guests = [(each, *at) for each, at in files.ids().items() if self.has_ha(each)]
         links = await self.vlans.links() if guests else {}
         by_mapping, found = dict[tuple[str, str], str](), {}
         for count, (guest_id, node, kind) in enumerate(guests, 1):

@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+import asyncio
+import logging
 from collections.abc import Callable, Iterable
-from dataclasses import dataclass
+from dataclasses import dataclass, field
+from pathlib import Path
 
-from cluster.errors import NoQuorum
+from cluster.access.names import ROOT
+from cluster.errors import Conflict, NoQuorum, QuireError
 from cluster.guests import without_quorum
 from cluster.guests.config import GuestConfig, parse
 from cluster.message import Message
@@ -16,6 +20,11 @@ from cluster.replica.operations import AnyOperation, Remove, Rename, Write
 from cluster.replication import jobs, records
 from cluster.storage.definition import Storage
 
+POLL_S = 1.0
+Edit = Callable[[GuestConfig], None]
+
+log = logging.getLogger(__name__)
+
 
 @dataclass(frozen=True)
 class StartRule:
@@ -23,6 +32,28 @@ class StartRule:
     quorum: StoreQuorum
     storages: Callable[[], Iterable[Storage]]
     has_ha: Callable[[int], bool]
+    runtime: Path
+    _deferred: dict[int, tuple[Edit, str]] = field(default_factory=dict)  # with the digest of the started config
+
+    def stale_mark(self, guest_id: int) -> Path:
+        """Exists if the guest has belonged to another node since its start here."""
+        return self.runtime.with_suffix(".stale") / str(guest_id)
+
+    async def check_resume(self, guest_id: int) -> None:
+        await self.check(guest_id)
+        if self.stale_mark(guest_id).exists():
+            raise Conflict(Message("Another node may have changed this guest's disks. Stop the guest, then start it."))
+
+    async def watch(self) -> None:
+        """Stores the records of starts without quorum."""
+        while True:
+            await asyncio.sleep(POLL_S)
+            while self._deferred and self.quorum.is_present():
+                guest_id, (record, digest) = self._deferred.popitem()
+                try:
+                    await self.files.change(guest_id, record, ROOT, digest)
+                except QuireError as error:
+                    log.info("Guest %d gets its records at its next start: %s", guest_id, error.message)
 
     async def check(self, guest_id: int) -> bool:
         """Returns whether the node has quorum. Raises NoQuorum if the guest must wait, and NotFound if it has left."""
@@ -40,13 +71,16 @@ class StartRule:
             )
         return has_quorum
 
-    async def begin(self, task: Task, guest_id: int, edit: Callable[[GuestConfig], None]) -> None:
-        """Check a start, and store what `edit` records about it. Without quorum, `edit` can only refuse the start."""
+    async def begin(self, task: Task, guest_id: int, edit: Edit, record: Edit | None = None) -> None:
+        """Check a start, and store `edit`. Without quorum, `edit` can only refuse it, and `record` is stored later."""
+        self.stale_mark(guest_id).unlink(missing_ok=True)
         if await self.check(guest_id):
             await self.files.change(guest_id, edit, task.user)
             return
         config = self.files.here(guest_id).config
         edit(config.copy())
+        if record:
+            self._deferred[guest_id] = record, self.files.here(guest_id).digest
         name = f"{config.kind.title} {guest_id}"
         task.log(f"Starting {name} without quorum.")
         if config.pending:
@@ -63,7 +97,7 @@ class StartRule:
             is_in_doubt=awaits_replica or any(_puts_in_doubt(each, found) for each in self.quorum.uncommitted()),
         )
         shared = {each.name for each in self.storages() if each.shared}
-        return self.quorum.removal() or without_quorum.refusal(
+        return self.quorum.exclusion() or without_quorum.refusal(
             guest, shared, others_are_off=self.quorum.others_are_off()
         )
 

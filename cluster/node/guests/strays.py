@@ -1,6 +1,7 @@
 """Pauses a guest that runs on this node although it belongs to another one, and raises an alert.
 
-That happens if the guest was moved while this node was cut off. It is not stopped, because its RAM may matter.
+That happens if the guest was moved while this node was cut off. It is not stopped, because its RAM may matter. A guest
+without any config is only reported, because an editor or a join can remove that file for a moment.
 """
 
 from __future__ import annotations
@@ -10,14 +11,16 @@ import contextlib
 import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
+from pathlib import Path
 
 from cluster.alerts.condition import Condition
 from cluster.deadline import time_limit
 from cluster.errors import QuireError
+from cluster.guests import identifiers
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.guests.files import GuestFiles
 
 POLL_S = 1.0
@@ -34,14 +37,17 @@ class Strays:
     running: Callable[[], Iterable[int]]
     members: Callable[[], Collection[str]]
     migrating: Callable[[], Collection[int]]
+    held: Callable[[], Collection[int]]
+    mark: Callable[[int], Path]
     changed: asyncio.Event = field(default_factory=asyncio.Event)
-    _found: dict[int, Condition] = field(default_factory=dict)
+    _found: dict[int, tuple[Kind, Condition]] = field(default_factory=dict)
 
     def conditions(self) -> Iterable[Condition]:
-        return self._found.values()
+        return [condition for _, condition in self._found.values()]
 
-    def has(self, guest_id: int) -> bool:
-        return guest_id in self._found and self._is_foreign(guest_id)
+    def kind_of(self, guest_id: int) -> Kind | None:
+        """Of a stray guest whose config is not on this node."""
+        return self._found[guest_id][0] if guest_id in self._found and self._is_foreign(guest_id) else None
 
     async def watch(self) -> None:
         while True:
@@ -54,35 +60,49 @@ class Strays:
     async def check(self) -> None:
         if self.files.node not in self.members():  # also during a rename, which moves all its guests' files
             return
-        suspects = list(filter(self._is_foreign, self.running()))
-        alerts = await asyncio.gather(*map(self._pause, suspects))
-        self._found = {guest_id: alert for guest_id, alert in zip(suspects, alerts, strict=True) if alert}
+        running = {each for each in self.running() if each >= identifiers.DEFAULT.start}  # not a restore test
+        for guest_id in self._found.keys() - running:
+            self.mark(guest_id).unlink(missing_ok=True)
+        suspects = [each for each in running if self._is_foreign(each) or self.mark(each).exists()]
+        found = await asyncio.gather(*map(self._inspect, suspects))
+        self._found = {guest_id: each for guest_id, each in zip(suspects, found, strict=True) if each}
 
     def _is_foreign(self, guest_id: int) -> bool:
-        return not self.files.is_here(guest_id) and guest_id in self.files.ids() and guest_id not in self.migrating()
+        is_in_use = guest_id in self.migrating() or (guest_id not in self.files.ids() and guest_id in self.held())
+        return not self.files.is_here(guest_id) and not is_in_use
 
-    async def _pause(self, guest_id: int) -> Condition | None:
+    async def _inspect(self, guest_id: int) -> tuple[Kind, Condition] | None:
+        node, unchanged = self.files.node, None
+        for kind, host in self.hosts.items():
+            try:
+                run = (await host.running()).get(guest_id)
+            except QuireError:
+                unchanged = self._found.get(guest_id)
+                continue
+            if run is not None and (problem := await self._contain(guest_id, kind, run)):
+                command = f"{'qm' if kind is Kind.MACHINE else 'pct'} stop {guest_id}"
+                advice = Message("Run {command} on {node}, and check the guest's data.", command=command, node=node)
+                return kind, Condition(f"guest-stray/{node}/{guest_id}", "guest-stray", node, joined([problem, advice]))
+        if unchanged is None:
+            self.mark(guest_id).unlink(missing_ok=True)
+        return unchanged
+
+    async def _contain(self, guest_id: int, kind: Kind, run: Run) -> str:
+        """Pauses another node's guest, and describes the problem."""
+        names, mark = {"guest": f"{kind.title} {guest_id}", "node": self.files.node}, self.mark(guest_id)
         if not self._is_foreign(guest_id):
-            return None
-        (owner, kind), node = self.files.ids()[guest_id], self.files.node
-        host, outcome = self.hosts[kind], Message("It was paused there.")
+            return Message("An outdated copy of {guest} is paused on {node}.", **names) if mark.exists() else ""
+        if guest_id not in self.files.ids():
+            return Message("{guest} was deleted, but still exists on {node}.", **names)
+        owner, outcome = self.files.ids()[guest_id][0], Message("It was paused there.")
         try:
-            run = (await host.running()).get(guest_id)
-            if run is None or not self._is_foreign(guest_id):
-                return None
             if run is Run.RUNNING:
-                await host.pause(guest_id)
-                log.warning("Paused %s %d, because it belongs to %s.", kind.title, guest_id, owner)
-        except QuireError as error:
-            outcome = Message("It could not be paused ({reason}).", reason=error.message)
-        sentence = Message(
-            "{kind} {guest_id} belongs to {owner}, but was found running on {node}. {outcome} "
-            "Run {command} on {node}, and check the guest's data.",
-            kind=kind.title,
-            guest_id=guest_id,
-            owner=owner,
-            node=node,
-            outcome=outcome,
-            command=f"{'qm' if kind is Kind.MACHINE else 'pct'} stop {guest_id}",
+                await self.hosts[kind].pause(guest_id)
+                log.warning("Paused %s, because it belongs to %s.", names["guest"], owner)
+            mark.parent.mkdir(parents=True, exist_ok=True)
+            mark.touch()
+        except (QuireError, OSError) as error:
+            outcome = Message("It could not be paused ({reason}).", reason=error)
+        return joined(
+            [Message("{guest} belongs to {owner}, but was found running on {node}.", owner=owner, **names), outcome]
         )
-        return Condition(f"guest-stray/{node}/{guest_id}", "guest-stray", node, sentence)

@@ -49,11 +49,13 @@ class Expected(NodeService):
     async def plan(self, votes: int) -> ExpectedPlan:
         """Raises NotInCluster, InvalidInput, Unavailable."""
         document = cluster_document(self._local_store)
+        if self._local_store.suspension:
+            raise Unavailable(self._local_store.suspension)
         status = await self._local_store.connection.engine.status()
         if status.quorum is None:
             raise Unavailable(Message("The cluster engine is not responding, so its votes are unknown."))
         absent = [node for node in document.nodes() if node.node_id not in status.nodes]
-        found = await answering(absent, self._board, self._options)
+        found = await answering(absent, self._board, self._options, self._local_store.tree)
         return plan_expected(document.nodes(), status.quorum, status.nodes, found, votes)
 
     async def set(self, request: SetExpected) -> ExpectedPlan:

@@ -112,7 +112,7 @@ class NodeHost:
     async def answering_nodes(self) -> Mapping[str, tuple[str, ...]]:
         online = await self.online_nodes()
         absent = [node for node in self._local_store.nodes() if node.name not in online]
-        return await answering(absent, self._board, self._options)
+        return await answering(absent, self._board, self._options, self._local_store.tree)
 
     async def read_local_configuration(self) -> bytes | None:
         return _read(self._options.configuration)

@@ -7,29 +7,43 @@ import contextlib
 from collections.abc import Iterable
 
 from cluster.deadline import time_limit
+from cluster.errors import Unavailable
 from cluster.model import Node
+from cluster.node.certificates import certificate_authority, first_start
 from cluster.node.options import Options
 from cluster.node.status.board import Board
+from cluster.replica.tree import Tree
 
 PROBE_S = 2.0
 
 
-async def answering(nodes: Iterable[Node], board: Board, options: Options) -> dict[str, tuple[str, ...]]:
+async def answering(nodes: Iterable[Node], board: Board, options: Options, tree: Tree) -> dict[str, tuple[str, ...]]:
     """Maps node names to the known addresses that respond. Takes two seconds at most."""
     nodes = tuple(nodes)
-    found = await asyncio.gather(*(_probe(node, board, options) for node in nodes))
+    found = await asyncio.gather(*(_probe(node, board, options, tree) for node in nodes))
     return {node.name: addresses for node, addresses in zip(nodes, found, strict=True) if addresses}
 
 
-async def _probe(node: Node, board: Board, options: Options) -> tuple[str, ...]:
+async def _probe(node: Node, board: Board, options: Options, tree: Tree) -> tuple[str, ...]:
     announcement = board.card(node.node_id).announcement
     port = announcement.port if announcement is not None else options.port
     known = dict.fromkeys(
-        [*([announcement.address] if announcement is not None else []), *(link.address for link in node.links)]
+        [
+            *([announcement.address] if announcement is not None else _certified(node, tree)),
+            *(link.address for link in node.links),
+        ]
     )
     refuses = options.engine == "corosync"  # on one machine, every address refuses
     found = await asyncio.gather(*(answers(address, port, refusal=refuses) for address in known))
     return tuple(address for address, answered in zip(known, found, strict=True) if answered)
+
+
+def _certified(node: Node, tree: Tree) -> tuple[str, ...]:
+    """After a restart, only its certificate has an absent node's management address."""
+    try:
+        return certificate_authority.addresses(tree.read(first_start.certificate_paths(node.name)[0]) or b"")
+    except Unavailable:
+        return ()
 
 
 async def answers(address: str, port: int, *, refusal: bool = False) -> bool:

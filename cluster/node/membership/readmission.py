@@ -20,7 +20,7 @@ from cluster.corosync.conf import Document, parse
 from cluster.errors import FingerprintMismatch, QuireError
 from cluster.membership.removal import tombstone
 from cluster.membership.workflow.journal import read_record, replace_durably
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.options import Options
@@ -58,11 +58,13 @@ class Readmission:
         if not self._strangers or not self._local_store.is_open or self._local_store.replica.writable:
             return ""
         nodes = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
-        return Message(
+        rotated = Message("This also happens if this node was removed or replaced, and the keys were then rotated.")
+        unknown = Message(
             "An unknown certificate is presented by {nodes}: the node has separated from the cluster or was "
             "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too.",
             nodes=nodes,
         )
+        return joined([unknown, rotated])
 
     @property
     def notice(self) -> RemovalNotice | None:

@@ -104,7 +104,8 @@ class PartitionHealing(NodeService):
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
         policy.step(electorate.needed(votes))
-        if policy.is_active and not self.store.suspension:
+        # An administrator or systemd may start corosync again.
+        if policy.is_active and (not self.store.suspension or await self.backend.is_running()):
             await self._withdraw()
         elif self.store.suspension and not policy.is_active:
             self._rejoin()

@@ -20,6 +20,14 @@ class StoreQuorum:
     store: LocalStore
     state: Callable[[], ClusterState | None]
     removal: Callable[[], str]
+    unknown_certificates: Callable[[], str]
+
+    def exclusion(self) -> str:
+        """Why this node may no longer be a member. After a key rotation, it cannot verify a notice of its removal."""
+        return self.removal() or ("" if self.is_overridden() else self.unknown_certificates())
+
+    def leads(self) -> bool:
+        return self.is_present() and self.store.node_id() == min(self.store.replica.members)
 
     def is_present(self) -> bool:
         return self.store.is_open and self.store.replica.writable

@@ -201,7 +201,9 @@ class Services:
         busy = self.workflow_running.is_set
         self.renaming = Renaming(options, given_name, store, self.archive, busy, self.background.ended.set)
         self.removed = removed = Removed(options, store, busy, self.renaming.pending)
-        self.quorum = StoreQuorum(store, self.publisher.current, lambda: removed.sentence)
+        self.quorum = StoreQuorum(
+            store, self.publisher.current, lambda: removed.sentence, lambda: removed.readmission.strangers
+        )
         self.files = OwnFiles(options, store, self.served, busy, self.renaming.pending)
         store.committed.connect(self.files.committed)
         self.health = StoreHealth(store, board, options.scrub_every_s, busy, self.sender.send)
@@ -468,7 +470,7 @@ class Services:
             ),
         )
         self.tasks.state_changed.connect(self.alerting.task)
-        self.heartbeat = Heartbeat(self.alerting, self.quorum.is_present, self.timeline.recorder.record)
+        self.heartbeat = Heartbeat(self.alerting, self.quorum.leads, self.timeline.recorder.record)
         self.collector = StateCollector(
             engine=options.engine,
             store=store,

@@ -122,7 +122,7 @@ class Office:
         admission = Admission(self.files, self.disks, ONLY_ROOT)
         self.operations = Operations(self.files, self.tasks, self.disks, admission)
         self.quorum, self.ha_guests = Quorum(), set()
-        self.rule = StartRule(self.files, self.quorum, STORAGES.values, self.ha_guests.__contains__)
+        self.rule = StartRule(self.files, self.quorum, STORAGES.values, self.ha_guests.__contains__, folder)
         self.power = PowerControl(
             self.files, self.operations, self.hypervisor, self.disks, folder, self.rule, guard=self.guard
         )

@@ -16,7 +16,7 @@ class Quorum:
 
     others_are_off = is_overridden
 
-    def removal(self):
+    def exclusion(self):
         return self.notice
 
     def uncommitted(self):

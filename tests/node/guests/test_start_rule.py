@@ -1,5 +1,6 @@
 """Starts, resumes and reboots on a node without quorum."""
 
+import asyncio
 import math
 
 import pytest
@@ -8,6 +9,7 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.without_quorum import Guest, boot_wait_s, refusal
 from cluster.hypervisor.base import Run
+from cluster.node.polling import until
 from cluster.replica.operations import Mkdir, Remove, Rename, Write
 from tests.node.guests.office import CONFIG
 
@@ -108,3 +110,15 @@ async def test_lowered_votes_do_not_help(office, obstacle):
     office.power.start(100, ROOT)
     assert "cannot start while alpha has no quorum" in await office.tasks.outcome()
     assert await office.hypervisor.running() == {}
+
+
+async def test_the_machine_version_is_pinned_when_quorum_returns(office):
+    await office.files.change(100, lambda config: config.main.update(ostype="win10"), ROOT)
+    office.quorum.present = False
+    office.power.start(100, ROOT)
+    assert await office.tasks.outcome() == "OK" and "machine" not in office.files.settings(100)
+    office.quorum.present = True
+    async with asyncio.TaskGroup() as group:
+        watch = group.create_task(office.rule.watch())
+        await until(lambda: "machine" in office.files.settings(100), 30, "The version is not pinned.")
+        watch.cancel()

@@ -82,7 +82,7 @@ class Node:
         disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
         admission = Admission(self.files, disks, ONLY_ROOT)
         self.operations = operations = Operations(self.files, tasks, disks, admission)
-        rule = StartRule(self.files, Quorum(), list, lambda _: False)
+        rule = StartRule(self.files, Quorum(), list, lambda _: False, self.folder)
         self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder, rule)
         self.lxc, self.deleted = (
             SimulatedContainers(time.time),
