@@ -226,3 +226,9 @@ class RecoverFromReplica(Request[TaskStarted], tag="guest.recover-from-replica")
     vmid: int
     target: str
     user: str = "root@pam"
+
+
+class RecoverFromBackup(Request[TaskStarted], tag="guest.recover-from-backup"):
+    vmid: int
+    archive: str
+    user: str = "root@pam"

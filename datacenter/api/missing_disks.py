@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
-from cluster.control.backup_requests import GuestWithoutDisks, ListMissingDisks, RecoverFromReplica
+from cluster.control.backup_requests import GuestWithoutDisks, ListMissingDisks, RecoverFromBackup, RecoverFromReplica
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guests import OfGuest, OfNode, begun
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import ROOT
 from datacenter.api.types import NodeName, Upid
+from datacenter.api.volumes import VolumeName
 
 PATH = "/nodes/{node}/missing-disks"
 LIST_TIMEOUT_S = 60.0
@@ -16,6 +17,14 @@ LIST_TIMEOUT_S = 60.0
 
 class RecoverParameters(OfGuest, kw_only=True):
     target: NodeName
+
+
+class RestoreParameters(OfGuest, kw_only=True):
+    archive: VolumeName
+
+
+async def restore(call: Call, params: RestoreParameters) -> str:
+    return await begun(RecoverFromBackup(params.vmid, params.archive, call.user))
 
 
 async def recover(call: Call, params: RecoverParameters) -> str:
@@ -40,6 +49,16 @@ ENDPOINTS = (
         recover,
         ROOT,
         RecoverParameters,
+        Upid,
+        on_node=True,
+    ),
+    Endpoint(
+        "POST",
+        f"{PATH}/{{vmid}}/restore",
+        "Restore a guest whose disks are missing, and keep its other disks.",
+        restore,
+        ROOT,
+        RestoreParameters,
         Upid,
         on_node=True,
     ),

@@ -7,9 +7,8 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from cluster.errors import Conflict
 from cluster.message import Message, joined
-from datacenter.api.internal_call import ask, ask_nodes
+from datacenter.api.internal_call import ask_nodes
 from datacenter.api.missing_disks import PATH
 from datacenter.cells import guest_cell
 from datacenter.sheets.own import Own
@@ -23,6 +22,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
             **row,
             "label": f"{row['vmid']} ({row['name']})" if row["name"] else str(row["vmid"]),
             "guest": guest_cell(row["vmid"], row["name"], "backup", row["type"]),
+            "archive": row["backup"],
             "target": row["replica"],
             "problem": row["error"] or _problem(row),
         }
@@ -39,21 +39,6 @@ def _problem(row: Values) -> str:
     return joined([", ".join(row["volumes"]), surviving], ". ")
 
 
-async def _restore(request: Any, values: dict[str, Any]) -> Any:
-    """Checks again, because the restore would overwrite disks that have reappeared since the dialog was opened."""
-    guest = {key: values[key] for key in ("node", "vmid")}
-    rows = await ask(request, "GET", PATH, {"node": values["node"]})
-    row = next((each for each in rows if str(each["vmid"]) == str(values["vmid"])), None)
-    if row is None or row["error"]:
-        raise Conflict(
-            row["error"] if row else Message("Guest {guest_id} has all of its disks.", guest_id=guest["vmid"])
-        )
-    source = (
-        {"archive": values["backup"]} if row["type"] == "qemu" else {"ostemplate": values["backup"], "restore": "1"}
-    )
-    return await ask(request, "POST", f"/nodes/{{node}}/{row['type']}", guest | source | {"force": "1"})
-
-
 USE_REPLICA = Act(
     "replica",
     _("Use replica"),
@@ -63,7 +48,7 @@ USE_REPLICA = Act(
     keys=("node", "vmid", "target"),
     lead=_(
         "The guest moves to the node that has its newest replica; start it there. "
-        "Its snapshots and all later changes are lost, also on disks that are still present."
+        "Its snapshots and all later changes are lost, also on local disks that are still present."
     ),
     applies=lambda row: bool(row["replica"]) and not row["error"],
     opens_task=True,
@@ -74,14 +59,13 @@ RESTORE = replace(
     name="restore",
     label=_("Restore backup"),
     title=_("Restore the newest backup"),
-    path="/nodes/{node}/qemu",
-    keys=("node", "vmid", "backup"),
+    path=f"{PATH}/{{vmid}}/restore",
+    keys=("node", "vmid", "archive"),
     lead=_(
-        "The backup replaces the guest's configuration and disks. "
-        "Its snapshots and all later changes are lost, also on disks that are still present."
+        "The guest gets the backup's configuration and disks, and loses its snapshots. "
+        "Disks that are still present are kept, as unused disks if the backup replaces them."
     ),
     applies=lambda row: bool(row["backup"]) and not row["error"],
-    run=_restore,
 )
 MISSING_DISKS = Sheet(
     "missing-disks",

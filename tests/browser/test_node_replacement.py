@@ -116,7 +116,7 @@ def test_one_of_two_nodes_is_replaced_and_the_old_installation_stays_out():
         hosts.join("beta", replace=1)
         assert [row["nodeid"] for row in alpha.get("/cluster/config/nodes")] == ["1", "3"]
         assert lab.path("alpha", corosync.KEY).read_bytes() != old_key
-        assert alpha.pvecm("undo", "delnode", "beta").returncode != 0
+        assert "nothing to undo" in alpha.pvecm("undo", "removal", "beta").stderr
 
         assert "removed" not in ask(beta, Status())["cluster"]["problem"]
         swap_installation(hosts, "beta", save_as="new", restore="old")

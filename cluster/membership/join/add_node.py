@@ -21,7 +21,8 @@ from cluster.membership.host import Host
 from cluster.membership.join.pending import FormerEntry, PendingMember, PendingMembers, token_digest
 from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
-from cluster.membership.removal import tombstone
+from cluster.membership.keys import KEY_DUE
+from cluster.membership.removal.retired import predecessor, retired_ids
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.model import Link, Node
@@ -77,6 +78,9 @@ class Additions:
             await self._check_quorum()
             document, digest = await self._document()
             await self._check_free(name, document)
+            old = await predecessor(self._host, name) if name in self.pending or not document.node(name) else None
+            if old and (token or not force):
+                raise Conflict(f"The replacement of {name} is unfinished. Repeat it, or undo the removal of {name}.")
             if not dry_run:
                 self._queue.check(name, self.pending)
             if token is not None:
@@ -85,8 +89,9 @@ class Additions:
             warnings = await self._verified(document)
             earlier = self._pending.get(name)
             base = _without(document, earlier) if earlier is not None else document
-            if base.node(name) is None and (old := await self.predecessor(name)):
-                node_id, node_votes = _successor_id(base, old, node_id), old.votes if votes is None else node_votes
+            if base.node(name) is None:
+                node_id = _free_id(base, await retired_ids(self._host), node_id)
+                node_votes = old.votes if old and votes is None else node_votes
             planned = conf.plan_node(base, name, chosen, node_id, node_votes, replace=force)
             await witness_rule.check_votes(self._host, base, planned.votes)
             extended = await witness_rule.fit(self._host, conf.add_node(base, planned, replace=force))
@@ -95,6 +100,8 @@ class Additions:
             if dry_run:
                 return AddedNode("", changed.decode(), "", "", warnings)
             await waiting.until_key_rotated(self._host, document.nodes(), self._clock)
+            if old and await self._host.store_read(KEY_DUE):
+                warnings += ("The corosync key of the old installation stays valid until all nodes are online.",)
             key = await self._host.read_local_key()
             if key is None:
                 raise Unavailable("This node's corosync key cannot be read.")
@@ -104,11 +111,6 @@ class Additions:
             self._queue.drop(name)
             uuid = await self._host.cluster_uuid()
             return AddedNode(key.decode("latin-1"), changed.decode(), uuid, undo_token, warnings)
-
-    async def predecessor(self, name: str) -> Node | None:
-        """The retired installation of this name."""
-        stored = await self._host.store_read(tombstone.stone_path(name))
-        return stone.node if stored and (stone := tombstone.read(stored.data)).is_retired else None
 
     async def withdraw(self, node: str, undo_token: str) -> None:
         """Idempotent. Raises Forbidden, Conflict, NoQuorum."""
@@ -255,10 +257,10 @@ def _check_version(apiversion: int) -> None:
         raise Conflict("The new node's version is too old for this cluster. Update it first.")
 
 
-def _successor_id(document: conf.Document, old: Node, requested: int | None) -> int:
-    if requested == old.node_id:
-        raise Conflict(f"The replaced installation had the node ID {requested}. Choose another one, or omit it.")
-    taken = {node.node_id for node in (old, *document.nodes())}
+def _free_id(document: conf.Document, retired: set[int], requested: int | None) -> int:
+    if requested in retired:
+        raise Conflict(f"A replaced installation had the node ID {requested}. Choose another one, or omit it.")
+    taken = retired | {node.node_id for node in document.nodes()}
     return requested or min(set(range(1, len(taken) + 2)) - taken)
 
 

@@ -281,7 +281,8 @@ class _Joining:
     async def _request(self, run: Run) -> None:
         plan = self._plan
         params: dict[str, Any] = {f"link{link.number}": _link_string(link) for link in self._links}
-        params |= {"nodeid": plan.node_id, "votes": plan.votes, "force": plan.force or None, "apiversion": API_VERSION}
+        force = plan.force or plan.replaces
+        params |= {"nodeid": plan.node_id, "votes": plan.votes, "force": force or None, "apiversion": API_VERSION}
         end_s, logged = self._clock.monotonic_s() + QUEUE_S, ""
         while True:
             request = self._session.post(f"/cluster/config/nodes/{self._host.name}", **params)

@@ -21,6 +21,7 @@ from cluster.membership.join.add_node import Additions
 from cluster.membership.removal import archived_guests, tombstone
 from cluster.membership.removal.lost_node import declare_gone
 from cluster.membership.removal.plan import check_plan, order_of, plan_removal
+from cluster.membership.removal.retired import predecessor
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -100,6 +101,10 @@ async def _read_only_message(host: Host, node: Node, reason: str) -> str:
 async def check_still_there(host: Host, document: conf.Document, name: str) -> None:
     if document.node(name) is not None:
         return
+    if await predecessor(host, name):
+        raise NotFound(
+            Message("{name} awaits its replacement. To remove it instead, undo its removal first.", name=name)
+        )
     if await host.store_read(tombstone.stone_path(name)) is not None:
         raise NotFound(Message("{name} has already been removed from the cluster.", name=name))
     raise NotFound(Message("No node named {name} is part of the cluster.", name=name))

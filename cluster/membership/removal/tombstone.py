@@ -38,6 +38,12 @@ class Tombstone(msgspec.Struct, frozen=True):
     cleaned: dict[str, str] = {}
     reinstated: bool = False
     replaced: bool = False
+    earlier: dict[int, str] = {}  # the node IDs and fingerprints of this name's earlier retired installations
+    locked_out: bool = False  # all keys were rotated since
+
+    @property
+    def retired(self) -> dict[int, str]:
+        return self.earlier | ({self.node_id: self.fingerprint} if self.is_retired else {})
 
     @property
     def is_retired(self) -> bool:
@@ -49,7 +55,7 @@ class Tombstone(msgspec.Struct, frozen=True):
         return Node(self.name, self.node_id, self.votes, links)
 
     def may_be_undone(self, now_s: float) -> bool:
-        return not self.left and not self.reinstated and now_s <= self.time_s + UNDO_S
+        return not self.left and not self.reinstated and (self.replaced or now_s <= self.time_s + UNDO_S)
 
 
 def folder(name: str) -> str:

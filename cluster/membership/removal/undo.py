@@ -16,6 +16,7 @@ from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
 from cluster.membership.references import guests_in, own_paths
 from cluster.membership.removal import archived_guests, tombstone
+from cluster.membership.removal.retired import predecessor, tombstones
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -27,9 +28,8 @@ async def removed_nodes(host: Host) -> list[tombstone.Tombstone]:
     """The tombstones of nodes that are not members now, newest first."""
     configuration = await host.store_read(CONFIGURATION)
     members = {node.name for node in conf.parse(configuration.data).nodes()} if configuration is not None else set()
-    paths = [path for path in await host.store_paths() if path.startswith(f"{tombstone.ROOT}/")]
-    stored = [await host.store_read(path) for path in paths if path.endswith("/stone.json") and path.count("/") == 3]
-    stones = [stone for one in stored if one and (stone := tombstone.read(one.data)).name not in members]
+    absent = [stone for stone in await tombstones(host) if stone.name not in members]
+    stones = [stone for stone in absent if not stone.is_retired or await predecessor(host, stone.name)]
     return sorted(stones, key=lambda stone: -stone.time_s)
 
 
@@ -71,6 +71,8 @@ async def _prepared(
     document = conf.parse(configuration)
     stone = await _stone(host, name)
     _check_undoable(document, stone, clock.unix_s())
+    if stone.is_retired and not await predecessor(host, name):
+        raise Conflict(f"{name} was replaced, so its old installation cannot return.")
     state = await waiting.settled(host, clock)
     if not state.writable:
         raise NoQuorum(Message("The removal of {name} cannot be undone now: {reason}", name=name, reason=state.reason))
@@ -85,6 +87,10 @@ async def _prepared(
                 name=name,
                 ids=", ".join(map(str, sorted(reused))),
             )
+        )
+    if stone.locked_out:
+        warnings += (
+            Message("{name} cannot return, because the keys were rotated. Replace it, or remove it again.", name=name),
         )
     return changed, change, warnings
 

@@ -8,17 +8,30 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.control.backup_requests import GuestWithoutDisks, ListMissingDisks, RecoverFromReplica
+from cluster.control.backup_requests import (
+    GuestWithoutDisks,
+    ListMissingDisks,
+    RecoverFromBackup,
+    RecoverFromReplica,
+    RestoreBackup,
+)
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, QuireError, Unavailable
+from cluster.formats.bounds import is_whole
 from cluster.guests import cloud_init, snapshots
+from cluster.guests.config import GuestConfig
+from cluster.guests.properties import parse_properties
 from cluster.guests.volume_ids import storage_of, without_base
 from cluster.message import Message, joined
 from cluster.node.access import require
+from cluster.node.backup.restore import Restores
 from cluster.node.dispatch import handles
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.tasks import Task
+from cluster.node.migration.calls import call
 from cluster.node.polling import until
+from cluster.node.replication.assembly import Replication
+from cluster.node.replication.messages import ActivateCopy
 from cluster.node.replication.replicas import present_disks, replica_times
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
@@ -33,6 +46,9 @@ class _Contents:
     volumes: Mapping[str, Any]  # by volume ID
     errors: Mapping[str, str]  # by storage
 
+    def lacking(self, volumes: Iterable[str]) -> set[str]:
+        return {each for each in volumes if without_base(each) not in self.volumes}
+
 
 @dataclass(frozen=True)
 class MissingDisks:
@@ -40,6 +56,8 @@ class MissingDisks:
     guests: Guests
     storages: StorageWatch
     volumes: NodeVolumes
+    restores: Restores
+    replication: Replication
     online: Callable[[], Iterable[str]]
 
     @handles(ListMissingDisks, require.root)
@@ -48,15 +66,11 @@ class MissingDisks:
 
     @handles(RecoverFromReplica, require.root)
     async def recover(self, request: RecoverFromReplica) -> TaskStarted:
-        """As in a failover, the guest's next start turns the replica into its disks."""
         guests, guest_id, target = self.guests, request.vmid, request.target
         guests.files.here(guest_id)
 
         async def work(task: Task) -> None:
-            if not (rows := await self._find([guest_id])):
-                raise Conflict(Message("Guest {guest_id} has all of its disks.", guest_id=guest_id))
-            if rows[0]["error"]:
-                raise Unavailable(rows[0]["error"])
+            await self._lost(guest_id)
             if await guests.power.is_up(guest_id) or await guests.containers.power.is_up(guest_id):
                 raise Conflict(Message("Guest {guest_id} is running. Shut it down first.", guest_id=guest_id))
             if target not in self._replicas(guest_id):
@@ -64,9 +78,29 @@ class MissingDisks:
             await guests.files.hand_over(
                 guest_id, target, lambda config: snapshots.check_unlocked(config, "suspended"), task.user
             )
-            task.log(f"The guest is now on {target}. Start it there to activate the replica.")
+            task.log(f"The guest is now on {target}.")
+            for line in await call(guests.migration.transfers.open_line, target, ActivateCopy(guest_id)):
+                task.log(line)
 
         return {"upid": guests.operations.start("replicarecover", guest_id, request.user, work)}
+
+    @handles(RecoverFromBackup, require.root)
+    async def restore(self, request: RecoverFromBackup) -> TaskStarted:
+        found, lost = self.guests.files.here(request.vmid), await self._lost(request.vmid)
+        if not _is_same_guest(found.config, (await self.restores.open(request.archive, found.kind)).config):
+            raise Conflict(
+                Message("This backup seems to be of another guest. Choose one in the guest's Backup section.")
+            )
+        restore = RestoreBackup(request.archive, found.kind.value, request.vmid, force=True, user=request.user)
+        return {"upid": (await self.restores.guest(restore, lost))[0]}
+
+    async def _lost(self, guest_id: int) -> list[str]:
+        """Raises unless some of the guest's volumes are certain to be missing."""
+        if not (rows := await self._find([guest_id])):
+            raise Conflict(Message("Guest {guest_id} has all of its disks.", guest_id=guest_id))
+        if rows[0]["error"]:
+            raise Unavailable(rows[0]["error"])
+        return rows[0]["volumes"]
 
     async def report(self, task: Task) -> None:
         """For the end of a replacement, when the cluster's storages are new to this node."""
@@ -74,6 +108,7 @@ class MissingDisks:
         task.step(Message("Look for the guests' disks"), 1.0)
         with contextlib.suppress(Unavailable):  # the rows name the storages that did not respond
             await until(lambda: all(storages.state(each.name) for each in storages.enabled()), MEASURED_S, "")
+        await self.replication.forget_lost(task.warn)
         rows = await self._find(own)
         task.log(f"{len(own) - len(rows)} of {len(own)} guests have all of their local volumes.")
         for row in rows:
@@ -82,7 +117,7 @@ class MissingDisks:
     async def _find(self, guest_ids: Iterable[int]) -> list[GuestWithoutDisks]:
         needed = {each: self._needed(each) for each in guest_ids}
         local = await self._contents({storage_of(volume) for each in needed.values() for volume in each}, "images")
-        absent = {guest_id: rest for guest_id, each in needed.items() if (rest := each - local.volumes.keys())}
+        absent = {guest_id: rest for guest_id, each in needed.items() if (rest := local.lacking(each))}
         with_backups = [each.name for each in self.storages.enabled() if absent and "backup" in each.content]
         backups = (await self._contents(with_backups, "backup")).volumes
         by_age = sorted(backups.items(), key=lambda each: each[1]["made_s"])
@@ -94,13 +129,19 @@ class MissingDisks:
             found, replicas = files.here(guest_id), self._replicas(guest_id)
             replica = max(replicas, key=replicas.__getitem__, default="")
             backup, backup_time = newest.get((guest_id, found.kind.value), ("", 0))
+            created = parse_properties(found.config.main.get("meta", "")).get("ctime", "")
+            if is_whole(created) and backup_time < int(created):  # of a deleted guest with the same ID
+                backup, backup_time = "", 0
+            attached = {
+                each for _, each in snapshots.volumes(found.config, found.config.main) if not cloud_init.is_disc(each)
+            }
             rows.append(
                 GuestWithoutDisks(
                     vmid=guest_id,
                     type=found.kind.value,
                     name=found.config.main.get(found.kind.name_key, ""),
                     volumes=sorted(volumes),
-                    surviving=sorted(needed[guest_id] - volumes),
+                    surviving=sorted(attached - volumes),
                     error=joined(local.errors.get(each, "") for each in sorted(set(map(storage_of, volumes)))),
                     replica=replica,
                     replica_time=replicas.get(replica, 0),
@@ -114,7 +155,7 @@ class MissingDisks:
         """None for a guest that is about to start from a replica here. A start recreates the cloud-init disc."""
         tree = self.store.tree
         disks = () if records.copy_on(tree, self.guests.files.node, guest_id) else present_disks(tree, guest_id)
-        return {without_base(each.volume) for each in disks if not cloud_init.is_disc(each.volume)}
+        return {each.volume for each in disks if not cloud_init.is_disc(each.volume)}
 
     def _replicas(self, guest_id: int) -> dict[str, int]:
         online = set(self.online())
@@ -134,6 +175,16 @@ class MissingDisks:
 
         await asyncio.gather(*map(read, storages))
         return _Contents(volumes, errors)
+
+
+def _is_same_guest(current: GuestConfig, saved: GuestConfig) -> bool:
+    """A container has no UUID, so its first MAC address identifies it, or else its name."""
+    both = current.main, saved.main
+    for key, option in ("smbios1", "uuid"), ("net0", "hwaddr"):
+        ours, theirs = (parse_properties(each.get(key, "")).get(option, "").lower() for each in both)
+        if ours and theirs:
+            return ours == theirs
+    return current.main.get(current.kind.name_key) == saved.main.get(saved.kind.name_key)
 
 
 def _advice(row: GuestWithoutDisks) -> str:

@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import os
 import time
+from collections.abc import Collection
 from dataclasses import replace
 from functools import partial
 
@@ -19,7 +20,7 @@ from cluster.errors import Busy, Conflict, InvalidInput, NotFound
 from cluster.guests import adoption, snapshots, unfinished
 from cluster.guests.changes import check_protected
 from cluster.guests.config import GuestConfig
-from cluster.guests.drives import Wish, owner_of
+from cluster.guests.drives import Wish, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
@@ -38,6 +39,7 @@ from cluster.node.guests.provisioning import Claim
 from cluster.node.guests.tasks import Task
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree
+from cluster.replication import moves, records
 from cluster.store_files import guest_lifecycle
 from cluster.store_files.guest_lifecycle import Change
 
@@ -69,8 +71,8 @@ class Restores:
             )
         return backup
 
-    async def guest(self, request: RestoreBackup) -> tuple[str, int]:
-        """Returns the task's UPID and the guest's ID."""
+    async def guest(self, request: RestoreBackup, lost: Collection[str] = ()) -> tuple[str, int]:
+        """Returns the task's UPID and the guest's ID. A guest that has `lost` volumes keeps all its other disks."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
         if is_there:
@@ -78,8 +80,10 @@ class Restores:
         else:
             permissions.create(self._rights, request)
         backup = await self.open(request.volume, kind)
-        old = await self._replaced(request.vmid, kind, request.force) if request.vmid and is_there else None
-        before = old.config.main if old else {}
+        old = await self._replaced(request.vmid, kind, request.force, lost) if request.vmid and is_there else None
+        before = {
+            key: value for key, value in (old.config.main if old else {}).items() if volume_in(key, value) not in lost
+        }
         plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
         proposal = await self._admitted(request, plan, old)
         self._keep_uuid_apart(plan, request.vmid)
@@ -95,7 +99,7 @@ class Restores:
             for note in plan.notes:
                 task.warn(note)
             is_live = await (
-                self._replace(task, target, backup, plan, request, proposal)
+                self._replace(task, target, backup, plan, request, proposal, lost)
                 if isinstance(target, Found)
                 else self._create(task, target, backup, plan, request, proposal)
             )
@@ -140,14 +144,15 @@ class Restores:
         await self._guests.power.devices.resolver.check_settings(given)
         return proposal
 
-    async def _replaced(self, guest_id: int, kind: Kind, force: bool) -> Found:
+    async def _replaced(self, guest_id: int, kind: Kind, force: bool, lost: Collection[str]) -> Found:
         found = self._files.find(guest_id)
         if not force or (found.node, found.kind) != (self._files.node, kind):
             raise Conflict(f"{found.kind.title} {guest_id} already exists on node '{found.node}'")
         snapshots.check_unlocked(found.config)
         adoption.check_native(found.config)
-        check_protected(found.config, f"restore {kind.title} {guest_id}")
-        if found.config.main.get("template") == "1":
+        if not lost:
+            check_protected(found.config, f"restore {kind.title} {guest_id}")
+        if found.config.main.get("template") == "1" and not lost:
             raise Conflict(Message("A template cannot be overwritten. Restore it with another ID."))
         await self._check_stopped(guest_id)
         return found
@@ -174,17 +179,26 @@ class Restores:
         return is_live
 
     async def _replace(
-        self, task: Task, old: Found, backup: Backup, plan: Restored, request: RestoreBackup, proposal: Proposal
+        self,
+        task: Task,
+        old: Found,
+        backup: Backup,
+        plan: Restored,
+        request: RestoreBackup,
+        proposal: Proposal,
+        lost: Collection[str],
     ) -> bool:
         """Deletes the snapshots and the disks that the backup contains. Other disks stay, as unused disks if needed."""
         guest_id, main = old.guest_id, old.config.main
         volumes = await self._guests.disks.planned(guest_id, plan.wishes)
         attached = dict(snapshots.volumes(old.config, main))
         kept = [
-            *(volume for key, volume in attached.items() if key not in volumes),
+            *(volume for key, volume in attached.items() if (volume not in lost if lost else key not in volumes)),
             *(volume for _, volume in snapshots.volumes(old.config, old.config.pending)),
             *(value for key, value in main.items() if key.startswith("unused")),
         ]
+        if (replica := records.copy_on(self._store.tree, old.node, guest_id)) and replica.disks.keys() & kept:
+            raise Conflict(Message("The guest's replica has disks that the backup lacks. Start the guest once first."))
         going = {*own_volumes(old.config, guest_id), *volumes.values()} - set(kept)
         async with self._locks.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, sorted(going), old.digest):
             await self._check_stopped(guest_id)
@@ -236,7 +250,8 @@ class Restores:
                 if proposal.old and proposal.pool
                 else []
             )
-            return Change([*written(found, found.node), *firewall, *pool])
+            replica = moves.copy_dropped(tree, found.node, guest_id)  # the next start would activate it
+            return Change([*written(found, found.node), *firewall, *pool, *replica])
 
         for shortage in (await self._files.commit(guest_id, made, change, task.user)).notes:
             task.warn(shortage)

@@ -12,6 +12,8 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
 
+from msgspec.structs import replace
+
 from cluster import codec
 from cluster.control.membership_requests import KeyRotationPlan, PlanKeyRotation, RotateKeys
 from cluster.control.responses import TaskStarted
@@ -20,6 +22,7 @@ from cluster.health.releases import ROTATES_KEYS
 from cluster.membership.host import Host
 from cluster.membership.join import tokens
 from cluster.membership.keys import KEY_OLDER, KEY_REVOKED
+from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
 from cluster.message import Message, listed
 from cluster.model import ClusterState, NodeState
@@ -76,9 +79,13 @@ class KeyReplacement:
         if not await applied_everywhere(self.store.driver):
             raise Conflict(Message("Not every node responds. No key was changed."))
         await self._check()
+        stones = {
+            tombstone.stone_path(each.name): tombstone.write(replace(each, locked_out=True))
+            for each in await removed_nodes(self.host)
+        }
         try:
             await self.store.driver.propose(
-                [no_other_rotation, *self._change(*ticket_keys)], user=task.user, door="workflow"
+                [no_other_rotation, *writes(stones), *self._change(*ticket_keys)], user=task.user, door="workflow"
             )
         except StoreRefusal as error:
             raise Conflict(Message("The keys were not replaced: {reason}", reason=error.message)) from None

@@ -96,11 +96,14 @@ class Ownership:
         return {each for each in volumes if _locate(each, storages)[0] not in used}
 
     def reserved(self, guest_id: int, storage: str) -> set[str]:
-        """The files that deleted guests with this ID name. A resumed purge would delete a new volume of such a name."""
+        """The files that this ID's config and trash entries name, even if they are missing. A new volume of such a
+        name would be attached twice, or deleted by a resumed purge."""
         tree, volumes = self.store.tree, set[str]()
-        for _, kind, its_id, entry in self._configs():
-            if entry and its_id == guest_id:
-                volumes |= ownership.own_volumes(parse(tree.read(entry) or b"", kind), guest_id)
+        for node, kind, its_id, entry in self._configs():
+            if its_id == guest_id:
+                volumes |= ownership.own_volumes(
+                    parse(tree.read(entry or path_of(node, kind, its_id)) or b"", kind), guest_id
+                )
         return {file_of(each) for each in volumes if each.startswith(f"{storage}:") and not is_disc(each)}
 
     def distinct(self, volumes: Iterable[str]) -> list[str]:

@@ -52,7 +52,7 @@ class MembershipStatusHandlers:
         stored = tree.read(tombstone.stone_path(query.node))
         stone = tombstone.read(stored) if stored is not None else None
         is_own = stone is not None and (stone.node_id, stone.fingerprint) == (request.node_id, query.fingerprint)
-        if stone and is_own and stone.is_retired and listed and listed.node_id != stone.node_id:
+        if stone and listed and stone.retired.get(request.node_id) == query.fingerprint:
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))  # final, so no quorum is needed
         if not self.store.replica.writable:
             return unknown

@@ -53,6 +53,7 @@ class Replication(NodeService):
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
         transfers = guests.migration.transfers
         self._receiver = Receiver(files, api, storages, disks, transfers, self._run_of, is_simulated=is_simulated)
+        self.forget_lost = self._receiver.forget_lost
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         source = Source(files, api, disks, self._snapshots, transfers, is_simulated=is_simulated)
         self.runs = Runs(source, guests.operations, folder, guests.tasks.holders, self.look_soon)

@@ -61,4 +61,10 @@ class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
     """Returns when the current generation is one file for each disk."""
 
 
-CopyCall = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy
+class ActivateCopy(msgspec.Struct, frozen=True, tag="activate-copy"):
+    """For a guest that was just moved to its replica. Returns lines for the task's log."""
+
+    guest_id: int
+
+
+CopyCall = ActivateCopy | PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy

@@ -18,6 +18,7 @@ from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
 from cluster.node.migration.transfers import Transfers
+from cluster.node.polling import until
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
 from cluster.node.replication.dataset_receiver import DatasetReceiver
@@ -57,6 +58,11 @@ class Receiver:
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
 
     async def answer(self, request: messages.CopyCall) -> Any:
+        if isinstance(request, messages.ActivateCopy):
+            lines: list[str] = []
+            await until(lambda: self._files.is_here(request.guest_id), BEHIND_S, "The guest has not arrived.")
+            await self.take_over(request.guest_id, lines.append)
+            return lines
         async with self._validated(request) as copy:
             guest_id, held = request.guest_id, self._held(request.guest_id, copy)
             if isinstance(request, messages.PrepareCopy):
@@ -226,11 +232,7 @@ class Receiver:
     async def _sweep(self, storage: str, busy: Callable[[int], bool]) -> None:
         is_pool = self._storages.one(storage).can.is_pool
         if storage not in self._swept:
-            self._swept[storage] = set(
-                await self._disks.on_storage(storage, "replica_guests")
-                if is_pool
-                else await process.ask("guests", timeout_s=LOOK_S, images_folder=self._folder(storage))
-            )
+            self._swept[storage] = await self._guests_on(storage)
         for guest_id in sorted(self._swept[storage]):
             if not self._is_wanted(guest_id, storage) and not busy(guest_id):
                 self._cancel_transfer(guest_id)
@@ -241,6 +243,28 @@ class Receiver:
                         else:
                             await process.ask("remove", images_folder=self._folder(storage), guest=guest_id)
                         self._swept[storage].remove(guest_id)
+
+    async def _guests_on(self, storage: str) -> set[int]:
+        if self._storages.one(storage).can.is_pool:
+            return set(await self._disks.on_storage(storage, "replica_guests"))
+        return set(await process.ask("guests", timeout_s=LOOK_S, images_folder=self._folder(storage)))
+
+    async def forget_lost(self, warn: Callable[[str], None]) -> None:
+        """After a replacement: deletes the records of replicas that are gone, which makes their jobs run at once."""
+        present: dict[str, set[int]] = {}
+        for job in (each for each in records.all_jobs(self._store.tree) if each.target == self._files.node):
+            path = records.copy_path(job.target, job.guest_id)
+            copy, unchanged = self._copy(job.guest_id), records.unchanged(self._store.tree, path)
+            storages = set(map(storage_of, copy.disks if copy else ()))
+            try:
+                present |= {each: await self._guests_on(each) for each in storages - present.keys()}
+                if any(job.guest_id not in present[each] for each in storages):
+                    await self._store.propose(
+                        [unchanged, Remove(path), Remove(records.outcome_path(job), missing_ok=True)], ROOT
+                    )
+                    warn(f"The replica of guest {job.guest_id} is lost. Job {job.name} will send it again.")
+            except QuireError as error:
+                warn(f"Cannot verify the replica of guest {job.guest_id}. Run job {job.name}. {error.message}")
 
     def _is_wanted(self, guest_id: int, storage: str) -> bool:
         copy, tree = self._copy(guest_id), self._store.tree

@@ -170,7 +170,15 @@ def _evacuation(node: Services) -> Evacuation:
 
 
 def _missing_disks(node: Services) -> MissingDisks:
-    return MissingDisks(node.local_store, node.guests, node.storages, node.volumes, node.forwarding.others)
+    return MissingDisks(
+        node.local_store,
+        node.guests,
+        node.storages,
+        node.volumes,
+        node.backups.restores,
+        node.replication,
+        node.forwarding.others,
+    )
 
 
 def _host_network(node: Services) -> HostNetworkHandlers:
