@@ -36,6 +36,7 @@ SITE_MAY_SEE = {
     "cluster.health.summary",  # pure: what is said of the same state, wherever it is said
     "cluster.health.advice",
     "cluster.health.findings",
+    "cluster.health.partial_partition",
     "cluster.formats.addresses",
     "cluster.formats.bounds",
     "cluster.formats.sections",  # pure: the grammars of files
@@ -198,6 +199,7 @@ def test_libraries_written_in_c_are_bound_in_a_file_each() -> None:
         "cluster/node/interpreter.py", "cluster/node/host/clock.py", "cluster/node/access/crypt_library.py",
         "cluster/hypervisor/containers/namespaces.py", "cluster/storage/replicas/nbd.py",
         "cluster/watchdog/__main__.py", "cluster/storage/confinement.py", "cluster/storage/durable.py",
+        "cluster/node/partitions/sockets.py",
     )  # fmt: skip
     bound = ("cluster/corosync/library.py", "cluster/hypervisor/library.py")
     for binding, only in (("cffi", bound), ("ctypes", c_library)):

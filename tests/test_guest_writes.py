@@ -9,7 +9,7 @@ from tests.test_architecture import below, name_of, parsed
 # Everything that stores a config which its caller supplies or edits.
 WRITES = re.compile(
     r"files\.(create|change|change_two|hand_over|commit)$|addresses\.commit$|guest_lifecycle\.(created|restored)$"
-    r"|^written$|(provisioning|guests)\.(claim|reserve)$|volumes\.commit$"
+    r"|^written$|(provisioning|guests)\.(claim|reserve)$|volumes\.commit$|rule\.begin$"
 )
 OTHER_FILES = ("cluster/node/backup/jobs/",)  # whose `files` are not guest configs
 EXEMPT = {
@@ -30,7 +30,8 @@ EXEMPT = {
     """,
     "applies pending changes, which were admitted": """
         containers/power.end containers/power.power_on containers/power.start guests/cloud_init.renew
-        guests/power.power_on guests/power.reboot guests/power.resume guests/power.start
+        guests/power.power_on guests/power.reboot guests/power.resume guests/power.start guests/start_rule.begin
+        guests/start_rule.watch
     """,
     "copies, marks or deletes what the guest has, and adds no setting": """
         containers/provisioning.make_template containers/snapshots.delete containers/snapshots.take
@@ -40,7 +41,7 @@ EXEMPT = {
     """,
     "only for root@pam": """
         containers/file_system_handlers.mount containers/file_system_handlers.unmount guests/adoption.convert
-        guests/inspection_handlers.rescan
+        guests/inspection_handlers.rescan backup/missing_disk_handlers.recover replication/receiver.answer
     """,
     "failover, which no user requests": "availability/actions.do replication/receiver.take_over",
 }

@@ -27,6 +27,7 @@ KINDS = (
     ("ha-unprotected", _("HA failover not possible"), ""), ("storage-full", _("Storage filling up"), "90"),
     ("storage-health", _("Storage degraded"), ""), ("update-failed", _("Rolling update stopped"), ""),
     ("renewal-failed", _("Certificate renewal failed"), ""), ("guest-stray", _("Guest on the wrong node"), ""),
+    ("partial-partition", _("Partial network partition"), ""),
 )  # fmt: skip
 TYPES = {
     "smtp": _("SMTP"),

@@ -18,6 +18,7 @@ Kind = Literal[
     "quorum-lost", "node-gone", "link-down", "latency", "store-read-only", "disk", "certificate", "clock",
     "witness-gone", "task-failed", "configuration", "backup-failed", "backup-unproven", "replication-failed",
     "ha-failed", "ha-unprotected", "storage-full", "storage-health", "update-failed", "renewal-failed",
+    "guest-stray", "partial-partition",
 ]  # fmt: skip
 Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "heartbeat", "silence"]
 Id = Annotated[

@@ -29,6 +29,7 @@ FIXES = {
     "configuration": CONFIG,
     "encryption": CONFIG,
     "latency": CLUSTER,
+    "partial-partition": CLUSTER,
     "task-failed": (_("Show tasks"), "tasks"),
     "backup-failed": (_("Show backup jobs"), "backup"),
     "replication-failed": (_("Show replication"), "replication"),

@@ -139,6 +139,7 @@ def test_names_of_parameters_are_those_of_the_interface() -> None:
         *links,
         "import",
         "witness",
+        "replace",
         "nodeid",
         "votes",
         "force",

@@ -7,6 +7,8 @@ from collections.abc import Iterable
 
 import msgspec
 
+from cluster import codec
+
 PURPOSE, MAC_BYTES = b"quire link reports 1\n", 32
 
 
@@ -35,7 +37,7 @@ _decoder = msgspec.msgpack.Decoder(list[Report])
 
 
 def encode(reports: Iterable[Report], key: bytes) -> bytes:
-    body = msgspec.msgpack.encode(list(reports))
+    body = codec.to_msgpack(list(reports))
     return hmac.digest(key, PURPOSE + body, "sha256") + body
 
 

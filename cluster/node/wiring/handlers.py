@@ -20,10 +20,10 @@ from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
-from cluster.node.backup.missing_disks import MissingDisks
+from cluster.node.backup.missing_disk_handlers import MissingDiskHandlers
 from cluster.node.backup.repository_handlers import RepositoryHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
-from cluster.node.certificates.key_replacement import KeyReplacement
+from cluster.node.certificates.key_handlers import KeyHandlers
 from cluster.node.checks.handlers import CheckHandlers
 from cluster.node.checks.host_checks import HostChecks
 from cluster.node.checks.host_facts import HostCollector, HostFiles
@@ -169,8 +169,8 @@ def _evacuation(node: Services) -> Evacuation:
     )
 
 
-def _missing_disks(node: Services) -> MissingDisks:
-    return MissingDisks(
+def _missing_disks(node: Services) -> MissingDiskHandlers:
+    return MissingDiskHandlers(
         node.local_store,
         node.guests,
         node.storages,
@@ -217,7 +217,7 @@ def _membership(node: Services) -> list[object]:
             _missing_disks(node).report,
         ),
         JoinHandlers(store, host, workflows, node.publisher, node.served),
-        KeyReplacement(
+        KeyHandlers(
             store, host, node.files.corosync_key, node.tasks, node.publisher.current, node.workflow_running.is_set
         ),
         RoleHandlers(store),

@@ -51,7 +51,7 @@ class _Contents:
 
 
 @dataclass(frozen=True)
-class MissingDisks:
+class MissingDiskHandlers:
     store: LocalStore
     guests: Guests
     storages: StorageWatch

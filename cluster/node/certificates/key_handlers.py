@@ -51,7 +51,7 @@ UNFINISHED = Message("Not every node uses the new keys yet. The rotation complet
 
 
 @dataclass(frozen=True)
-class KeyReplacement:
+class KeyHandlers:
     store: LocalStore
     host: Host
     corosync_key: KeyRotation
