@@ -27,7 +27,7 @@ LACKING = {
     "an unmanaged guest": "/give-back|/convert|POST .*/foreign-guests",
     "a peer with a daemon": "POST .*/(migrate|relocate|maintenance)|/cluster/config|/rolling|/wakeonlan|/is-off",
     "an operation in progress": "/trials|confirm$|/network-rollouts/|DELETE .*/(maintenance|bridges/)",
-    "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill",
+    "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill|/missing-disks/",
     "programs": "/firewall/try|/apt/versions|/syslog|/journal|node}/(termproxy|dns)|/fence-devices/.*/status",
     "real storage": "/scan/|/disks/|/ceph/|/repository$",
     "a server": "/sync$|/openid/|/acme/(account|meta|tos)|-url|/oci-registry-pull|POST .*/aplinfo",

@@ -1,5 +1,6 @@
 """Rotating all keys, on real corosync."""
 
+import copy
 import socket
 import ssl
 import time
@@ -12,7 +13,6 @@ from cluster.control.proof import NOT_PROVEN, proof
 from cluster.control.store_requests import StoreWrite
 from cluster.errors import Unauthenticated
 from cluster.secret import Secret
-from demo import pages
 from demo.visitor import Refused, eventually
 from lab import corosync
 from tests.browser.life import SOON_S, from_menu, look, opened, signed_in_again, whole
@@ -48,7 +48,9 @@ def test_after_a_rotation_the_old_keys_are_refused(visitor):
             dialog.get_by_role("button", name="Rotate", exact=True).click()
             signed_in_again(page, office.visit.password)
             look(page, "rotate-task")
-            pages.await_task(page, SOON_S)
+            beta = copy.copy(office["beta"]).sign_in()  # the original keeps its old ticket
+            (task,) = beta.get("/nodes/beta/tasks", typefilter="clusterkeys", source="all")
+            assert beta.task_end(task["upid"]) == "OK"
         page.close()
         assert load.changes(OK) and office.judged(load)
 

@@ -49,7 +49,7 @@ def test_a_rotation_completes_although_one_node_missed_a_step_and_another_lost_p
 
         cut_power("gamma" if missed == "staging" else "alpha")  # so that no leader continues
         eventually("beta is writable", lambda: accepts_write(beta), 90)
-        for path, data in {KEY_FORMER: old_key, KEY_REVOKED: b"", KEY_NEXT: new_key, "flushed": b""}.items():
+        for path, data in {KEY_FORMER: old_key, KEY_REVOKED: b"", KEY_NEXT: new_key}.items():
             ask(beta, StoreWrite(path, data))
         if missed == "installation":
             cut_power("gamma")

@@ -1,12 +1,14 @@
 """Repeated and abandoned replacements, and the recovery of guests, on real daemons with simulated guests."""
 
 import shutil
+import signal
 
 import pytest
 
 from cluster.control.status_requests import Status
 from demo.machines import Machine
 from demo.visitor import Refused, eventually
+from lab import processes
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 
@@ -35,7 +37,8 @@ def back_up(guest):
 
 
 def reinstall(cluster, save_as, restore=""):
-    cluster["gamma"].kill()
+    processes.send(cluster["gamma"].pid, signal.SIGTERM)  # a clean exit saves the latest commits
+    assert not processes.wait_gone([cluster["gamma"].pid], 90)
     folder, saved = cluster.state / "gamma", cluster.state / save_as
     saved.mkdir()
     for path in [path for each in ("store*", "tls", "*.json", "corosync", "vz") for path in folder.glob(each)]:

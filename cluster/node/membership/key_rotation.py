@@ -138,9 +138,9 @@ class KeyRotation:
     async def _seek(self) -> None:
         """Without quorum during a rotation, alternates between the new key and the previous one."""
         tree, now_s = self._local_store.tree, self._clock_s()
-        staged, former = tree.read(KEY_NEXT), tree.read(KEY_FORMER)
+        staged, former = self._newest(KEY_NEXT), self._newest(KEY_FORMER)
         key = staged or tree.read(KEY)
-        changing = former is not None and is_rotating(tree)
+        changing = former is not None and (bool(staged) or is_rotating(tree))
         present = self._authkey.read_bytes() if self._authkey.exists() else b""
         if former and present == staged and self._local_store.replica.writable:
             await self._reload_with(former)  # a majority has met on a key that an absent node may not know
@@ -157,6 +157,12 @@ class KeyRotation:
         assert chosen is not None
         await self._reload_with(chosen)  # `install` restores the new key afterwards, unless it is only staged
         log.warning("No quorum during the key rotation: trying the %s key.", "former" if self._tries_former else "new")
+
+    def _newest(self, path: str) -> bytes | None:
+        """After a power cut, the last changes are in the log, but not in the tree until there is quorum."""
+        replica = self._local_store.replica
+        pending = () if replica.writable else replica.machine.not_yet_committed(path)
+        return next(iter(pending), self._local_store.tree.read(path))
 
     async def _reload_with(self, key: bytes) -> None:
         write_durably(self._authkey, key, 0o400)
