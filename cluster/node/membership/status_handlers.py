@@ -7,6 +7,7 @@ corosync.conf lists again gets the configuration if it proves that it has the cu
 from __future__ import annotations
 
 import contextlib
+import hmac
 import time
 from dataclasses import dataclass, field
 
@@ -51,8 +52,8 @@ class MembershipStatusHandlers:
         listed = document.node(query.node)
         stored = tree.read(tombstone.stone_path(query.node))
         stone = tombstone.read(stored) if stored is not None else None
-        is_own = stone is not None and (stone.node_id, stone.fingerprint) == (request.node_id, query.fingerprint)
-        if stone and listed and stone.retired.get(request.node_id) == query.fingerprint:
+        retired = stone.retired.get(request.node_id) if stone else None
+        if stone and listed and retired is not None and hmac.compare_digest(retired, query.fingerprint):
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))  # final, so no quorum is needed
         if not self.store.replica.writable:
             return unknown
@@ -62,7 +63,7 @@ class MembershipStatusHandlers:
             key = self.keys.corosync()
             check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
             return _admission(document, key)
-        if not is_own:
+        if not hmac.compare_digest(stone.fingerprint, query.fingerprint) or stone.node_id != request.node_id:
             return unknown
         if listed is None:
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))
