@@ -11,7 +11,7 @@ from demo.availability import protected_counter
 from demo.bench.ui import Line
 from demo.machines import furnish, lab_of
 from demo.noise import noise
-from demo.visitor import Visit, visit
+from demo.visitor import Visit, eventually, visit
 from lab import faults
 
 WATCH_S, PAUSE_S, STALL_S, VMID = 45.0, 0.2, 2.0, 100
@@ -27,7 +27,7 @@ def run_partitions(first_address: str, size: int) -> list[Line]:
         partitions.form_on_link(here)
         furnish(here)
         protected_counter(here, VMID)
-        process = _guest_process(here)
+        process = eventually("the guest's process", lambda: _guest_process(here), partitions.SOON_S)
         healed = [_outage_s(here, *pair) for pair in CUTS]
         restarts = int(_guest_process(here) != process)
         here.first.delete(f"/cluster/ha/resources/{VMID}")
