@@ -1,4 +1,4 @@
-"""Describes a partial partition for alerts, banners and `pvecm status`. Pure."""
+"""Describes a partial partition for alerts, banners and the topology. Pure."""
 
 from __future__ import annotations
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterable
+from collections.abc import Mapping
 
 from cluster.message import Message, listed
 from cluster.store_files.catalog import FILES, declaration_of
@@ -24,11 +24,11 @@ _KINDS = {
 _INLINE, _OTHER = Message("Passwords, keys and secret URLs in configuration files"), Message("Other private files")
 
 
-def describe(paths: Iterable[str], read: Callable[[str], bytes | None]) -> tuple[str, ...]:
+def describe(contents: Mapping[str, bytes | None]) -> tuple[str, ...]:
     """One line for each kind of secret, with the files that hold it."""
     found: dict[str, list[str]] = {kind: [] for kind in (*_KINDS, _INLINE, _OTHER)}
-    for path in paths:
-        if (data := read(path)) and data.strip() and (kind := _kind(path, data)):
+    for path, data in contents.items():
+        if data and data.strip() and (kind := _kind(path, data)):
             found[kind].append(path)
     return tuple(
         Message("{kind}: {files}", kind=kind, files=listed(files, PATHS_SHOWN))

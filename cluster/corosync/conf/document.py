@@ -92,8 +92,8 @@ class Document:
     def node(self, name: str) -> Node | None:
         return next((node for node in self.nodes() if node.name == name), None)
 
-    def next_node_id(self) -> int:
-        taken = {node.node_id for node in self.nodes()}
+    def next_node_id(self, retired: Iterable[int] = ()) -> int:
+        taken = {node.node_id for node in self.nodes()}.union(retired)
         return next(candidate for candidate in range(1, len(taken) + 2) if candidate not in taken)
 
     def link_numbers(self) -> tuple[int, ...]:

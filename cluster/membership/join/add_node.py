@@ -260,8 +260,7 @@ def _check_version(apiversion: int) -> None:
 def _free_id(document: conf.Document, retired: set[int], requested: int | None) -> int:
     if requested in retired:
         raise Conflict(f"A replaced installation had the node ID {requested}. Choose another one, or omit it.")
-    taken = retired | {node.node_id for node in document.nodes()}
-    return requested or min(set(range(1, len(taken) + 2)) - taken)
+    return requested or document.next_node_id(retired)
 
 
 def _without(document: conf.Document, member: PendingMember) -> conf.Document:

@@ -6,6 +6,7 @@ A withdrawal looks like a stopped corosync to everything else, so a wrong decisi
 from __future__ import annotations
 
 from collections.abc import Sequence
+from functools import lru_cache
 
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.formats.sections import is_true
@@ -18,6 +19,7 @@ SETTLE_TICKS = 4  # how long a choice must hold before a node acts on it
 HOLD_TICKS, HOLD_TICKS_MAX = 120, 2400  # how long the links must work before a node rejoins
 
 
+@lru_cache(maxsize=1)  # called at every tick
 def is_enabled(datacenter_cfg: bytes) -> bool:
     return is_true(before_comment(read_key_values(datacenter_cfg).values.get(OPTION, "1")))
 

@@ -138,7 +138,7 @@ class KeyHandlers:
 
     async def _own_secrets(self) -> tuple[str, ...]:
         files = {path: self.store.tree.read(path) for path in await self.host.store_paths()}
-        return await asyncio.to_thread(own_secrets.describe, files, files.get)
+        return await asyncio.to_thread(own_secrets.describe, files)
 
     def _nodes(self) -> tuple[NodeState, ...]:
         return state.nodes if (state := self.state()) else ()

@@ -7,14 +7,13 @@ without any config is only reported, because an editor or a join can remove that
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from cluster.alerts.condition import Condition
-from cluster.deadline import time_limit
+from cluster.deadline import wait_for_event
 from cluster.errors import QuireError
 from cluster.guests import identifiers
 from cluster.guests.keys import Kind
@@ -53,9 +52,7 @@ class Strays:
         while True:
             self.changed.clear()
             await self.check()
-            with contextlib.suppress(TimeoutError):
-                async with time_limit(POLL_S):
-                    await self.changed.wait()
+            await wait_for_event(self.changed, POLL_S)
 
     async def check(self) -> None:
         if self.files.node not in self.members():  # also during a rename, which moves all its guests' files
@@ -68,8 +65,9 @@ class Strays:
         self._found = {guest_id: each for guest_id, each in zip(suspects, found, strict=True) if each}
 
     def _is_foreign(self, guest_id: int) -> bool:
-        is_in_use = guest_id in self.migrating() or (guest_id not in self.files.ids() and guest_id in self.held())
-        return not self.files.is_here(guest_id) and not is_in_use
+        if self.files.is_here(guest_id) or guest_id in self.migrating():
+            return False
+        return guest_id in self.files.ids() or guest_id not in self.held()
 
     async def _inspect(self, guest_id: int) -> tuple[Kind, Condition] | None:
         node, unchanged = self.files.node, None

@@ -53,7 +53,7 @@ class GuestWatch:
             self.tell()
 
     def show_unmet(self, reasons: Mapping[int, str]) -> None:
-        """Why HA guests of other nodes could not start here. Many guests share a reason, so it is sent once."""
+        """Why HA guests could not start here. Many guests share a reason, so it is sent once."""
         guests = defaultdict[str, list[int]](list)
         for guest_id, reason in reasons.items():
             guests[reason].append(guest_id)
