@@ -6,6 +6,7 @@ import signal
 import pytest
 
 from cluster.control.status_requests import Status
+from cluster.control.store_requests import StoreWrite
 from demo.machines import Machine
 from demo.visitor import Refused, eventually
 from lab import processes
@@ -103,6 +104,9 @@ def test_no_earlier_installation_returns_or_starts_a_guest(cluster):
     reinstall(cluster, "newest", restore="old")
     assert "gamma was removed" in ask(gamma, Status())["cluster"]["problem"]
     alpha.tool("pvecm", "delnode", "gamma")
+    ask(alpha, StoreWrite("priv/removed/damaged/stone.json", b"{"))
+    with pytest.raises(Refused, match=f"A replaced installation had the node ID {first_id}"):
+        alpha.sign_in().post("/cluster/config/nodes/delta", link0=address, nodeid=first_id)
     eventually("the keys are rotated", lambda: alpha.tool("pvecm", "rotate-keys"), 90)
     reinstall(cluster, "notified", restore="old")
     assert "An unknown certificate" in gamma.task_end(gamma.post(f"{guest.path}/status/start"))

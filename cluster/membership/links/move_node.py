@@ -19,6 +19,7 @@ from cluster.membership.join.add_node import Additions
 from cluster.membership.links.plan import LinkSpec
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.remove_node import Log, certificate_fingerprint
+from cluster.membership.removal.retired import with_earlier
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
 from cluster.model import Node
@@ -75,6 +76,7 @@ async def move_node(host: Host, additions: Additions, clock: Clock, move: Move, 
 
         fingerprint = await certificate_fingerprint(host, node.name)
         stone, _ = tombstone.made(former, user, clock.unix_s(), fingerprint, {}, left=False)
+        stone = await with_earlier(host, stone)
         between = conf.render(without).encode()
         await _commit(host, stone, stored.digest, between)
         log(f"{move.steps[0]}: OK")

@@ -21,7 +21,7 @@ from cluster.membership.join.add_node import Additions
 from cluster.membership.removal import archived_guests, tombstone
 from cluster.membership.removal.lost_node import declare_gone
 from cluster.membership.removal.plan import check_plan, order_of, plan_removal
-from cluster.membership.removal.retired import predecessor
+from cluster.membership.removal.retired import predecessor, with_earlier
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -123,6 +123,7 @@ async def removal_cleanup(host: Host, clock: Clock, node: Node, user: str, *, le
     is_kept = {"": False, "failover": bool(staying) and not left, "leaving": left}
     files = {path: data for path, data in files.items() if not is_kept[NODE_REFERENCES[path].kept_for]}
     stone, changed = tombstone.made(node, user, clock.unix_s(), fingerprint, files, left=left)
+    stone = await with_earlier(host, stone)
     change = tombstone.tree_change(stone, changed, files, paths, archive=not left, staying=staying)
     return await archived_guests.archived(host, node.name, change)
 

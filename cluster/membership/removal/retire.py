@@ -20,7 +20,7 @@ from cluster.membership.join.add_node import Additions
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.lost_node import declare_gone
 from cluster.membership.removal.remove_node import certificate_fingerprint
-from cluster.membership.removal.retired import predecessor, tombstones
+from cluster.membership.removal.retired import predecessor, with_earlier
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.message import Message
@@ -68,8 +68,7 @@ async def retire_node(
         if not state.writable:
             await declare_gone(host, document, node, user, successor)
         stone, _ = tombstone.made(node, user, clock.unix_s(), await certificate_fingerprint(host, name), {}, left=False)
-        earlier = next((each.retired for each in await tombstones(host) if each.name == name), {})
-        stone = replace(stone, replaced=True, earlier=earlier)
+        stone = await with_earlier(host, replace(stone, replaced=True))
         change = tombstone.tree_change(stone, {}, {}, await host.store_paths(), archive=False)
         await host.commit_removal(changed, stored.digest, node.node_id, change)
         await host.activate_configuration()

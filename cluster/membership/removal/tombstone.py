@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
+from msgspec.structs import replace
 
 from cluster import codec
 from cluster.errors import Unavailable
@@ -53,6 +54,13 @@ class Tombstone(msgspec.Struct, frozen=True):
     def node(self) -> Node:
         links = tuple(Link(number, address, priority) for number, (address, priority) in sorted(self.links.items()))
         return Node(self.name, self.node_id, self.votes, links)
+
+    def of_retired(self) -> Tombstone | None:
+        """The record of this name's retired installations alone, if there are any."""
+        if not self.retired:
+            return None
+        node_id, fingerprint = self.retired.popitem()
+        return replace(self, node_id=node_id, fingerprint=fingerprint, replaced=True, reinstated=False, left=False)
 
     def may_be_undone(self, now_s: float) -> bool:
         return not self.left and not self.reinstated and (self.replaced or now_s <= self.time_s + UNDO_S)

@@ -128,7 +128,7 @@ class KeyRotation:
         use the old key to get the new one in their name. A retired installation still needs its tombstone."""
         tree, document = self._local_store.tree, self._local_store.document()
         paths = [tombstone.stone_path(node.name) for node in document.nodes()] if document is not None else []
-        return [Remove(path) for path in paths if (data := tree.read(path)) is not None and not _is_retired(data)]
+        return [_dropped(path, data) for path in paths if (data := tree.read(path)) is not None]
 
     def _older(self) -> bytes:
         """A node that was offline during several rotations authenticates with the key that it had then."""
@@ -184,8 +184,9 @@ class KeyRotation:
         await self._local_store.driver.propose(tuple(operations), user="root@pam", door="node")
 
 
-def _is_retired(stone: bytes) -> bool:
+def _dropped(path: str, stone: bytes) -> AnyOperation:
     try:
-        return tombstone.read(stone).is_retired
+        retired = tombstone.read(stone).of_retired()
     except Unavailable:
-        return False
+        retired = None
+    return Write(path, tombstone.write(retired)) if retired else Remove(path)

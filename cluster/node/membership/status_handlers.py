@@ -52,8 +52,8 @@ class MembershipStatusHandlers:
         listed = document.node(query.node)
         stored = tree.read(tombstone.stone_path(query.node))
         stone = tombstone.read(stored) if stored is not None else None
-        retired = stone.retired.get(request.node_id) if stone else None
-        if stone and listed and retired is not None and hmac.compare_digest(retired, query.fingerprint):
+        retired = (stone.retired if listed else stone.earlier).get(request.node_id) if stone else None
+        if stone and retired is not None and hmac.compare_digest(retired, query.fingerprint):
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))  # final, so no quorum is needed
         if not self.store.replica.writable:
             return unknown
