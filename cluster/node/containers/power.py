@@ -149,10 +149,10 @@ class ContainerPower:
         if run is Run.PAUSED:
             try:
                 await self._resume(guest_id)
-            except NoQuorum:
+            except (NoQuorum, Conflict) as error:
                 if not force:
                     raise
-                task.log("The paused container cannot be resumed without quorum. Stopping it.")
+                task.log(f"Stopping the paused container, because it cannot be resumed: {error.message}")
                 await self.power_off(guest_id)
                 return
         if run is not None:

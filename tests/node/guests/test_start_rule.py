@@ -122,3 +122,16 @@ async def test_the_machine_version_is_pinned_when_quorum_returns(office):
         watch = group.create_task(office.rule.watch())
         await until(lambda: "machine" in office.files.settings(100), 30, "The version is not pinned.")
         watch.cancel()
+
+
+async def test_a_forced_shutdown_stops_an_outdated_paused_container(office):
+    await office.volumes.work("local", "allocate", guest=200, size=1 << 30, format="raw")
+    await office.files.create(200, parse(b"rootfs: local:200/vm-200-disk-0.raw\n", Kind.CONTAINER), ROOT)
+    power = office.containers.power
+    for action in power.start, power.pause:
+        await action(200, ROOT)
+        assert await office.tasks.outcome() == "OK"
+    office.rule.stale_mark(200).parent.mkdir()
+    office.rule.stale_mark(200).touch()
+    await power.end(200, ROOT, "shutdown", force=True)
+    assert await office.tasks.outcome() == "OK" and await power.host.running() == {}
