@@ -237,6 +237,8 @@ def _between(one: NodeState, other: NodeState, link: int, heard: Heard) -> tuple
 def _state(cluster: ClusterState, node: NodeState) -> tuple[str, str]:
     if cluster.is_withdrawn(node.name):
         return "warning", gettext("withdrawn")
+    if cluster.is_withdrawn(cluster.local_node):  # without corosync, every other node would look offline
+        return "unknown", gettext("unknown")
     return {
         True: ("good", gettext("online")),
         False: ("bad", gettext("offline")),

@@ -55,6 +55,7 @@ def test_a_withdrawal_is_shown_survives_a_reboot_and_ends_after_the_repair(three
         three.power_on(["gamma"])
         banner = at(visitor, three.visit, "gamma", "/datacenter/cluster").locator("#read-only")
         expect(banner).to_contain_text("alpha and gamma cannot reach each other.")
+        expect(banner.page.locator("#cluster-topology")).to_contain_text("beta: unknown")
         assert not corosync.running(three.lab, "gamma") and corosync.membership(three.lab, "beta") == ring
 
         faults.heal(three.lab)
