@@ -46,7 +46,7 @@ class Lockstep:
         self._resets = {host: host.qemu.events().count("RESET") for host in hosts}
         self._offsets = {host: len(host.console()) for host in hosts}
         in_parallel(start_ticker, hosts)
-        wait_for("the hosts report their clocks", lambda: all(map(self._uptime_s, hosts)))
+        wait_for("the hosts report their clocks", lambda: all(map(self.uptime_s, hosts)))
 
     def __enter__(self):
         self._pacing = self._thread.submit(self._pace)
@@ -57,17 +57,17 @@ class Lockstep:
         self._thread.shutdown()
         self._pacing.result()
 
-    def _uptime_s(self, host):
+    def uptime_s(self, host):
         found = LAST_TICK.match(host.console(), self._offsets[host])
         return float(found[1]) if found else None
 
     def _pace(self):
-        began_s, paused = {host: self._uptime_s(host) for host in self._hosts}, set()
+        began_s, paused = {host: self.uptime_s(host) for host in self._hosts}, set()
         try:
             while not self._done.wait(POLL_S):
                 self.reset = [host for host in self._hosts if host.qemu.events().count("RESET") > self._resets[host]]
                 ticking = (host for host in self._hosts if host not in self.reset)
-                elapsed_s = {host: self._uptime_s(host) - began_s[host] for host in ticking}
+                elapsed_s = {host: self.uptime_s(host) - began_s[host] for host in ticking}
                 ahead = {host for host in elapsed_s if elapsed_s[host] > min(elapsed_s.values()) + LEAD_S}
                 for host in ahead - paused:
                     host.pause()

@@ -117,7 +117,11 @@ def test_the_guest_of_a_host_that_loses_power_restarts_on_a_host_with_a_full_zfs
     clocks, before = Lockstep([*survivors, nas]), heartbeat(alpha)
     alpha.power_off()
     with clocks:  # or the NAS would drop alpha's locks before the failover begins
+        began_s = clocks.uptime_s(nas)
         target = restarted_on(survivors, before)
+        failover_s = clocks.uptime_s(nas) - began_s
+    lease_s = nas.run("cat", "/proc/fs/nfsd/nfsv4leasetime").strip()
+    print(f"The failover took {failover_s:.0f} s by the clock of the NFS server, whose lease is {lease_s} s.")
     assert_only_writer(target, before)
     assert target.uses_kvm(VMID)
 
