@@ -248,6 +248,7 @@ class FakeDaemon:
             access_ask.Permissions: lambda request: [{"paths": ["/"], "privs": self.held}] * (request.user == ROOT),
             realm_requests.RealmList: lambda request: REALMS,
             guest_ask.Guests: lambda request: [],
+            guest_ask.StartableGuests: lambda request: [],
             guest_ask.GuestInventory: lambda request: self.guests,
             node_ask.LocateNode: lambda request: {"name": request.node, "local": request.node == "alpha"},
             looking.CheckHost: lambda request: as_plain(check_simulated(request.node)),
