@@ -39,10 +39,12 @@ def wait_free(image: str) -> None:
     until(lambda: not _devices(image), 20, f"the disk {image} is still in use")
 
 
-def shut_down(folder: Path) -> None:
-    """Cut the power of the disk that is mounted here."""
+def shut_down(folder: Path, image: str) -> None:
+    """Cut the power of `image`, which is mounted here. The call would stop any ext4, including this machine's."""
     descriptor = os.open(folder, os.O_RDONLY | os.O_DIRECTORY)
     try:
+        if os.fstat(descriptor).st_dev not in {os.stat(device).st_rdev for device in _devices(image).split()}:
+            raise LabError(f"{folder} is not on the node's own disk; create the lab with disk_mib")
         fcntl.ioctl(descriptor, EXT4_SHUTDOWN, struct.pack("I", WITHOUT_FLUSHING))
     finally:
         os.close(descriptor)

@@ -60,7 +60,7 @@ def cut_power(lab: Lab, nodes: Sequence[str]) -> None:
     """From one moment to the next nothing reaches the nodes' disks, what was not flushed to them is gone, and every
     process of theirs is dead. For a lab whose nodes have disks of their own; `Lab.start` powers a node on again."""
     for node in nodes:
-        disks.shut_down(lab.path(node, lab.disk(node)))
+        disks.shut_down(lab.path(node, lab.disk(node)), lab.image(node))
     for node in nodes:
         lab.kill(node)
 

@@ -8,7 +8,8 @@ from collections.abc import Iterator
 
 import pytest
 
-from lab import Lab, faults
+from lab import Lab, disks, faults
+from lab.kernel import LabError
 
 pytestmark = pytest.mark.corosync
 
@@ -53,3 +54,8 @@ def test_a_disk_can_be_full_without_filling_anothers(lab: Lab) -> None:
     assert lab.output("beta", ["sh", "-c", "echo more > /srv/more && cat /srv/more"]) == "more\n"
     lab.path("alpha", "/srv/ballast").unlink()
     assert lab.output("alpha", ["sh", "-c", "echo more > /srv/more && cat /srv/more"]) == "more\n"
+
+
+def test_only_the_nodes_own_disk_is_shut_down(lab):
+    with pytest.raises(LabError, match="not on the node's own disk"):
+        disks.shut_down(lab.path("alpha", lab.disk("alpha")), lab.image("beta"))
