@@ -19,7 +19,7 @@ from cluster.control.membership_requests import RemoveNode, Rename
 from cluster.control.migration_requests import MigrateGuest
 from cluster.control.request import Request
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, TaskFailed
+from cluster.errors import Conflict, NoQuorum, TaskFailed
 from cluster.message import Message
 from cluster.node.availability.changes import Changes
 from cluster.node.guests.files import GuestFiles
@@ -84,6 +84,8 @@ class ProtectedGuests:
                 )
             case requests.EndGuest() if not self._store.replica.writable:
                 pass  # a clean shutdown is allowed while the lease runs out
+            case requests.StartGuest() if files.is_managed(sid) and not self._store.replica.writable:
+                raise NoQuorum(Message("{sid} is managed by HA, and cannot start without quorum.", sid=sid))
             case requests.StartGuest() | requests.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
                 upid = await self._request_state(request, sid, is_armed)
                 return {"upid": upid} if upid else await proceed()

@@ -119,7 +119,7 @@ class Guests(NodeService):
             volumes, storages.one, Ownership(files, store, storages.all), limits, hypervisor.define_secret
         )
         self.admission = Admission(files, disks, rights)
-        self.operations = operations = Operations(files, guest_tasks, disks, self.admission)
+        self.operations = operations = Operations(files, guest_tasks, disks, self.admission, rule.check_current)
         is_real = isinstance(hypervisor, LibvirtHypervisor)
         room = Room(lambda: read_memory().available if is_real else None, storages.size)
         self.images = Images(

@@ -33,7 +33,12 @@ Settle = Callable[[Task, int], Awaitable[None]]
 
 
 class Operations:
-    def __init__(self, files: GuestFiles, tasks: Tasks, disks: Disks, admission: Admission) -> None:
+    """`check_current` refuses a guest whose RAM is older than its disks, so that no operation saves or resumes it."""
+
+    def __init__(
+        self, files: GuestFiles, tasks: Tasks, disks: Disks, admission: Admission, check_current: Callable[[int], None]
+    ) -> None:
+        self._check_current = check_current
         self._files, self._disks, self.tasks, self.admission = files, disks, tasks, admission
         self._queues = GuestQueues()
         self._mutexes: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
@@ -93,6 +98,8 @@ class Operations:
         self, task: Task, *guest_ids: int, reads: Collection[int] = ()
     ) -> contextlib.AbstractAsyncContextManager[None]:
         """For work that has its own task. Any number of operations may read a template at once."""
+        for guest_id in *guest_ids, *reads:
+            self._check_current(guest_id)
         templates = set(filter(self._is_template, reads))
         return self._queues.turn(task.log, {*guest_ids, *(set(reads) - templates)}, templates)
 

@@ -41,6 +41,9 @@ class StartRule:
 
     async def check_resume(self, guest_id: int) -> None:
         await self.check(guest_id)
+        self.check_current(guest_id)
+
+    def check_current(self, guest_id: int) -> None:
         if self.stale_mark(guest_id).exists():
             raise Conflict(Message("Another node may have changed this guest's disks. Stop the guest, then start it."))
 

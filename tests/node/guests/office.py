@@ -120,9 +120,9 @@ class Office:
         self.disks = Disks(self.volumes, STORAGES.__getitem__, Ownership(self.files, self.store, STORAGES.values))
         self.guard = AsyncMock()
         admission = Admission(self.files, self.disks, ONLY_ROOT)
-        self.operations = Operations(self.files, self.tasks, self.disks, admission)
         self.quorum, self.ha_guests = Quorum(), set()
         self.rule = StartRule(self.files, self.quorum, STORAGES.values, self.ha_guests.__contains__, folder)
+        self.operations = Operations(self.files, self.tasks, self.disks, admission, self.rule.check_current)
         self.power = PowerControl(
             self.files, self.operations, self.hypervisor, self.disks, folder, self.rule, guard=self.guard
         )

@@ -18,6 +18,7 @@ from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Write
 
 ROOT, NAS = "root@pam", "Waiting for storage nas."
+LOCAL = "scsi0: local:100/vm-100-disk-0.qcow2"
 
 
 class Host:
@@ -33,7 +34,9 @@ class Host:
     async def start_daemon(self) -> None:
         office, self.runner = self.office, TaskRunner(self.office.folder / "tasks", "alpha", time.time)
         tasks = GuestTasks(self.runner)
-        operations = Operations(office.files, tasks, office.disks, office.operations.admission)
+        operations = Operations(
+            office.files, tasks, office.disks, office.operations.admission, office.rule.check_current
+        )
         self.power = PowerControl(office.files, operations, office.hypervisor, office.disks, office.folder, office.rule)
         self.boot = boot.BootStart(
             office.files,
@@ -218,8 +221,8 @@ def test_requirements_follow_pending_changes_and_leave_out_unused_disks() -> Non
 async def test_without_quorum_local_guests_start_in_order_and_do_not_wait_for_shared_ones(host) -> None:
     await host.office.store.propose([Write("datacenter.cfg", b"onboot-quorum-wait: 0\n")], ROOT)
     await host.add(101, "startup: order=1\nscsi0: local:100/vm-100-disk-0.qcow2,shared=1")
-    await host.add(102, "startup: order=3")
-    await host.add(103, "startup: order=2")
+    await host.add(102, f"startup: order=3\n{LOCAL}")
+    await host.add(103, f"startup: order=2\n{LOCAL}")
     host.quorum.present, host.blocked = False, {103}
     await host.start_daemon()
     await host.waits({101: boot.NO_QUORUM, 102: "Waiting for VM 103, which starts earlier.", 103: NAS})

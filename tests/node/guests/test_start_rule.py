@@ -22,8 +22,10 @@ JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
     [
         ("scsi0: local:100/vm-100-disk-0.raw", True, True),
         ("scsi0: /dev/sdb", True, True),
-        ("ide2: nas:iso/debian.iso,media=cdrom", True, True),
-        ("unused0: nas:100/vm-100-disk-0.raw", True, True),
+        ("ide2: nas:iso/debian.iso,media=cdrom\nscsi0: /dev/sdb", True, True),
+        ("ide2: local:iso/debian.iso,media=cdrom\nide3: none,media=cdrom", False, True),
+        ("net0: virtio", False, True),
+        ("unused0: nas:100/vm-100-disk-0.raw\nscsi0: /dev/sdb", True, True),
         ("mp0: /srv,mp=/srv", True, True),
         ("scsi0: nas:100/vm-100-disk-0.raw", False, True),
         ("scsi0: size=1G,file=nas:vm-100-disk-0", False, True),
@@ -135,3 +137,15 @@ async def test_a_forced_shutdown_stops_an_outdated_paused_container(office):
     office.rule.stale_mark(200).touch()
     await power.end(200, ROOT, "shutdown", force=True)
     assert await office.tasks.outcome() == "OK" and await power.host.running() == {}
+
+
+async def test_an_outdated_vm_cannot_be_hibernated_but_stopped_and_started(office):
+    office.power.start(100, ROOT)
+    assert await office.tasks.outcome() == "OK"
+    office.rule.stale_mark(100).parent.mkdir()
+    office.rule.stale_mark(100).touch()
+    office.power.hibernate(100, ROOT)
+    assert "Stop the guest, then start it" in await office.tasks.outcome()
+    for action in office.power.stop, office.power.start, office.power.hibernate:
+        action(100, ROOT)
+        assert await office.tasks.outcome() == "OK"

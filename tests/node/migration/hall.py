@@ -81,8 +81,8 @@ class Node:
         self.ownership = Ownership(self.files, own, lambda: map(self.storage, ("local", "fast")))
         disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
         admission = Admission(self.files, disks, ONLY_ROOT)
-        self.operations = operations = Operations(self.files, tasks, disks, admission)
         rule = StartRule(self.files, Quorum(), list, lambda _: False, self.folder)
+        self.operations = operations = Operations(self.files, tasks, disks, admission, rule.check_current)
         self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder, rule)
         self.lxc, self.deleted = (
             SimulatedContainers(time.time),
