@@ -85,6 +85,15 @@ def test_three_nodes_settle(three, cuts):
         assert len(majority) == 2
 
 
+def test_opposite_one_way_losses_on_two_links_count_as_a_cut(three):
+    try:
+        for link, pair in enumerate(ONE_PAIR):
+            faults.cut_pairs(three.lab, [pair], link)
+        assert await_majority(three.visit, ONE_PAIR) == {"alpha", "beta"}
+    finally:
+        partitions.repair(three.visit)
+
+
 def test_a_restarted_node_still_notices_that_the_others_are_running(three):
     with broken(three.visit, [*ONE_PAIR, ("gamma", "beta")]):
         three.stop("gamma")

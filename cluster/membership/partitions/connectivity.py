@@ -19,13 +19,13 @@ class Connectivity:
     def __init__(self, node_id: int) -> None:
         self.node_id, self.ticks = node_id, 0
         self._reports: dict[int, tuple[int, Report]] = {}  # with the tick at which each arrived
-        self._probed: set[int] = set()
+        self._probes: defaultdict[int, dict[int, int]] = defaultdict(dict)  # the latest tick, by sender and link
         self._misses = Counter[int]()
         self._failures: defaultdict[int, deque[int]] = defaultdict(lambda: deque(maxlen=FLAPS))
         self._time_ms = 0
 
-    def on_probe(self, sender: int) -> None:
-        self._probed.add(sender)
+    def on_probe(self, sender: int, link: int = 0) -> None:
+        self._probes[sender][link] = self.ticks
 
     def on_reports(self, reports: Iterable[Report], now_ms: int) -> None:
         for report in reports:
@@ -37,7 +37,7 @@ class Connectivity:
     def tick(self, peers: Set[int], connected: Set[int], standing: Standing, now_ms: int, is_withdrawn: bool) -> None:
         """Counts the missed probes, and updates this node's report."""
         for peer in peers:
-            if peer in connected or peer in self._probed:
+            if peer in connected or (self._heard_on(peer, self.ticks) and not self._lacks_two_way_link(peer)):
                 self._misses[peer] = 0
             elif self.has_reported(peer, self.ticks):
                 self._misses[peer] += 1
@@ -45,7 +45,6 @@ class Connectivity:
                     self._failures[peer].append(self.ticks)
             elif not self.has_reported(peer, self.ticks - FRESH_TICKS):
                 self._misses[peer] += 1  # the peer may be running, and this node may be the one that receives nothing
-        self._probed.clear()
         self.ticks += 1
         self._reports = {
             each: self._reports[each] for each in peers if self.has_reported(each, self.ticks - MEMORY_TICKS)
@@ -53,7 +52,10 @@ class Connectivity:
         was_set_back = self._time_ms - now_ms > CLOCK_WINDOW_MS // 2
         self._time_ms = now_ms if was_set_back else max(now_ms, self._time_ms + 1)
         unheard = frozenset(filter(self._is_unheard, peers))
-        own = Report(self.node_id, self._time_ms, standing, frozenset(peers - connected), unheard, is_withdrawn)
+        heard_on = {peer: self._heard_on(peer, self.ticks - MISSES) for peer in peers - connected}
+        own = Report(
+            self.node_id, self._time_ms, standing, frozenset(peers - connected), unheard, is_withdrawn, heard_on
+        )
         self._reports[self.node_id] = self.ticks, own
 
     def has_reported(self, node_id: int, since_tick: int) -> bool:
@@ -72,6 +74,14 @@ class Connectivity:
         """The reports to send to every peer, along with a probe. A healthy cluster sends none."""
         fresh = self.fresh()
         return fresh if any(each.unconfirmed or each.unheard for each in fresh) else []
+
+    def _heard_on(self, peer: int, since_tick: int) -> int:
+        return sum(1 << link for link, tick in self._probes[peer].items() if tick >= since_tick)
+
+    def _lacks_two_way_link(self, peer: int) -> bool:
+        """Both nodes receive probes, but on different links. knet needs both directions of the same one."""
+        theirs = self._reports[peer][1].heard_on.get(self.node_id, 0) if peer in self._reports else 0
+        return bool(theirs) and not theirs & self._heard_on(peer, self.ticks - MISSES)
 
     def _is_unheard(self, peer: int) -> bool:
         failures = self._failures[peer]

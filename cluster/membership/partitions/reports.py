@@ -23,7 +23,8 @@ class Standing(msgspec.Struct, array_like=True, frozen=True):
 
 class Report(msgspec.Struct, array_like=True, frozen=True):
     """`unconfirmed` are the peers to which corosync reports no link. `unheard` are those whose probes do not
-    arrive either. `time_ms` grows with every report."""
+    arrive either. `heard_on` has a bit for each link on which a peer's probes arrive. `time_ms` grows with every
+    report."""
 
     node_id: int
     time_ms: int
@@ -31,6 +32,7 @@ class Report(msgspec.Struct, array_like=True, frozen=True):
     unconfirmed: frozenset[int]
     unheard: frozenset[int]
     is_withdrawn: bool
+    heard_on: dict[int, int] = {}
 
 
 _decoder = msgspec.msgpack.Decoder(list[Report])

@@ -51,7 +51,7 @@ class Exchange:
             links.on_reports((report for each in datagrams for report in reports.decode(each, key)), now_ms())
         for each in self._sockets:
             for peer in each.probed_by():
-                links.on_probe(peer)
+                links.on_probe(peer, each.link)
 
     def send(self, links: Connectivity) -> None:
         if outgoing := links.outgoing():

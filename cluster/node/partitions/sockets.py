@@ -28,6 +28,7 @@ _LOAD_LENGTH, _JUMP_IF_EQUAL, _RETURN = 0x80, 0x15, 0x06  # linux/bpf_common.h
 class Route:
     """`port` is corosync's, and `peers` maps addresses to node IDs."""
 
+    link: int
     address: str
     port: int
     peers: Mapping[str, int]
@@ -50,7 +51,7 @@ async def routes(document: Document, node_id: int) -> list[Route]:
         }
         if own := next((address for address, each in peers.items() if each == node_id), ""):
             del peers[own]
-            found.append(Route(own, document.link_port(number) or UDP_PORT + number, peers))
+            found.append(Route(number, own, document.link_port(number) or UDP_PORT + number, peers))
     return found
 
 
@@ -65,7 +66,7 @@ class LinkSockets:
     """Raises OSError if this host does not have the link's address."""
 
     def __init__(self, route: Route) -> None:
-        self._route = route
+        self._route, self.link = route, route.link
         family = socket.AF_INET6 if ":" in route.address else socket.AF_INET
         with contextlib.ExitStack() as stack:
             self._reports = stack.enter_context(socket.socket(family, socket.SOCK_DGRAM | socket.SOCK_NONBLOCK))
