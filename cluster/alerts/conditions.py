@@ -127,7 +127,7 @@ def _others(
             unseen = Message("{node} has no cluster connection to {name}.", node=state.local_node, name=node.name)
             yield _one("node-gone", node.name, offline if has_quorum(state) else unseen)
         elif not node.local and node.online and node.sample is not None:
-            apart_s = node.sample.time_s - facts.now_s
+            apart_s = node.clock_apart_s
             if abs(apart_s) > thresholds["clock"]:
                 sentence = Message(
                     "The clocks of {name} and {other} differ by {seconds} s.",

@@ -14,7 +14,7 @@ from urllib.parse import urlsplit
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import KINDS, THRESHOLDS
 from cluster.errors import InvalidInput, wrong_field
-from cluster.formats.sections import Section, parse
+from cluster.formats.sections import Section, parse, replaced
 from cluster.message import Message
 
 PATH, SECRETS = "alerts.cfg", "priv/alerts.cfg"
@@ -84,6 +84,15 @@ class Settings:
 
 def read(data: bytes | None) -> Settings:
     return Settings(tuple(one for one in parse(data or b"").sections if one.kind in KEYS)[:SECTIONS_MAX])
+
+
+def with_disabled_heartbeats(data: bytes) -> bytes:
+    """For a node that has left. Its calls would hide an outage of its former cluster."""
+    for section in parse(data).sections:
+        if section.kind == HEARTBEAT:
+            section.properties["disable"] = "1"
+            data = replaced(data, HEARTBEAT, section.name, section)
+    return data
 
 
 def check(section: Section) -> None:

@@ -72,7 +72,8 @@ def test_a_link_has_one_name_from_both_ends_and_is_not_told_beside_a_node_that_i
 
 
 def test_clocks_apart() -> None:
-    assert keys(replace(WELL, nodes=(ALPHA, replace(BETA, sample=Sample(1030.0))))) == ["clock/beta"]
+    assert keys(replace(WELL, nodes=(ALPHA, replace(BETA, sample=Sample(1030.0), clock_apart_s=30)))) == ["clock/beta"]
+    assert keys(replace(WELL, nodes=(ALPHA, replace(BETA, sample=Sample(970.0))))) == []  # only an old sample
 
 
 def test_a_figure_that_wobbles_about_its_threshold_is_one_condition() -> None:

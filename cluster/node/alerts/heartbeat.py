@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from cluster.alerts.settings import HEARTBEAT
 from cluster.events.recorded import Recorded
@@ -17,7 +17,9 @@ EVERY_S, POLL_S = 60.0, 1.0
 
 
 class Heartbeat(NodeService):
-    def __init__(self, alerting: Alerting, leads: Callable[[], bool], record: Callable[[Recorded], None]) -> None:
+    def __init__(
+        self, alerting: Alerting, leads: Callable[[], Awaitable[bool]], record: Callable[[Recorded], None]
+    ) -> None:
         self._alerting, self._leads, self._record = alerting, leads, record
         self._failing: set[str] = set()
 
@@ -25,7 +27,7 @@ class Heartbeat(NodeService):
         while True:
             began_s, sections = time.monotonic(), self._alerting.settings.sections
             targets = [each for each in sections if each.kind == HEARTBEAT and not each.is_on("disable")]
-            if targets and self._leads():
+            if targets and await self._leads():
                 await asyncio.gather(*map(self._call, targets))
                 await asyncio.sleep(began_s + EVERY_S - time.monotonic())
             else:

@@ -10,6 +10,7 @@ import time
 from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
+from cluster.alerts import settings as alert_settings
 from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
@@ -204,6 +205,8 @@ class NodeHost:
         tree = self._local_store.tree
         files = first_start.shared_files(tree)
         files.update(first_start.node_files(tree, self.name, self.address, time.time(), renew=True, pending=files))
+        if alerts := tree.read(alert_settings.PATH):
+            files[alert_settings.PATH] = alert_settings.with_disabled_heartbeats(alerts)
         await self.store_clean(restored := tombstone.own_again(await self.store_paths(), self.name))
         paths = (path for _, path in restored.moved if path not in files)
         if stale := tuple(path for path in paths if first_start.is_the_clusters(path, self.name, others=False)):

@@ -26,8 +26,8 @@ class StoreQuorum:
         """Why this node may no longer be a member. After a key rotation, it cannot verify a notice of its removal."""
         return self.removal() or ("" if self.is_overridden() else self.unknown_certificates())
 
-    def leads(self) -> bool:
-        return self.is_present() and self.store.node_id() == min(self.store.replica.members)
+    async def leads(self) -> bool:
+        return self.is_present() and self.store.node_id() == min(self.store.replica.members) and await self.confirm()
 
     def is_present(self) -> bool:
         return self.store.is_open and self.store.replica.writable

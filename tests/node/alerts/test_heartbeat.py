@@ -1,12 +1,17 @@
 """The heartbeat of a real daemon."""
 
+import pytest
+
 from cluster.control.alert_requests import AlertSet
 from cluster.control.event_requests import ClusterEvents
+from cluster.errors import Unavailable
 from cluster.node.alerts import heartbeat
 from cluster.node.polling import until
 from tests.node.alerts.test_delivery import target
 from tests.node.alerts.test_retries import FAILED
 from tests.node.alone import alone
+from tests.scenarios.conftest import demo_of
+from tests.scenarios.evidence import tree_of
 
 __all__ = ["target"]
 
@@ -25,3 +30,28 @@ async def test_the_url_is_called_repeatedly_gets_no_alerts_and_a_failure_is_reco
     assert {(path, body) for path, _, body in target.asked} == {("/push/key?status=up", b"")}
     failure, alert = sorted(each["sentence"] for each in events)
     assert failure == "Heartbeat uptime failed: 404 Not Found" and "no notification targets" in alert
+
+
+async def test_the_url_is_not_called_while_the_store_is_stalled(tmp_path, target, monkeypatch):
+    attempts = []
+
+    async def time_out(timeout_s):
+        attempts.append(timeout_s)
+        raise Unavailable("The read timed out.")
+
+    monkeypatch.setattr(heartbeat, "POLL_S", 0.01)
+    async with alone(tmp_path / "alpha") as node:
+        monkeypatch.setattr(node.daemon.local_store.driver, "barrier", time_out)
+        await node.write("alerts.cfg", f"heartbeat: uptime\n\turl {target.url}/push\n\tlocal 1\n")
+        await until(lambda: len(attempts) > 3 or target.asked, 30, "no attempts")
+    assert target.asked == []
+
+
+@pytest.mark.slow
+def test_a_node_that_leaves_disables_its_heartbeat():
+    with demo_of("loopback", 2) as visit:
+        visit.form()
+        alpha, beta = nodes = visit.nodes.values()
+        beta.put("/cluster/alerts/settings/heartbeat/uptime", url=alpha.url, local=1)
+        beta.tool("pvecm", "leave")
+        assert [b"disable" in tree_of(node)["alerts.cfg"] for node in nodes] == [False, True]
