@@ -149,6 +149,7 @@ def test_the_whole_life_of_a_witness(site: Site) -> None:
     eventually("which Quire tells alike", lambda: told(site.alpha)["votes"] == 1, SETTLES_S)
     status = site.alpha.sign_in().get("/cluster/status")  # the removal changed the key of tickets
     assert next(row for row in status if row["type"] == "cluster")["quorate"] == 1
+    site.alpha.tool("pvecm", "expected", 1)
 
     site.lab.start("beta")
     site.beta.enter = site.lab.enter("beta")

@@ -66,8 +66,15 @@ class Expected(NodeService):
         if plan.votes >= plan.configured_votes:
             await self.restore()
             return plan
+        before = self.lowered
         self._save(LoweredVotes(plan.votes, plan.configured_votes, time.time() + lasts_s, request.user))
-        await self._backend.expect(self._local_store.connection.engine, plan.votes)
+        try:
+            # With a QDevice, corosync may be quorate already. It then rejects fewer votes than are present.
+            if plan.present_votes < plan.needed_now or plan.present_votes <= plan.votes:
+                await self._backend.expect(self._local_store.connection.engine, plan.votes)
+        except QuireError:
+            self._save(before)
+            raise
         self._write_log(f"{request.user} lowered the expected votes to {plan.votes} for {lasts_s} s")
         return plan
 
