@@ -23,6 +23,7 @@ def test_a_guest_fails_over_to_the_only_node_with_its_bridge():
         furnish(hosts)
         alpha, beta, gamma = hosts.nodes.values()
         add_bridge(alpha)
+        assert beta.command("ip", "link", "add", "vmbr7", "type", "veth").returncode == 0
         Machine(alpha, 100).create(storage="shared", net0="virtio,bridge=vmbr7")
         alpha.post("/cluster/ha/resources", sid="vm:100")
         add_fence_device(hosts, "alpha")

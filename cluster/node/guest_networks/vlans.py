@@ -51,7 +51,8 @@ class VlanBridges:
                 vlan_plan.check(key, vlan, links)
         except TaskFailed as error:
             return error.message
-        missing = [name for name in requirements(config).bridges if name not in links] if self._is_real else []
+        needed = requirements(config).bridges if self._is_real else ()
+        missing = [name for name in needed if vlan_plan.kind_of(links.get(name, {})) not in ("bridge", "openvswitch")]
         return Message("Bridge {name} does not exist.", name=missing[0]) if missing else ""
 
     async def prepare(self, config: GuestConfig, warn: Callable[[str], None], only_key: str = "") -> None:
