@@ -17,8 +17,6 @@ Logs = Mapping[int, State]
 
 def safe_sources(holders: Logs) -> Logs:
     """The logs of which the longest has every committed entry. Empty if only a missing node can know which they are."""
-    if not all(state.hashes for state in holders.values()):  # a node of release 0.3.0 must reach the same choice
-        return holders
     epoch = max(state.last.epoch for state in holders.values())
     logs: Logs = {node_id: state for node_id, state in holders.items() if state.last.epoch == epoch}
     index = max(state.commit.index for state in logs.values())

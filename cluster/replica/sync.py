@@ -62,7 +62,8 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int
     holders = {node_id: state for node_id, state in ours.items() if not state.blank}
     if not holders:
         return Impasse(Message("No node that is present has the cluster's store yet."))
-    sources = safe_sources(holders)
+    # A node of release 0.3.0 sends no hashes, and must reach the same choice.
+    sources = safe_sources(holders) if all(state.hashes for state in ours.values()) else holders
     source = max(
         sources or holders, key=lambda node_id: (holders[node_id].last.epoch, holders[node_id].last.index, -node_id)
     )
