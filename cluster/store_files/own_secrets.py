@@ -18,7 +18,7 @@ _KINDS = {
     Message("Fence device passwords"): ("priv/fence.cfg", "ha/fence.cfg"),
     Message("Notification secrets"): ("priv/alerts.cfg",),
     Message("ACME accounts and DNS credentials"): ("priv/acme/*",),
-    Message("Custom and ACME certificates"): ("nodes/*/pveproxy-ssl.key",),
+    Message("Custom and ACME certificates"): ("nodes/*/pveproxy-ssl.key", "priv/removed/*/node/pveproxy-ssl.key"),
     Message("QDevice key"): ("priv/witness.json",),
 }
 _INLINE, _OTHER = Message("Passwords, keys and secret URLs in configuration files"), Message("Other private files")
@@ -28,7 +28,7 @@ def describe(contents: Mapping[str, bytes | None]) -> tuple[str, ...]:
     """One line for each kind of secret, with the files that hold it."""
     found: dict[str, list[str]] = {kind: [] for kind in (*_KINDS, _INLINE, _OTHER)}
     for path, data in contents.items():
-        if data and data.strip() and (kind := _kind(path, data)):
+        if data and data.strip() and (kind := _kind(path.removeprefix("priv/rescued/"), data)):
             found[kind].append(path)
     return tuple(
         Message("{kind}: {files}", kind=kind, files=listed(files, PATHS_SHOWN))

@@ -6,6 +6,7 @@ import pytest
 
 from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.control.update_requests import ClusterUpdates
+from cluster.corosync import conf
 from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_FORMER, KEY_NEXT, KEY_REVOKED
 from demo.partitions import accepts_write
 from demo.visitor import eventually
@@ -55,8 +56,8 @@ def test_a_rotation_completes_although_one_node_missed_a_step_and_another_lost_p
             cut_power("gamma")
             office.power_on(["alpha"])
             eventually("beta is writable", lambda: accepts_write(beta), 90)
-            ask(beta, StoreWrite(KEY, new_key))
-            assert beta.command("rm", f"/etc/pve/{KEY_NEXT}").returncode == 0
+            install = ("sh", "-c", f"cd /etc/pve; mv {KEY_NEXT} {KEY}; test ! -e {KEY_NEXT}")
+            eventually("the key is installed", lambda: beta.command(*install).returncode == 0, 90)
         office.cut_power(["alpha"])
         office.power_on(["alpha", "gamma"])
         eventually("the rotation ends", lambda: ask(office["gamma"], StoreRead(KEY_ACTIVE)), 180)
@@ -72,3 +73,11 @@ def test_a_standalone_node_rotates_its_keys():
         after = tree_of(visit.first)
         assert not [path for path in after if path.endswith((".key", ".pem")) and after[path] == before[path]]
         assert visit.first.sign_in().get("/version")
+
+
+def test_a_custom_keyfile_blocks_the_rotation():
+    with demo_of("loopback", 1) as visit:
+        visit.create()
+        text = tree_of(visit.first)["corosync.conf"].replace(b"totem {", b"totem {\n  keyfile: /etc/corosync/own.key")
+        ask(visit.first, StoreWrite("corosync.conf", conf.render(conf.raise_version(conf.parse(text))).encode()))
+        assert "Quire cannot rotate" in visit.first.pvecm("rotate-keys").stderr

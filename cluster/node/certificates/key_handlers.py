@@ -132,6 +132,9 @@ class KeyHandlers:
             return Message("The keys cannot be rotated now: {reason}", reason=replica.reason)
         if older := await self.host.members_before(ROTATES_KEYS):
             return Message("Upgrade Quire on {names} first.", names=listed(older))
+        totem = document.totem if (document := self.store.document()) else None
+        if totem and (totem.get("key") or totem.get("keyfile") not in ("", "/etc/corosync/authkey")):
+            return Message("corosync.conf sets its own key or keyfile, which Quire cannot rotate. Remove that setting.")
         if is_rotating(self.store.tree) or self.is_changing_membership():
             return Message("A key rotation or a membership change is in progress. Try again in a moment.")
         return ""
