@@ -214,6 +214,7 @@ class GuestWithoutDisks(TypedDict):
     error: str  # a storage is unavailable, so the volumes may still exist
     replica: str  # the online node with the newest replica, or empty
     replica_time: int
+    partial_replica: str  # a sentence about a replica that lacks disks, or empty
     backup: str  # the newest backup on this node's storages, or empty
     backup_time: int
 

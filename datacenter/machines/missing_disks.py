@@ -36,7 +36,7 @@ async def _notes(request: Any, _own: Own) -> list[str]:
 
 def _problem(row: Values) -> str:
     surviving = Message("Still present: {volumes}", volumes=", ".join(row["surviving"])) if row["surviving"] else ""
-    return joined([", ".join(row["volumes"]), surviving], ". ")
+    return joined([", ".join(row["volumes"]), surviving, row["partial_replica"]], ". ")
 
 
 USE_REPLICA = Act(

@@ -8,10 +8,11 @@ import pytest
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
 from demo.machines import Machine
+from demo.partitions import accepts_write
 from demo.visitor import Refused, eventually
 from lab import processes
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.evidence import ask
+from tests.scenarios.evidence import ask, tree_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -67,11 +68,17 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     create(alpha, 103)
     alpha.post("/cluster/replication", id="103-0", type="local", target="gamma", schedule="03:00")
     eventually("a replica", lambda: alpha.get("/nodes/alpha/replication/103-0/status")["last_sync"], 90)
+    partial = create(gamma, 104, scsi0="local:0.01", scsi1="local:0.01,replicate=0")
+    gamma.post("/cluster/replication", id="104-0", type="local", target="alpha", schedule="03:00")
+    eventually("a replica", lambda: gamma.get("/nodes/gamma/replication/104-0/status")["last_sync"], 90)
     shared = mixed.config()["scsi2"].split(",")[0]
     reinstall(cluster, "first")
     replace(cluster)
 
     assert gamma.get("/nodes/gamma/missing-disks")[0]["surviving"] == [shared]
+    assert "on alpha, detach local:104/vm-104-disk-1" in gamma.get("/nodes/gamma/missing-disks")[-1]["partial_replica"]
+    partial.do("config", delete="scsi1")
+    partial.done(gamma.post("/nodes/gamma/missing-disks/104/recover", target="alpha"))
     archives = {each["vmid"]: each["volid"] for each in gamma.get("/nodes/gamma/storage/nas/content", content="backup")}
 
     def restore(vmid):
@@ -86,6 +93,22 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     assert deleted.config()["scsi0"] != deleted.config()["scsi1"]
     assert [row["vmid"] for row in gamma.get("/nodes/gamma/missing-disks")] == [102]
     eventually("the replica is sent again", lambda: list(cluster.state.glob("gamma/vz/images/*/103/*")), 90)
+
+
+def test_a_replacement_that_was_interrupted_at_its_end_is_finished(cluster):
+    alpha, _, gamma = cluster.nodes.values()
+    old = {path: data for path, data in tree_of(alpha).items() if path.startswith("nodes/gamma/pve-ssl")}
+    reinstall(cluster, "interrupted")
+    replace(cluster)
+    gamma.kill()
+    eventually("gamma is offline", lambda: len(alpha.online()) == 2 and accepts_write(alpha), 90)
+    for path, data in old.items():
+        ask(alpha, StoreWrite(path, data))
+    (marker := cluster.state / "gamma/replacing").touch()
+    gamma.start_again()
+    eventually("a new key", lambda: not old.items() & tree_of(alpha).items() and not marker.exists(), 90)
+    resumed, _ = gamma.sign_in().get("/nodes/gamma/tasks", typefilter="clusterjoin", source="all", limit=2)
+    assert "have all of their local volumes" in str(gamma.task_log(resumed["upid"])[:3])
 
 
 def test_no_earlier_installation_returns_or_starts_a_guest(cluster):

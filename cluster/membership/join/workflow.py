@@ -200,6 +200,10 @@ class _Joining:
         if self._host.name in self._cluster.nodes and not (self._plan.force or self._plan.replaces):
             run.log(f"The cluster already lists a node named {self._host.name}.")
             run.log("If this host was reinstalled, join with the option to replace that node.")
+        elif self._host.name in self._cluster.nodes and not self._plan.replaces:
+            run.log(
+                "A forced join does not lock out an earlier installation. If one exists, rotate the keys afterwards."
+            )
         count = len(self._cluster.nodes)
         return f"OK, cluster {self._cluster.name} of {count} {'node' if count == 1 else 'nodes'}"
 

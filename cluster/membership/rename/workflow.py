@@ -112,7 +112,8 @@ class _Renaming:
         names.check_distinct(name, (one.name for one in self._document.nodes() if one.name != node), "name")
         conf.rename_node(self._document, node, name)
         stored = await self._host.store_read(tombstone.stone_path(name))
-        if stored is not None and tombstone.read(stored.data).may_be_undone(self._clock.unix_s()):
+        stone = tombstone.read(stored.data) if stored is not None else None
+        if stone and not stone.is_retired and stone.may_be_undone(self._clock.unix_s()):
             raise Conflict(Message("The removal of {name} can still be undone. Choose another name.", name=name))
         paths = await self._host.store_paths()
         if not all(map(rename_changes.is_leftover, own_paths(paths, name))):

@@ -22,7 +22,7 @@ from cluster.guests import cloud_init, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.properties import parse_properties
 from cluster.guests.volume_ids import storage_of, without_base
-from cluster.message import Message, joined
+from cluster.message import Message, joined, listed
 from cluster.node.access import require
 from cluster.node.backup.restore import Restores
 from cluster.node.dispatch import handles
@@ -87,6 +87,8 @@ class MissingDiskHandlers:
     @handles(RecoverFromBackup, require.root)
     async def restore(self, request: RecoverFromBackup) -> TaskStarted:
         found, lost = self.guests.files.here(request.vmid), await self._lost(request.vmid)
+        if found.config.main.get("lock") == "suspended":
+            raise Conflict(Message("The VM is hibernated. Stop it to discard its saved state, then restore it."))
         if not _is_same_guest(found.config, (await self.restores.open(request.archive, found.kind)).config):
             raise Conflict(
                 Message("This backup seems to be of another guest. Choose one in the guest's Backup section.")
@@ -145,6 +147,7 @@ class MissingDiskHandlers:
                     error=joined(local.errors.get(each, "") for each in sorted(set(map(storage_of, volumes)))),
                     replica=replica,
                     replica_time=replicas.get(replica, 0),
+                    partial_replica="" if replica else self._partial_replica(guest_id),
                     backup=backup,
                     backup_time=backup_time,
                 )
@@ -160,6 +163,15 @@ class MissingDiskHandlers:
     def _replicas(self, guest_id: int) -> dict[str, int]:
         online = set(self.online())
         return {node: time_s for node, time_s in replica_times(self.store.tree, guest_id).items() if node in online}
+
+    def _partial_replica(self, guest_id: int) -> str:
+        for job in records.jobs_of(self.store.tree, guest_id):
+            copy = records.copy_on(self.store.tree, job.target, guest_id)
+            if copy and (lacking := self._needed(guest_id) - copy.disks.keys()):
+                return Message(
+                    "To use the replica on {node}, detach {volumes}.", node=job.target, volumes=listed(sorted(lacking))
+                )
+        return ""
 
     async def _contents(self, storages: Iterable[str], content: str) -> _Contents:
         volumes, errors = {}, {}
@@ -190,5 +202,6 @@ def _is_same_guest(current: GuestConfig, saved: GuestConfig) -> bool:
 def _advice(row: GuestWithoutDisks) -> str:
     sources = [row["replica"] and f"the replica on {row['replica']}", row["backup"] and f"the backup {row['backup']}"]
     found = " or ".join(filter(None, sources))
-    advice = f"Recover it from {found}: see Guests → Missing disks." if found else "No replica or backup was found."
+    advice = f"Recover it from {found}: see Guests → Missing disks." if found else ""
+    advice = joined([advice, row["partial_replica"]]) or "No replica on an online node and no backup was found."
     return f"missing {', '.join(row['volumes'])}. {advice}"

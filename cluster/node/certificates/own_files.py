@@ -22,6 +22,7 @@ from cluster.node.engine.corosync_files import write_durably
 from cluster.node.engine.reloading import Rereading
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.key_rotation import KeyRotation
+from cluster.node.membership.tombstones import has_retired_certificate
 from cluster.node.options import Options
 from cluster.node.signals import Signal
 from cluster.node.store.local_store import LocalStore
@@ -126,7 +127,8 @@ class OwnFiles(NodeService):
         if self._renamed() or (self._local_store.document() is not None and not self._local_store.is_listed):
             return  # it has another folder by now, or was taken out: it makes nothing new there
         files = first_start.shared_files(tree)
-        files.update(first_start.node_files(tree, name, address, time.time(), pending=files))
+        renew = has_retired_certificate(tree, name)
+        files.update(first_start.node_files(tree, name, address, time.time(), renew=renew, pending=files))
         if files:
             await self._local_store.driver.propose(writes(files), user="root@pam", door="node")
 

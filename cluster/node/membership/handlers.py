@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass
 from functools import partial
@@ -45,7 +45,6 @@ class MembershipHandlers:
     served: ServedCertificate
     configuration_fault: Callable[[], str]
     evacuation: Evacuation
-    report_disks: Callable[[Task], Awaitable[None]]
 
     @handles(requests.ClusterConfig, require.no_user)
     async def configuration(self, request: requests.ClusterConfig) -> requests.ClusterConfiguration:
@@ -67,7 +66,7 @@ class MembershipHandlers:
     async def join(self, request: requests.JoinCluster) -> TaskStarted:
         if not request.force:
             check_standalone(self.store)
-        return {"upid": self.workflows.join(request, self.report_disks)}
+        return {"upid": self.workflows.join(request)}
 
     @handles(requests.RetireNode, require.root)
     async def retire_node(self, request: requests.RetireNode) -> None:

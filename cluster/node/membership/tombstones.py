@@ -21,3 +21,14 @@ def was_removed(tree: Tree, name: str) -> bool:
         )
     except (Unavailable, ValueError):  # one of the two cannot be read; there was a removal
         return True
+
+
+def has_retired_certificate(tree: Tree, name: str) -> bool:
+    """A replacement that was interrupted at its end leaves the node with its predecessor's certificate and key."""
+    stored, certificate = tree.read(tombstone.stone_path(name)), tree.read(first_start.certificate_paths(name)[0])
+    if stored is None or certificate is None:
+        return False
+    try:
+        return certificate_authority.fingerprint(certificate) in tombstone.read(stored).retired.values()
+    except (Unavailable, ValueError):
+        return False

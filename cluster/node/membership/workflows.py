@@ -3,12 +3,14 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import logging
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 
 from msgspec.structs import asdict
 
+from cluster.access.names import ROOT
 from cluster.control.check_requests import CheckJoin
 from cluster.control.membership_requests import (
     AddedNode,
@@ -44,12 +46,13 @@ from cluster.membership.removal.undo import undo_removal
 from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from cluster.membership.resume import resume_or_undo
 from cluster.membership.workflow.clock import Clock, SystemClock
-from cluster.membership.workflow.journal import Journal
+from cluster.membership.workflow.journal import Journal, replace_durably
 from cluster.message import Message
 from cluster.model import Link
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
+from cluster.replica.machine import CONFIGURATION
 
 WATCH_EVERY_S = 1.0
 RESUME_AGAIN_S = 30.0  # between attempts to notify a peer
@@ -73,6 +76,8 @@ class Workflows(NodeService):
         self._journal = Journal(options.journal)
         self._memory = JoinMemory(options.state_dir / "joined.json", options.backup_dir)
         self._additions = Additions(host, options.state_dir / "pending.json", self._clock)
+        self._replacing = options.state_dir / "replacing"  # exists until a replacement's disks are checked
+        self.after_replacement: list[Callable[[TaskContext], Awaitable[None]]] = []
 
     @property
     def busy(self) -> bool:
@@ -83,15 +88,31 @@ class Workflows(NodeService):
         work = partial(create, self._host, plan, self._journal)
         return self._begin("clustercreate", plan.cluster_name, request.user, work)
 
-    def join(self, request: JoinCluster, report_disks: Callable[[TaskContext], Awaitable[None]]) -> str:
+    def join(self, request: JoinCluster) -> str:
         plan = self.checked_join(request)
 
         async def work(context: TaskContext, clock: Clock) -> None:
+            if plan.replaces:
+                replace_durably(self._replacing, b"")
             await join(self._host, plan, self.peer, self._memory, self._journal, context, clock)
             if plan.replaces:
-                await report_disks(context)
+                await self._finish_replacement(context, clock)
 
         return self._begin("clusterjoin", self._host.name if plan.replaces else "", request.user, work)
+
+    async def _finish_replacement(self, context: TaskContext, _clock: Clock) -> None:
+        try:
+            for step in self.after_replacement:
+                await step(context)
+        except QuireError as error:
+            context.warn(f"The disks were not checked: {error.message} See Guests → Missing disks.")
+        self._replacing.unlink(missing_ok=True)
+
+    async def _resume_replacement(self) -> None:
+        if await self._host.store_read(CONFIGURATION) is None:  # the join was rolled back
+            self._replacing.unlink(missing_ok=True)
+        else:
+            self._begin("clusterjoin", self._host.name, ROOT, self._finish_replacement)
 
     def leave(self, request: LeaveCluster, prepare: Prepare | None = None) -> str:
         work = partial(leave, self._host, request.force, self._journal, even_if_alive=request.even_if_alive)
@@ -261,6 +282,11 @@ class Workflows(NodeService):
             if not self.busy and self._journal.read() is not None and self._clock.monotonic_s() >= again_s:
                 again_s = self._clock.monotonic_s() + RESUME_AGAIN_S
                 await self._resume()
+            if not self.busy and self._replacing.exists() and self._clock.monotonic_s() >= again_s:
+                with contextlib.suppress(QuireError):  # retried
+                    if (await self._host.store_state()).writable:
+                        again_s = self._clock.monotonic_s() + RESUME_AGAIN_S
+                        await self._resume_replacement()
 
     async def _resume(self) -> None:
         try:

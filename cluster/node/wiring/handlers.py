@@ -170,7 +170,7 @@ def _evacuation(node: Services) -> Evacuation:
 
 
 def _missing_disks(node: Services) -> MissingDiskHandlers:
-    return MissingDiskHandlers(
+    handlers = MissingDiskHandlers(
         node.local_store,
         node.guests,
         node.storages,
@@ -179,6 +179,8 @@ def _missing_disks(node: Services) -> MissingDiskHandlers:
         node.replication,
         node.forwarding.others,
     )
+    node.workflows.after_replacement.append(handlers.report)
+    return handlers
 
 
 def _host_network(node: Services) -> HostNetworkHandlers:
@@ -214,7 +216,6 @@ def _membership(node: Services) -> list[object]:
             node.served,
             node.collector.configuration_fault,
             _evacuation(node),
-            _missing_disks(node).report,
         ),
         JoinHandlers(store, host, workflows, node.publisher, node.served),
         KeyHandlers(
