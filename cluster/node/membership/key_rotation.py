@@ -189,4 +189,4 @@ def _dropped(path: str, stone: bytes) -> AnyOperation:
         retired = tombstone.read(stone).of_retired()
     except Unavailable:
         retired = None
-    return Write(path, tombstone.write(retired)) if retired else Remove(path)
+    return Write(tombstone.stone_path(retired.name), tombstone.write(retired)) if retired else Remove(path)
