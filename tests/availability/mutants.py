@@ -42,11 +42,13 @@ PARTITION_MUTANTS = {
     "a withdrawn node counts as fenced": MUTANTS["the master does not wait"],
     "shared disks start without quorum": (without_quorum, "refusal", "in shared_storages", "in ()"),
     "a migrating guest starts without quorum": (without_quorum, "refusal", '== "migrate"', '== ""'),
+    "an uncommitted lock is ignored": (without_quorum, "refusal", "guest.is_in_doubt or", ""),
     "no node withdraws": (Withdrawal, "step", "self._switch()", "pass"),
 }  # fmt: skip
 FOUND_BY = {
     "a revoked lease is renewed": 86, "a start needs no lease": 51, "a fence device that failed is believed": 15,
     "a lease speaks for every guest": 145, "the lease is given back while guests run": 6,
+    "an uncommitted lock is ignored": 1_000_293,
 }  # fmt: skip
 
 

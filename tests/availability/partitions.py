@@ -5,11 +5,16 @@ While some running corosyncs reach only part of the others, the membership chang
 
 import itertools
 
+from cluster.availability.resources import guest_of
 from cluster.guests import without_quorum
 from cluster.guests.config import parse
+from cluster.guests.keys import Kind
 from cluster.membership.partitions.connectivity import Connectivity
 from cluster.membership.partitions.reports import Standing
 from cluster.membership.partitions.withdrawal import Withdrawal
+from cluster.node.guests import start_rule
+from cluster.node.guests.files import Found
+from cluster.node.store.quorum import StoreQuorum
 from cluster.replica.events import ReadAsked, ReadGivenUp
 from cluster.replica.operations import Mkdir, Rename
 from tests.availability.story import FAULTS_S, Story
@@ -110,10 +115,13 @@ class PartitionStory(Story):
         """Like `StartRule`: a read confirms the quorum, and otherwise the rule decides."""
 
         def confirmed(no_quorum):
-            config = daemon.files.tree.read(conf_path(daemon.machine.name, sid))
+            config = daemon.files.tree.read(path := conf_path(daemon.machine.name, sid))
             if config is None or sid in daemon.busy:
                 return
-            guest = without_quorum.Guest(parse(config), has_ha=False, has_replica=False, is_in_doubt=False)
+            found = Found(guest_of(sid), daemon.machine.name, Kind.MACHINE, path, parse(config), "")
+            uncommitted = StoreQuorum(daemon.process, None, None, None).uncommitted()
+            in_doubt = any(start_rule.puts_in_doubt(each, found) for each in uncommitted)
+            guest = without_quorum.Guest(found.config, has_ha=False, has_replica=False, is_in_doubt=in_doubt)
             if not (without_quorum.refusal(guest, {"nas"}, others_are_off=False) if no_quorum else LOCK in config):
                 self.cluster.begin(daemon.machine, sid)
 

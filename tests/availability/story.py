@@ -210,7 +210,8 @@ class Story:
     def last_fault(self) -> None:
         cluster = self.cluster
         victim = cluster.newest().owner("vm:100")
-        if len(self.names) > 2 and cluster.machines[victim].has_watchdog and all(map(self.runs, self.sids)):
+        survivors = sum(each.is_on for each in cluster.machines.values()) - 1  # a fenced host may still be off
+        if 2 * survivors > len(self.names) and cluster.machines[victim].has_watchdog and all(map(self.runs, self.sids)):
             self.faults += 1
             cluster.tell(f"{victim} is cut off for good")
             cluster.network.split({self.number(victim): 99})

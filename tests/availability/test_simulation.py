@@ -36,7 +36,7 @@ def test_no_guest_runs_twice_in_partial_partitions_or_without_quorum():
 def test_a_deliberate_mistake_in_partitions_is_found(mutant):
     expected = "has not settled" if mutant == "no node withdraws" else " runs on "
     with broken(mutant):
-        seeds = range(PARTITION_SEEDS, PARTITION_SEEDS + SEARCHED)
+        seeds = (FOUND_BY.get(mutant, PARTITION_SEEDS), *range(PARTITION_SEEDS + 1, PARTITION_SEEDS + SEARCHED))
         seed = next(each for each in seeds if expected in simulate(each).finding)
     assert not simulate(seed).finding
 

@@ -97,7 +97,7 @@ class StartRule:
             found.config,
             has_ha=self.has_ha(guest_id),
             has_replica=any(job.guest_id == guest_id for job in jobs.read_jobs(files.read(jobs.PATH) or b"")),
-            is_in_doubt=awaits_replica or any(_puts_in_doubt(each, found) for each in self.quorum.uncommitted()),
+            is_in_doubt=awaits_replica or any(puts_in_doubt(each, found) for each in self.quorum.uncommitted()),
         )
         shared = {each.name for each in self.storages() if each.shared}
         return self.quorum.exclusion() or without_quorum.refusal(
@@ -105,7 +105,7 @@ class StartRule:
         )
 
 
-def _puts_in_doubt(uncommitted: AnyOperation, guest: Found) -> bool:
+def puts_in_doubt(uncommitted: AnyOperation, guest: Found) -> bool:
     """The other nodes may have committed the operation. So may this one, just before it lost power."""
     match uncommitted:
         case Write(guest.path, data):
