@@ -133,7 +133,7 @@ class _Round:
                 if self.services[sid].state == "error":
                     self._go_on(sid, self._note(sid, failed_nodes=(), cmd=()))
             case ["migrate" | "relocate" as how, sid, node] if sid in self.services and node in self.placing.open:
-                if self.placing.blocking(sid, node):
+                if self.placing.blocking(sid, node) or self.placing.lack(sid, node):
                     return False
                 for each in self.placing.bundle(sid):
                     self._note(each, cmd=(how, node, Message("Requested by a user.")))

@@ -111,6 +111,13 @@ class Placing:
         """It and those that move with it."""
         return [sid, *sorted(each for each in self.rules.together.get(sid, ()) if each in self.services)]
 
+    def lack(self, sid: str, target: str) -> str:
+        """Why the resource, or one that moves with it, could not start on `target`. Empty if all can."""
+        for each in self.bundle(sid):
+            if reason := self._now.guests[each].unfit.get(target):
+                return Message("{sid} cannot run on {node}: {reason}", sid=each, node=target, reason=reason)
+        return ""
+
     def blocking(self, sid: str, target: str) -> list[Blocking]:
         """What stands against a move that somebody asks for."""
         found = [

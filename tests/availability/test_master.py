@@ -115,6 +115,12 @@ def test_an_opponent_that_has_arrived_since_the_last_round_blocks_a_command() ->
     assert decide(replace(now, commands=("migrate vm:100 beta",))).moves == []
 
 
+def test_a_guest_is_not_relocated_to_a_node_where_it_cannot_start() -> None:
+    now = running({"vm:100": Guest("alpha", unfit={"beta": "Bridge vmbr7 does not exist."})})
+    outcome = decide(replace(now, commands=("relocate vm:100 beta",)))
+    assert (outcome.moves, outcome.refused) == ([], ["relocate vm:100 beta"])
+
+
 def test_only_the_first_of_two_queued_commands_gets_the_target() -> None:
     now = running({"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}, rules=(APART,))
     outcome = decide(replace(now, commands=("migrate vm:100 beta", "migrate vm:101 beta")))

@@ -141,6 +141,8 @@ class Changes:
                     "{node} cannot take HA guests: it is offline, in maintenance mode or a witness node.", node=node
                 )
             )
+        if lack := placing.lack(sid, node):
+            raise Conflict(lack)
         return placing.bundle(sid)[1:], placing.blocking(sid, node)
 
     async def command(self, command: str, user: str) -> None:

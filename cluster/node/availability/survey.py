@@ -12,6 +12,7 @@ from cluster.availability.resources import guest_of
 from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
+from cluster.guests.changes import apply_pending
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.host_resources import host_resources
@@ -124,13 +125,14 @@ def _places(
 @lru_cache(maxsize=8192)
 def _described(data: bytes, kind: Kind) -> Described:
     config = parse(data, kind)
+    apply_pending(at_start := config.copy())
     volumes = volumes_of(GuestConfig(kind, config.main))
     tie = ""
     if adoption.is_adopted(config):
         tie = Message("The guest is adopted and uses local files.")
-    elif own := [*devices_of(config), *filter(is_of_host, volumes)]:
+    elif own := [*devices_of(at_start), *filter(is_of_host, volumes)]:
         tie = Message("The guest uses the local resource {resource}.", resource=own[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
-    mappings = tuple(each.mapping_path for each in host_resources(config.main) if each.mapping)
+    mappings = tuple(each.mapping_path for each in host_resources(at_start.main) if each.mapping)
     size = cores_and_memory(config.main)
     return Described("lock" in config.main, start_order(config), *size, tie, storages, mappings, reserved_node(config))

@@ -14,6 +14,7 @@ from cluster.guests import changes
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind
+from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, clipped
 from cluster.node.devices.resolver import Resolver
 from cluster.node.guest_networks.vlans import VlanBridges
@@ -30,6 +31,7 @@ class RequirementWatch:
     files: GuestFiles
     vlans: VlanBridges
     devices: Resolver
+    containers: ContainerHost
     has_ha: Callable[[int], bool]
     publish: Callable[[Mapping[int, str]], None]
 
@@ -50,11 +52,14 @@ class RequirementWatch:
         files = self.files
         guests = [(each, *at) for each, at in files.ids().items() if self.has_ha(each)]
         links = await self.vlans.links() if guests else {}
+        no_lxc = (await self.containers.abilities()).problem if guests else ""
         by_mapping, found = dict[tuple[str, str], str](), {}
         for count, (guest_id, node, kind) in enumerate(guests, 1):
             config, mapped = _at_next_start(files.read(path_of(node, kind, guest_id)) or b"", kind)
             by_mapping |= {each: await self._mapping_problem(*each) for each in mapped if each not in by_mapping}
-            if reason := self.vlans.problem(config, links) or next(filter(None, map(by_mapping.get, mapped)), ""):
+            if no_lxc and kind is Kind.CONTAINER:
+                found[guest_id] = no_lxc
+            elif reason := self.vlans.problem(config, links) or next(filter(None, map(by_mapping.get, mapped)), ""):
                 found[guest_id] = clipped(reason, REASON_LENGTH_MAX)
             if not count % BATCH:
                 await asyncio.sleep(0)
