@@ -43,6 +43,7 @@ TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")
 # These would stop or migrate the guests: `test_real_machine.py` and tests/datacenter/test_node_pages.py send them.
 TURNS |= {f"/nodes/*/actions/{name}" for name in ACTIONS}
 OF_A_NODE = {"/datacenter/machines/foreign/adopt"}
+OF_A_NODE |= {f"/datacenter/machines/missing-disks/{name}" for name in ("replica", "restore")}  # need a replaced node
 UPLOAD = "/datacenter/images/library/upload"  # takes a file: `test_real_machine.py` sends it
 # What is right in each field; a select takes letters, a moment the keys of its parts, a tick is ticked.
 RIGHT = {

@@ -61,7 +61,8 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     mixed = create(gamma, 100, scsi0="local:0.01,backup=0", scsi1="local:0.01", scsi2="nas:0.01", protection=1)
     template, deleted = create(gamma, 101), create(gamma, 102)
     template.do("template")
-    for each in mixed, template, deleted:
+    unsaved = create(gamma, 105, scsi0="nas:0.01", scsi1="local:0.01,backup=0")
+    for each in mixed, template, deleted, unsaved:
         back_up(each)
     deleted.done(gamma.delete(deleted.path))
     create(gamma, 102)
@@ -76,7 +77,7 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     replace(cluster)
 
     assert gamma.get("/nodes/gamma/missing-disks")[0]["surviving"] == [shared]
-    assert "on alpha, detach local:104/vm-104-disk-1" in gamma.get("/nodes/gamma/missing-disks")[-1]["partial_replica"]
+    assert "on alpha, detach local:104/vm-104-disk-1" in gamma.get("/nodes/gamma/missing-disks")[-2]["partial_replica"]
     partial.do("config", delete="scsi1")
     partial.done(gamma.post("/nodes/gamma/missing-disks/104/recover", target="alpha"))
     archives = {each["vmid"]: each["volid"] for each in gamma.get("/nodes/gamma/storage/nas/content", content="backup")}
@@ -89,6 +90,9 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     assert gamma.get(f"/nodes/gamma/storage/nas/content/{shared}")["size"]
     with pytest.raises(Refused, match="of another guest"):
         restore(102)
+    with pytest.raises(Refused, match="none of the missing disks"):
+        restore(105)
+    unsaved.do("config", delete="scsi1")
     deleted.do("config", scsi1="local:0.01")
     assert deleted.config()["scsi0"] != deleted.config()["scsi1"]
     assert [row["vmid"] for row in gamma.get("/nodes/gamma/missing-disks")] == [102]
@@ -121,6 +125,7 @@ def test_no_earlier_installation_returns_or_starts_a_guest(cluster):
     alpha.post("/cluster/config/nodes/gamma/retire", address=address, link0=address)
     with pytest.raises(Refused, match="replacement of gamma is unfinished"):
         alpha.sign_in().post("/cluster/config/nodes/gamma", link0=address)
+    assert "can still be undone" in alpha.get("/cluster/config/nodes/beta/rename", name="gamma")["obstacle"]
     alpha.tool("pvecm", "undo", "removal", "gamma")
     assert replace(cluster) == first_id + 1
 

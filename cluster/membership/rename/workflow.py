@@ -17,6 +17,7 @@ from cluster.membership.host import Host
 from cluster.membership.references import own_paths, parent_folders
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.remove_node import referring_files
+from cluster.membership.removal.retired import predecessor
 from cluster.membership.rename import changes as rename_changes
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
@@ -113,7 +114,8 @@ class _Renaming:
         conf.rename_node(self._document, node, name)
         stored = await self._host.store_read(tombstone.stone_path(name))
         stone = tombstone.read(stored.data) if stored is not None else None
-        if stone and not stone.is_retired and stone.may_be_undone(self._clock.unix_s()):
+        was_replaced = stone and stone.is_retired and not await predecessor(self._host, name)
+        if stone and not was_replaced and stone.may_be_undone(self._clock.unix_s()):
             raise Conflict(Message("The removal of {name} can still be undone. Choose another name.", name=name))
         paths = await self._host.store_paths()
         if not all(map(rename_changes.is_leftover, own_paths(paths, name))):

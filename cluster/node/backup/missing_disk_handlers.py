@@ -8,6 +8,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
+from cluster.backup.contents import saved_disks
 from cluster.control.backup_requests import (
     GuestWithoutDisks,
     ListMissingDisks,
@@ -89,10 +90,12 @@ class MissingDiskHandlers:
         found, lost = self.guests.files.here(request.vmid), await self._lost(request.vmid)
         if found.config.main.get("lock") == "suspended":
             raise Conflict(Message("The VM is hibernated. Stop it to discard its saved state, then restore it."))
-        if not _is_same_guest(found.config, (await self.restores.open(request.archive, found.kind)).config):
-            raise Conflict(
-                Message("This backup seems to be of another guest. Choose one in the guest's Backup section.")
-            )
+        saved = (await self.restores.open(request.archive, found.kind)).config
+        if not _is_same_guest(found.config, saved, request.vmid):
+            raise Conflict(Message("This backup may be of another guest. Choose one in the guest's Backup section."))
+        keys = {key for key, volume in snapshots.volumes(found.config, found.config.main) if volume in lost}
+        if not any(key in keys or volume in lost for key, volume in saved_disks(saved).items()):
+            raise Conflict(Message("This backup has none of the missing disks. Detach them, and add new ones."))
         restore = RestoreBackup(request.archive, found.kind.value, request.vmid, force=True, user=request.user)
         return {"upid": (await self.restores.guest(restore, lost))[0]}
 
@@ -189,14 +192,14 @@ class MissingDiskHandlers:
         return _Contents(volumes, errors)
 
 
-def _is_same_guest(current: GuestConfig, saved: GuestConfig) -> bool:
-    """A container has no UUID, so its first MAC address identifies it, or else its name."""
+def _is_same_guest(current: GuestConfig, saved: GuestConfig, guest_id: int) -> bool:
+    """A container has no UUID, so its first MAC address identifies it, or else a name that was chosen for it."""
     both = current.main, saved.main
     for key, option in ("smbios1", "uuid"), ("net0", "hwaddr"):
         ours, theirs = (parse_properties(each.get(key, "")).get(option, "").lower() for each in both)
         if ours and theirs:
             return ours == theirs
-    return current.main.get(current.kind.name_key) == saved.main.get(saved.kind.name_key)
+    return current.main.get(current.kind.name_key) == saved.main.get(saved.kind.name_key) != f"CT{guest_id}"
 
 
 def _advice(row: GuestWithoutDisks) -> str:
