@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Collection, Iterable, Mapping
 from dataclasses import dataclass
 from typing import Any
 
@@ -93,9 +93,8 @@ class MissingDiskHandlers:
         saved = (await self.restores.open(request.archive, found.kind)).config
         if not _is_same_guest(found.config, saved, request.vmid):
             raise Conflict(Message("This backup may be of another guest. Choose one in the guest's Backup section."))
-        keys = {key for key, volume in snapshots.volumes(found.config, found.config.main) if volume in lost}
-        if not any(key in keys or volume in lost for key, volume in saved_disks(saved).items()):
-            raise Conflict(Message("This backup has none of the missing disks. Detach them, and add new ones."))
+        if not _has_lost_disk(found.config, saved, lost):
+            raise Conflict(Message("This backup has none of the missing disks. Look for an older backup or a replica."))
         restore = RestoreBackup(request.archive, found.kind.value, request.vmid, force=True, user=request.user)
         return {"upid": (await self.restores.guest(restore, lost))[0]}
 
@@ -193,13 +192,27 @@ class MissingDiskHandlers:
 
 
 def _is_same_guest(current: GuestConfig, saved: GuestConfig, guest_id: int) -> bool:
-    """A container has no UUID, so its first MAC address identifies it, or else a name that was chosen for it."""
-    both = current.main, saved.main
-    for key, option in ("smbios1", "uuid"), ("net0", "hwaddr"):
-        ours, theirs = (parse_properties(each.get(key, "")).get(option, "").lower() for each in both)
+    """A container has no UUID, so a MAC address identifies it, or else a name that was chosen for it."""
+    for prefix, option in ("smbios1", "uuid"), ("net", "hwaddr"):
+        ours, theirs = (_options(each, prefix, option) for each in (current, saved))
         if ours and theirs:
-            return ours == theirs
-    return current.main.get(current.kind.name_key) == saved.main.get(saved.kind.name_key) != f"CT{guest_id}"
+            return bool(ours & theirs)
+    name = current.main.get(current.kind.name_key)
+    return name not in (None, f"CT{guest_id}") and name == saved.main.get(saved.kind.name_key)
+
+
+def _options(config: GuestConfig, prefix: str, option: str) -> set[str]:
+    settings = (parse_properties(value) for key, value in config.main.items() if key.startswith(prefix))
+    return {each[option].lower() for each in settings if each.get(option)}
+
+
+def _has_lost_disk(current: GuestConfig, saved: GuestConfig, lost: Collection[str]) -> bool:
+    """Since the backup, a disk may have moved to another storage or to another key."""
+    attached = dict(snapshots.volumes(current, current.main))
+    return any(
+        volume in lost or (attached.get(key, "") in lost and volume not in attached.values())
+        for key, volume in saved_disks(saved).items()
+    )
 
 
 def _advice(row: GuestWithoutDisks) -> str:
