@@ -70,6 +70,8 @@ class Actions:
 
     async def _stop(self, task: Task, work: Work) -> None:
         guest_id = guest_of(work.sid)
+        if work.action == "relocate":
+            await self._guests.migration.planning.check_offline(self._guests.files.here(guest_id), work.target)
         if work.timeout_s == 0:
             await self.kill(work.sid)
         elif await self._is_up(work.sid):

@@ -26,6 +26,7 @@ from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
+from cluster.replication.volumes import local_disks
 
 
 @dataclass(frozen=True, slots=True)
@@ -40,6 +41,7 @@ class Described:
     storages: frozenset[str]
     mappings: tuple[str, ...]
     migrating_to: str
+    added_disks: tuple[str, ...]  # pending, and therefore in no replica
 
 
 def kind_of(sid: str) -> Kind:
@@ -99,12 +101,11 @@ def _places(
     if its.tie:
         return (), its.tie, {}
     able, tie, copied = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
-    if local := present_disks(tree, guest_of(sid)):
-        copied = replica_times(tree, guest_of(sid))
+    added = [each for each in its.added_disks if storage_of(each) not in shared(tree)]
+    if local := added or [each.volume for each in present_disks(tree, guest_of(sid))]:
+        copied = {} if added else replica_times(tree, guest_of(sid))
         able = [name for name in able if name in copied]
-        tie = Message(
-            "Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0].volume, node=node
-        )
+        tie = Message("Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0], node=node)
     for storage in sorted(its.storages & shared(tree)):
         having = [name for name in able if (state := nodes[name].storage(storage)) and state.active]
         if len(having) < len(able):
@@ -126,7 +127,9 @@ def _places(
 def _described(data: bytes, kind: Kind) -> Described:
     config = parse(data, kind)
     apply_pending(at_start := config.copy())
-    volumes = volumes_of(GuestConfig(kind, config.main))
+    volumes = volumes_of(GuestConfig(kind, at_start.main))
+    before = {each.volume for each in local_disks(config, ())}
+    added = tuple(each.volume for each in local_disks(at_start, ()) if each.volume not in before)
     tie = ""
     if adoption.is_adopted(config):
         tie = Message("The guest is adopted and uses local files.")
@@ -135,4 +138,6 @@ def _described(data: bytes, kind: Kind) -> Described:
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     mappings = tuple(each.mapping_path for each in host_resources(at_start.main) if each.mapping)
     size = cores_and_memory(config.main)
-    return Described("lock" in config.main, start_order(config), *size, tie, storages, mappings, reserved_node(config))
+    return Described(
+        "lock" in config.main, start_order(config), *size, tie, storages, mappings, reserved_node(config), added
+    )

@@ -109,6 +109,13 @@ class Planning:
             raise Conflict("can't migrate running VM without --online")
         return planned, run
 
+    async def check_offline(self, found: Found, target: str) -> None:
+        """Raises Conflict with the blockers that would remain after the guest's shutdown."""
+        now = await self.situation([found], [target], {}, Purpose.REQUIRED)
+        planned = plan(replace(now.migrants[0], running=False), now.source, now.others[0], {})
+        if planned.hindrances:
+            raise Conflict(planned.refusal)
+
     async def situation(
         self,
         machines: Sequence[Found],

@@ -1,0 +1,50 @@
+"""HA considers a VM's pending changes, and does not stop a VM that it cannot relocate. The guests are simulated."""
+
+import pytest
+
+from demo.machines import Machine
+from demo.visitor import eventually
+from tests.scenarios.conftest import demo_of
+
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+
+
+@pytest.fixture(scope="module")
+def alpha():
+    with demo_of("loopback", 3, hypervisor="simulated") as cluster:
+        cluster.form()
+        yield cluster.first
+
+
+def protected(node, vmid, **settings):
+    vm = Machine(node, vmid)
+    upid = node.post("/nodes/alpha/qemu", vmid=vmid, memory=32, start=1, hotplug=0, **settings)
+    assert node.task_end(upid).startswith(("OK", "WARNINGS"))
+    node.post("/cluster/ha/resources", sid=f"vm:{vmid}")
+    eventually("HA manages the VM", lambda: prediction(vm), 60)
+    return vm
+
+
+def prediction(vm):
+    rows = vm.node.get("/cluster/ha/what-if", off="alpha")
+    return next((str(row) for row in rows if row["sid"] == f"vm:{vm.vmid}"), "")
+
+
+@pytest.mark.parametrize(
+    ("vmid", "disk", "named"), [(100, "local:0.01", "vm-100-disk-0"), (101, "/dev/null", "/dev/null")]
+)
+def test_a_pending_local_disk_prevents_a_failover(alpha, vmid, disk, named):
+    vm = protected(alpha, vmid)
+    vm.do("config", sata1=disk)
+    assert named in prediction(vm)
+
+
+def test_a_vm_with_a_host_device_keeps_running_and_can_fail_over_once_its_removal_is_pending(alpha):
+    vm, free = protected(alpha, 102, usb0="host=1234:5678"), protected(alpha, 103)
+    for each in vm, free:
+        alpha.post(f"/cluster/ha/resources/vm:{each.vmid}/relocate", node="beta")
+    (task,) = eventually("an attempt", lambda: alpha.get("/nodes/alpha/tasks", vmid=102, typefilter="qmshutdown"), 60)
+    assert "usb0" in task["status"] and vm.state() == "running" and "usb0" in prediction(vm)
+    eventually("the other VM has moved", lambda: alpha.get("/nodes/beta/qemu/103/status/current"), 60)
+    vm.do("config", delete="usb0")
+    assert "usb0" not in prediction(vm)
