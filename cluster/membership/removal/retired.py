@@ -8,6 +8,7 @@ from msgspec.structs import replace
 
 from cluster.errors import Unavailable
 from cluster.membership.host import Host
+from cluster.membership.references import own_paths
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.tombstone import Tombstone
 
@@ -40,6 +41,6 @@ async def with_earlier(host: Host, stone: Tombstone) -> Tombstone:
 async def predecessor(host: Host, name: str) -> Tombstone | None:
     """For a name that is not listed: the retired installation whose directory awaits a successor."""
     stored = await host.store_read(tombstone.stone_path(name))
-    if stored is None or not any(path.startswith(f"nodes/{name}/") for path in await host.store_paths()):
+    if stored is None or not own_paths(await host.store_paths(), name):
         return None
     return stone if (stone := tombstone.read(stored.data)).is_retired else None

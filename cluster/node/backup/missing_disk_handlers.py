@@ -149,7 +149,7 @@ class MissingDiskHandlers:
                     error=joined(local.errors.get(each, "") for each in sorted(set(map(storage_of, volumes)))),
                     replica=replica,
                     replica_time=replicas.get(replica, 0),
-                    partial_replica="" if replica else self._partial_replica(guest_id),
+                    partial_replica="" if replica else self._partial_replica(guest_id, needed[guest_id]),
                     backup=backup,
                     backup_time=backup_time,
                 )
@@ -166,10 +166,10 @@ class MissingDiskHandlers:
         online = set(self.online())
         return {node: time_s for node, time_s in replica_times(self.store.tree, guest_id).items() if node in online}
 
-    def _partial_replica(self, guest_id: int) -> str:
+    def _partial_replica(self, guest_id: int, needed: set[str]) -> str:
         for job in records.jobs_of(self.store.tree, guest_id):
             copy = records.copy_on(self.store.tree, job.target, guest_id)
-            if copy and (lacking := self._needed(guest_id) - copy.disks.keys()):
+            if copy and (lacking := needed - copy.disks.keys()):
                 return Message(
                     "To use the replica on {node}, detach {volumes}.", node=job.target, volumes=listed(sorted(lacking))
                 )
