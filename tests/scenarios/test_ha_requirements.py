@@ -48,3 +48,11 @@ def test_a_vm_with_a_host_device_keeps_running_and_can_fail_over_once_its_remova
     eventually("the other VM has moved", lambda: alpha.get("/nodes/beta/qemu/103/status/current"), 60)
     vm.do("config", delete="usb0")
     assert "usb0" not in prediction(vm)
+
+
+def test_a_replicated_vm_fails_over_despite_a_pending_disk(alpha):
+    vm = protected(alpha, 104, scsi0="local:0.01")
+    alpha.post("/cluster/replication", id="104-0", type="local", target="beta", schedule="03:00")
+    eventually("a replica", lambda: "'target': 'beta'" in prediction(vm), 90)
+    vm.do("config", sata1="local:0.01")
+    assert "'target': 'beta'" in prediction(vm)

@@ -130,10 +130,8 @@ class Changes:
                 reason = Message("{reason} Conflicting rules: {rules}.", reason=reason, rules=", ".join(others))
             raise wrong_field("resources", reason)
 
-    def blocking(self, sid: str, node: str, *, by_user: bool = False) -> tuple[list[str], list[Blocking]]:
-        """For a move: the resources that would move along, and those that block it.
-
-        A user's migration of a single guest is checked by its migration plan, like that of any other guest."""
+    def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocking]]:
+        """For a move: the resources that would move along, and those that block it."""
         placing = master.placing_of(self._situation())
         if sid not in placing.services:
             raise Conflict(Message("HA ignores {sid}, or its guest does not exist.", sid=sid))
@@ -143,10 +141,9 @@ class Changes:
                     "{node} cannot take HA guests: it is offline, in maintenance mode or a witness node.", node=node
                 )
             )
-        along = placing.bundle(sid)[1:]
-        if (along or not by_user) and (lack := placing.lack(sid, node)):
+        if lack := placing.lack(sid, node):
             raise Conflict(lack)
-        return along, placing.blocking(sid, node)
+        return placing.bundle(sid)[1:], placing.blocking(sid, node)
 
     async def command(self, command: str, user: str) -> None:
         await self._change(lambda: self._queueing([*self._files.commands, command]), user)

@@ -113,7 +113,7 @@ class ProtectedGuests:
 
     async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         self._check_may_migrate(request.user, request.vmid)
-        along, blocking = self._changes.blocking(sid, request.target, by_user=True)
+        along, blocking = self._changes.blocking(sid, request.target)
         reservations = Reservations(self._files, self._guest_files.node, Purpose.OPTIONAL)
         if obstacle := reservations.obstacle(request.vmid, request.target):
             raise Conflict(obstacle)

@@ -41,7 +41,7 @@ class Described:
     storages: frozenset[str]
     mappings: tuple[str, ...]
     migrating_to: str
-    added_disks: tuple[str, ...]  # pending, and therefore in no replica
+    added_disks: tuple[str, ...]  # pending; only a recovery from a replica drops them
 
 
 def kind_of(sid: str) -> Kind:
@@ -102,8 +102,8 @@ def _places(
         return (), its.tie, {}
     able, tie, copied = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
     added = [each for each in its.added_disks if storage_of(each) not in shared(tree)]
-    if local := added or [each.volume for each in present_disks(tree, guest_of(sid))]:
-        copied = {} if added else replica_times(tree, guest_of(sid))
+    if local := [each.volume for each in present_disks(tree, guest_of(sid))] or added:
+        copied = replica_times(tree, guest_of(sid))
         able = [name for name in able if name in copied]
         tie = Message("Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0], node=node)
     for storage in sorted(its.storages & shared(tree)):
@@ -126,7 +126,9 @@ def _places(
 @lru_cache(maxsize=8192)
 def _described(data: bytes, kind: Kind) -> Described:
     config = parse(data, kind)
-    apply_pending(at_start := config.copy())
+    at_start = config.copy()
+    if config.main.get("lock") != "suspended":  # resuming applies no pending changes
+        apply_pending(at_start)
     volumes = volumes_of(GuestConfig(kind, at_start.main))
     before = {each.volume for each in local_disks(config, ())}
     added = tuple(each.volume for each in local_disks(at_start, ()) if each.volume not in before)

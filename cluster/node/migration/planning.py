@@ -111,8 +111,8 @@ class Planning:
 
     async def check_offline(self, found: Found, target: str) -> None:
         """Raises Conflict with the blockers that would remain after the guest's shutdown."""
-        now = await self.situation([found], [target], {}, Purpose.REQUIRED)
-        planned = plan(replace(now.migrants[0], running=False), now.source, now.others[0], {})
+        now = await self.situation([found], [target], {}, Purpose.REQUIRED, as_stopped=True)
+        planned = plan(now.migrants[0], now.source, now.others[0], {})
         if planned.hindrances:
             raise Conflict(planned.refusal)
 
@@ -122,6 +122,8 @@ class Planning:
         nodes: Iterable[str] | None = None,
         storages: Mapping[str, str] | None = None,
         purpose: Purpose = Purpose.OPTIONAL,
+        *,
+        as_stopped: bool = False,
     ) -> Situation:
         """Surveys `nodes`, by default all others. With `storages`, they also list their images of the first guest,
         and verify that they can access its shared volumes."""
@@ -129,10 +131,10 @@ class Planning:
         if any(each.kind is Kind.MACHINE for each in machines):  # a node may have no libvirt
             running |= await self._hypervisor.running()
         transport = read_transports(self._store.tree.read(OPTIONS) or b"").migration
-        migrants = [
-            replace(each, transport=transport, cpu=await self._cpu(each))
-            for each in await self.surveyor.migrants(machines, source, running)
-        ]
+        migrants = await self.surveyor.migrants(machines, source, running)
+        if as_stopped:
+            migrants = [replace(each, running=False) for each in migrants]
+        migrants = [replace(each, transport=transport, cpu=await self._cpu(each)) for each in migrants]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
         shared = [] if storages is None else declared_shared(machines[0].config, source)

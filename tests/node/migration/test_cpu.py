@@ -106,3 +106,11 @@ async def failover(hall, old, emulating=""):
     agents = dict.fromkeys(hall.nodes, AgentStatus(ACTIVE, "active", guards=("vm:100", "vm:101")))
     now = Situation("beta", 1000, files.status, *survey(files, nodes, set(hall.nodes)), files.resources, agents)
     return predict(msgspec.structs.replace(now, rules=files.rules), {"alpha"}, {"alpha"}, has_majority=True)
+
+
+async def test_a_relocation_does_not_need_the_running_cpu(hall):
+    await hall.alpha.make()
+    hall.alpha.hypervisor.cpus, hall.beta.hypervisor.cpus = Running(), WithoutAvx2()
+    with pytest.raises(Conflict, match="avx2"):
+        await hall.alpha.migrate("beta")
+    await hall.alpha.migration.planning.check_offline(hall.alpha.files.here(100), "beta")
