@@ -2,11 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Collection, Iterator, Mapping
 from dataclasses import dataclass, replace
 
 from cluster.errors import InvalidInput
-from cluster.guests import cloud_init, container, creation, schema
+from cluster.guests import cloud_init, container, creation, schema, snapshots
 from cluster.guests.config import GuestConfig, Values, render
 from cluster.guests.drives import DriveWish, Wish, is_address, read_wish, volume_in
 from cluster.guests.firmware import STATE_DISKS, TPM_DISK
@@ -40,6 +40,18 @@ def saved_disks(config: GuestConfig) -> dict[str, str]:
             and (key == "rootfs" or is_true(parse_properties(config.main[key], "volume").get("backup")))
         }
     return {key: given["file"] for key, given in _disks(config.main).items() if is_true(given.get("backup"), True)}
+
+
+def unrecovered(current: GuestConfig, saved: GuestConfig, lost: Collection[str]) -> Iterator[str]:
+    """A warning for each attached volume in `lost` that the backup does not contain under that name."""
+    disks, named = saved_disks(saved), {volume for _, volume in snapshots.volumes(saved, saved.main)}
+    for key, volume in snapshots.volumes(current, current.main):
+        if volume not in lost or volume in named:  # an excluded disk has its own warning
+            continue
+        if key in disks:
+            yield f"In this backup, {key} was {disks[key]}, not the missing {volume}. Check that it has the right data."
+        else:
+            yield f"The missing disk {volume} ({key}) is not in this backup."
 
 
 def skipped_disks(config: GuestConfig) -> list[str]:

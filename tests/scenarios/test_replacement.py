@@ -62,8 +62,10 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     template, deleted = create(gamma, 101), create(gamma, 102)
     template.do("template")
     unsaved = create(gamma, 105, scsi0="nas:0.01", scsi1="local:0.01,backup=0")
-    for each in mixed, template, deleted, unsaved:
+    changed = create(gamma, 106)
+    for each in mixed, template, deleted, unsaved, changed:
         back_up(each)
+    changed.do("config", scsi0="local:0.01", scsi1="local:0.01")
     deleted.done(gamma.delete(deleted.path))
     create(gamma, 102)
     create(alpha, 103)
@@ -77,7 +79,7 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     replace(cluster)
 
     assert gamma.get("/nodes/gamma/missing-disks")[0]["surviving"] == [shared]
-    assert "on alpha, detach local:104/vm-104-disk-1" in gamma.get("/nodes/gamma/missing-disks")[-2]["partial_replica"]
+    assert "on alpha, detach local:104/vm-104-disk-1" in gamma.get("/nodes/gamma/missing-disks")[-3]["partial_replica"]
     partial.do("config", delete="scsi1")
     partial.done(gamma.post("/nodes/gamma/missing-disks/104/recover", target="alpha"))
     archives = {each["vmid"]: each["volid"] for each in gamma.get("/nodes/gamma/storage/nas/content", content="backup")}
@@ -85,7 +87,7 @@ def test_a_recovery_keeps_surviving_disks_and_uses_only_the_guests_own_backups(c
     def restore(vmid):
         return gamma.task_end(gamma.post(f"/nodes/gamma/missing-disks/{vmid}/restore", archive=archives[vmid]))
 
-    assert [restore(100), restore(101)] == ["WARNINGS: 1", "OK"]
+    assert [restore(100), restore(101), restore(106)] == ["WARNINGS: 1", "OK", "WARNINGS: 2"]
     assert "scsi0" not in mixed.config() and mixed.config()["unused0"] == shared
     assert gamma.get(f"/nodes/gamma/storage/nas/content/{shared}")["size"]
     with pytest.raises(Refused, match="of another guest"):

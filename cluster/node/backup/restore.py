@@ -190,6 +190,8 @@ class Restores:
     ) -> bool:
         """Deletes the snapshots and the disks that the backup contains. Other disks stay, as unused disks if needed."""
         guest_id, main = old.guest_id, old.config.main
+        for warning in contents.unrecovered(old.config, backup.config, lost):
+            task.warn(warning)
         volumes = await self._guests.disks.planned(guest_id, plan.wishes)
         attached = dict(snapshots.volumes(old.config, main))
         kept = [
