@@ -112,7 +112,7 @@ class Visited:
         return self._call("GET", path + query, None)
 
     def post(self, path: str, /, **parameters: Any) -> Any:
-        return self._call("POST", path, urllib.parse.urlencode(parameters).encode())
+        return self._call("POST", path, urllib.parse.urlencode(parameters, doseq=True).encode())
 
     def put(self, path: str, /, **parameters: Any) -> Any:
         return self._call("PUT", path, urllib.parse.urlencode(parameters).encode())

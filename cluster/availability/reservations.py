@@ -20,6 +20,8 @@ from cluster.availability.status import Service
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.keys import Kind
+from cluster.guests.migration import Host
+from cluster.guests.requirements import unmet_for
 from cluster.message import Message
 from cluster.replica.operations import Expect
 
@@ -77,6 +79,17 @@ class Reservations:
         if sid in self._rules.homes and not self._allows(sid, target):
             rule = self._rules.homes[sid].name
             return Message("HA rule {rule} does not allow {sid} on {node}.", rule=rule, sid=sid, node=target)
+        return ""
+
+    def unmet_requirement(self, guest_id: int, target: Host) -> str:
+        """Why HA could not start the guest, or one that must follow it, on `target`; empty if it could."""
+        files = self._files
+        if files.status.disarm or not files.manages(guest_id):
+            return ""
+        for each in (guest_id, *sorted(self.companions(guest_id))):
+            sid, reason = files.sid(each) or "", unmet_for(each, target.lacks_cpu_for, target.unmet)
+            if reason and files.owner(sid) != target.name:
+                return Message("{sid} cannot run on {node}: {reason}", sid=sid, node=target.name, reason=reason)
         return ""
 
     def conditions(self, guest_id: int) -> list[Expect]:

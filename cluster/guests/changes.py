@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests import boot_order, nics, snapshots
@@ -91,8 +91,22 @@ def postpone(config: GuestConfig, plan: Plan, key: str) -> None:
 
 def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda key: True) -> None:
     """Apply all pending changes, or only the selected keys."""
-    gone = _names(config.pending.pop("delete", ""))
     before = config.copy()
+    _merge_pending(config, is_meant)
+    keep_disks(before, config)
+
+
+def next_start(config: GuestConfig) -> GuestConfig:
+    """The settings that the guest will start with. Resuming from hibernation applies no pending changes."""
+    result = replace(config, main=dict(config.main), pending={}, snapshots={})
+    if config.pending and config.main.get("lock") != "suspended":
+        result.pending = dict(config.pending)
+        _merge_pending(result, lambda key: True)
+    return result
+
+
+def _merge_pending(config: GuestConfig, is_meant: Callable[[str], bool]) -> None:
+    gone = _names(config.pending.pop("delete", ""))
     for key in filter(is_meant, gone):
         config.main.pop(key, None)
     for key in [key for key in config.pending if is_meant(key)]:
@@ -100,7 +114,6 @@ def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda 
     boot_order.remove(config.main, set(filter(is_meant, gone)))
     if left := [key for key in gone if not is_meant(key)]:
         config.pending["delete"] = ",".join(left)
-    keep_disks(before, config)
 
 
 def keep_disks(before: GuestConfig, config: GuestConfig) -> None:

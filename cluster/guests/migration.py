@@ -15,6 +15,7 @@ from cluster.guests.required_cpu import RequiredCpu
 from cluster.guests.routes import Addresses, Hindrance, Route
 from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.message import joined
+from cluster.model import Unmet
 
 LOCAL = "local"  # the target storage for an adopted VM's files
 
@@ -56,6 +57,8 @@ class Host:
     sets_zfs_properties: bool = False  # of a migrated volume; release 0.3.0 does not
     mappings: frozenset[str] = frozenset()  # those with an entry for this node, like pci/gpu
     cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
+    lacks_cpu_for: tuple[int, ...] = ()  # this and the next are what the node reports to HA
+    unmet: Unmet = ()
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -74,11 +77,13 @@ class Image:
 
 @dataclass(frozen=True, slots=True)
 class Constraints:
-    """What the HA rules require of a guest. `obstacles` has, by node, why the guest may not migrate there."""
+    """What the HA rules require of a guest. `obstacles` has, by node, why the guest may not migrate there,
+    and `unfit` why HA could not start it or a companion there."""
 
     obstacles: Mapping[str, str] = field(default_factory=dict)
     companions: frozenset[int] = frozenset()
     opponents: frozenset[int] = frozenset()
+    unfit: Mapping[str, str] = field(default_factory=dict)
 
 
 @dataclass(frozen=True, slots=True)

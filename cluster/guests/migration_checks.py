@@ -6,6 +6,7 @@ from collections import Counter
 from collections.abc import Iterator
 
 from cluster.guests import adoption, cloud_init, snapshots
+from cluster.guests.changes import next_start
 from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import volume_settings, volumes_of
 from cluster.guests.disks import brings_unsafe_iothreads
@@ -29,11 +30,12 @@ def blockers(
     migrant: Migrant, moved: Plan, source: Host, target: Host, missing: tuple[str, ...]
 ) -> Iterator[Hindrance]:
     """`missing` are the needed storages that are not active on the target."""
-    yield from _of_settings(migrant, target)
+    needed = _needed_settings(migrant)
+    yield from _of_settings(migrant.config, needed, target)
     yield from _of_volumes(migrant, source, target)
     yield from _of_transfers(migrant, moved)
     yield from _of_conversions(migrant, moved, target)
-    yield from _of_mappings(migrant, target)
+    yield from _of_mappings(migrant, needed, target)
     yield from _of_storages(migrant, moved, target, missing)
     yield from _of_processor(migrant, source, target)
     yield from _of_memory(migrant, target)
@@ -80,14 +82,27 @@ def devices_of(config: GuestConfig) -> list[str]:
     )
 
 
-def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
+def local_devices(config: GuestConfig) -> list[str]:
+    """Includes those with a pending removal: if that is reverted, the guest would get another node's device."""
+    return sorted({*devices_of(config), *(devices_of(next_start(config)) if config.pending else ())})
+
+
+def _needed_settings(migrant: Migrant) -> list[dict[str, str]]:
+    """The target must support the next start, and also the settings that the guest is running with."""
     config = migrant.config
-    if TPM_DISK in config.main and not target.loads_tpm and not is_true(config.main.get("template")):
+    if not config.pending:
+        return [config.main]
+    return [next_start(config).main, *([config.main] if migrant.running else [])]
+
+
+def _of_settings(config: GuestConfig, needed: list[dict[str, str]], target: Host) -> Iterator[Hindrance]:
+    can_start = not is_true(config.main.get("template"))
+    if can_start and not target.loads_tpm and any(TPM_DISK in each for each in needed):
         yield Hindrance(
             Message("{name} runs a release that cannot use the TPM state.", name=target.name),
             Message("Update that node first."),
         )
-    if not target.tags_nics and not is_true(config.main.get("template")) and vlans_of(config.main):
+    if can_start and not target.tags_nics and any(map(vlans_of, needed)):
         yield Hindrance(
             Message("{name} runs a release that cannot apply VLAN tags.", name=target.name),
             Message("Update that node first."),
@@ -97,9 +112,9 @@ def _of_settings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
             Message("Resume it first.") if lock == "suspended" else Message("Wait for the running task to finish.")
         )
         yield Hindrance(Message("{kind} is locked ({lock}).", kind=config.kind.title, lock=lock), way_out)
-    for key in devices_of(config):
+    for key in local_devices(config):
         yield Hindrance(Message("{key} is a local device.", key=key), Message("Remove it from the VM."))
-    cards = (value for key, value in config.main.items() if series_name(key) == "net")
+    cards = (value for each in needed for key, value in each.items() if series_name(key) == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):
         if bridge and target.bridges is not None and bridge not in target.bridges:
             yield Hindrance(
@@ -119,12 +134,13 @@ def _of_sharing(migrant: Migrant, target: Host, missing_storages: tuple[str, ...
             yield not_shared(volume, target.name)
 
 
-def _of_mappings(migrant: Migrant, target: Host) -> Iterator[Hindrance]:
-    for each in (each for each in host_resources(migrant.config.main) if each.mapping):
+def _of_mappings(migrant: Migrant, needed: list[dict[str, str]], target: Host) -> Iterator[Hindrance]:
+    mapped = {(each.key, each.mapping): each for values in needed for each in host_resources(values) if each.mapping}
+    for each in mapped.values():
         if each.mapping_path not in target.mappings:
             cause = Message("Mapping {name} has no entry for {node}.", name=each.mapping, node=target.name)
             yield Hindrance(cause, Message("Add one under Datacenter → Mappings."))
-        elif migrant.live:
+        elif migrant.live and each in host_resources(migrant.config.main):
             cause = Message("{key} is a local device.", key=each.key)
             yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))
 

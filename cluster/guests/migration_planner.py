@@ -33,6 +33,8 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     missing = tuple(sorted(name for name in needed if not target.storages.get(name, Space(active=False)).active))
     routed = routing(migrant.transport, (source.name, source.addresses), (target.name, target.addresses))
     hindrances = (*blockers(migrant, moved, source, target, missing), *routed.hindrances)
+    if not hindrances and (unfit := migrant.constraints.unfit.get(target.name)):  # often it repeats a blocker
+        hindrances = (Hindrance(unfit),)
     warnings = (*risks(migrant, moved, source, target), *routed.warnings)
     return Plan(target.name, moved.transfers, discs, hindrances, warnings, missing, routed.route, migrant.transport)
 

@@ -41,15 +41,9 @@ def at_next_start(config: GuestConfig, models: Mapping[str, Properties]) -> Requ
     """None if the node's CPU does not decide whether the guest starts."""
     if config.kind is not Kind.MACHINE or is_true(config.main.get("template")):
         return None
-    if config.pending and config.main.get("lock") != "suspended":  # resuming applies no pending changes
-        config = GuestConfig(main=_cpu_settings(config.main), pending=_cpu_settings(config.pending))
-        changes.apply_pending(config)
-    values = _cpu_settings(config.main)
+    settings = changes.next_start(config).main
+    values: dict[str, str] = {key: settings[key] for key in ("cpu", "kvm", "ostype") if key in settings}
     cpu = describe_cpu(values, 0, models, HostCpu(ANY_VENDOR), lambda warning: None, has_gpu=False)
     if cpu.model in (HOST, "max") or cpu.model.startswith(CUSTOM):
         return None
     return RequiredCpu(cpu.model, dict(cpu.features), is_true(values.get("kvm"), True))
-
-
-def _cpu_settings(values: Mapping[str, str]) -> dict[str, str]:
-    return {key: values[key] for key in ("cpu", "kvm", "ostype", "delete") if key in values}

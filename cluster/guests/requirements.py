@@ -10,6 +10,8 @@ from cluster.guests import changes, cloud_init
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import is_drive, is_mount, series_name
 from cluster.guests.properties import parse_properties
+from cluster.message import Message
+from cluster.model import Unmet
 
 
 @dataclass(frozen=True, slots=True)
@@ -23,8 +25,7 @@ class Requirements:
 
 def requirements(config: GuestConfig) -> Requirements:
     """For the next start, so pending changes count, while unused disks and snapshots do not."""
-    config = config.copy()
-    changes.apply_pending(config)
+    config = changes.next_start(config)
     volumes, bridges = [config.main.get("vmstate", ""), config.main.get("hookscript", "")], []
     for key, value in config.main.items():
         if is_drive(key):
@@ -38,3 +39,10 @@ def requirements(config: GuestConfig) -> Requirements:
     paths = {each for each in volumes if each.startswith("/")}
     storages = {each.partition(":")[0] for each in volumes if ":" in each and each not in paths}
     return Requirements(tuple(sorted(storages)), tuple(sorted(paths)), tuple(sorted(set(bridges) - {""})))
+
+
+def unmet_for(guest_id: int, lacks_cpu_for: tuple[int, ...], unmet: Unmet) -> str:
+    """Why an HA guest could not start on a node, from that node's report. Empty if it could."""
+    if guest_id in lacks_cpu_for:
+        return Message("The node cannot provide the VM's CPU.")
+    return next((reason for reason, guests in unmet if guest_id in guests), "")

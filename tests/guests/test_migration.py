@@ -123,3 +123,25 @@ def test_io_threads_do_not_migrate_live_to_an_old_qemu(running: bool, qemu: int,
     vm = migrant("virtio0: nas:100/a.raw,iothread=1", running)
     found = plan(vm, replace(ALPHA, qemu=(10, 0)), replace(ALPHA, name="beta", qemu=(qemu, 2)))
     assert any("IO threads" in each.cause for each in found.hindrances) == refused
+
+
+@pytest.mark.parametrize("running", [True, False])
+@pytest.mark.parametrize(
+    ("pending", "cause"),
+    [
+        ("usb0: host=1-2", "usb0 is a local device"),
+        ("hostpci0: mapping=gpu", "Mapping gpu has no entry for beta"),
+        ("net0: virtio,bridge=vmbr1", "beta has no bridge vmbr1"),
+    ],
+)
+def test_the_target_must_provide_what_pending_changes_need(pending, cause, running):
+    assert planned(f"[PENDING]\n{pending}", running).refusal.count(cause) == 1
+
+
+def test_a_pending_mapped_device_does_not_block_a_live_migration():
+    assert not planned("[PENDING]\nhostpci0: mapping=gpu", mappings={"pci/gpu"}).hindrances
+
+
+def test_only_a_running_guest_needs_a_bridge_whose_removal_is_pending():
+    text = "net0: virtio,bridge=vmbr1\n[PENDING]\ndelete: net0"
+    assert "vmbr1" in planned(text).refusal and not planned(text, running=False).hindrances

@@ -56,3 +56,14 @@ def test_a_replicated_vm_fails_over_despite_a_pending_disk(alpha):
     eventually("a replica", lambda: "'target': 'beta'" in prediction(vm), 90)
     vm.do("config", sata1="local:0.01")
     assert "'target': 'beta'" in prediction(vm)
+
+
+def test_the_migration_check_and_bulk_migration_know_what_ha_requires(alpha, tmp_path):
+    vm = protected(alpha, 105)
+    (share := tmp_path / "missing-share").mkdir()
+    alpha.post("/cluster/mapping/dir", id="share", map=[f"node=alpha,path={tmp_path}", f"node=beta,path={share}"])
+    vm.do("config", virtiofs0="share")
+    share.rmdir()
+    eventually("a blocker", lambda: "/missing-share" in str(alpha.get(f"{vm.path}/migrate", target="beta")), 30)
+    assert alpha.task_end(alpha.post("/nodes/alpha/migrateall", target="beta", vms="105")) != "OK"
+    assert vm.state() == "running"

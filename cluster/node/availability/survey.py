@@ -12,12 +12,13 @@ from cluster.availability.resources import guest_of
 from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
-from cluster.guests.changes import apply_pending
-from cluster.guests.config import GuestConfig, parse
+from cluster.guests.changes import next_start
+from cluster.guests.config import parse
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind
 from cluster.guests.migration_checks import devices_of
+from cluster.guests.requirements import unmet_for
 from cluster.guests.volume_ids import is_of_host, storage_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
@@ -54,8 +55,14 @@ def described(tree: Tree, node: str, sid: str) -> Described:
 
 def is_tied(tree: Tree, node: str, sid: str) -> bool:
     """No other node could start it, whichever are there."""
-    is_local = bool(present_disks(tree, guest_of(sid))) and not replica_times(tree, guest_of(sid))
-    return is_local or bool(described(tree, node, sid).tie)
+    its = described(tree, node, sid)
+    return bool(its.tie or (_local_volumes(tree, sid, its) and not replica_times(tree, guest_of(sid))))
+
+
+def _local_volumes(tree: Tree, sid: str, its: Described) -> list[str]:
+    """If there are any, the guest can fail over only to a replica."""
+    present = [each.volume for each in present_disks(tree, guest_of(sid))]
+    return present + [each for each in its.added_disks if storage_of(each) not in shared(tree)]
 
 
 def survey(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
@@ -83,16 +90,15 @@ def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: M
     its = described(tree, node, sid)
     places, tie, copied = _places(tree, sid, node, its, nodes)
     used = (state.cpu_cores, state.memory_host) if state else (0.0, 0)
-    unfit = {name: lack for name, each in nodes.items() if name != node and (lack := _lack(each, guest_of(sid)))}
+    guest_id = guest_of(sid)
+    unfit = {
+        name: lack
+        for name, each in nodes.items()
+        if name != node and (lack := unmet_for(guest_id, each.lacks_cpu_for, each.unmet))
+    }
     return Guest(
         node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to, unfit
     )
-
-
-def _lack(node: NodeState, guest_id: int) -> str:
-    if guest_id in node.lacks_cpu_for:
-        return Message("The node cannot provide the VM's CPU.")
-    return next((reason for reason, guests in node.unmet if guest_id in guests), "")
 
 
 def _places(
@@ -101,8 +107,7 @@ def _places(
     if its.tie:
         return (), its.tie, {}
     able, tie, copied = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
-    added = [each for each in its.added_disks if storage_of(each) not in shared(tree)]
-    if local := [each.volume for each in present_disks(tree, guest_of(sid))] or added:
+    if local := _local_volumes(tree, sid, its):
         copied = replica_times(tree, guest_of(sid))
         able = [name for name in able if name in copied]
         tie = Message("Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0], node=node)
@@ -126,10 +131,8 @@ def _places(
 @lru_cache(maxsize=8192)
 def _described(data: bytes, kind: Kind) -> Described:
     config = parse(data, kind)
-    at_start = config.copy()
-    if config.main.get("lock") != "suspended":  # resuming applies no pending changes
-        apply_pending(at_start)
-    volumes = volumes_of(GuestConfig(kind, at_start.main))
+    at_start = next_start(config)
+    volumes = volumes_of(at_start)
     before = {each.volume for each in local_disks(config, ())}
     added = tuple(each.volume for each in local_disks(at_start, ()) if each.volume not in before)
     tie = ""

@@ -155,7 +155,7 @@ class Guests(NodeService):
             guard,
             self.vlans,
         )
-        host = partial(this_host, name, hypervisor, container_host, storages, endpoint)
+        host = partial(this_host, name, hypervisor, container_host, storages, endpoint, self.watcher)
         self.migration = Migration(
             files,
             store,

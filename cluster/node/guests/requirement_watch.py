@@ -79,6 +79,5 @@ class RequirementWatch:
 @lru_cache(maxsize=8192)
 def _at_next_start(data: bytes, kind: Kind) -> tuple[GuestConfig, Collection[tuple[str, str]]]:
     """The config, and the kind and name of each of its mappings."""
-    config = parse(data, kind)
-    changes.apply_pending(config)
+    config = changes.next_start(parse(data, kind))
     return config, [(each.kind, each.mapping) for each in host_resources(config.main) if each.mapping]

@@ -24,8 +24,8 @@ class GuestWatch:
         self._publish, self._latest = publish, [Machines(()), Machines(())]
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
-        self._unsupported: tuple[int, ...] = ()
-        self._unmet: Unmet = ()
+        self.unsupported: tuple[int, ...] = ()
+        self.unmet: Unmet = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._on_event, 0)),
             MachineWatch(containers, partial(self._on_event, 1)),
@@ -41,15 +41,15 @@ class GuestWatch:
                 self._waiting,
                 vms.simulated,
                 self._addresses,
-                self._unsupported,
-                self._unmet,
+                self.unsupported,
+                self.unmet,
             )
         )
 
     def show_unsupported(self, guest_ids: tuple[int, ...]) -> None:
         """The HA VMs whose CPU this node cannot provide."""
-        if guest_ids != self._unsupported:
-            self._unsupported = guest_ids
+        if guest_ids != self.unsupported:
+            self.unsupported = guest_ids
             self.tell()
 
     def show_unmet(self, reasons: Mapping[int, str]) -> None:
@@ -57,8 +57,8 @@ class GuestWatch:
         guests = defaultdict[str, list[int]](list)
         for guest_id, reason in reasons.items():
             guests[reason].append(guest_id)
-        if (unmet := tuple((reason, tuple(ids)) for reason, ids in guests.items())) != self._unmet:
-            self._unmet = unmet
+        if (unmet := tuple((reason, tuple(ids)) for reason, ids in guests.items())) != self.unmet:
+            self.unmet = unmet
             self.tell()
 
     def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:

@@ -10,7 +10,7 @@ from cluster.errors import InvalidInput
 from cluster.formats.transport import canonical_network
 from cluster.guests.host_resources import host_resources
 from cluster.guests.migration import Migrant, Plan
-from cluster.guests.migration_checks import devices_of
+from cluster.guests.migration_checks import local_devices
 from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
@@ -57,7 +57,7 @@ class MigrationHandlers:
         chosen = next((each for _, each in plans if wanted in ("", each.target)), None)
         return {
             "running": migrant.running,
-            "devices": devices_of(migrant.config),
+            "devices": local_devices(migrant.config),
             "mappings": {each.key: each.mapping for each in host_resources(migrant.config.main) if each.mapping},
             "has_cpu": "cpu" in migrant.config.main,
             "local_disks": [

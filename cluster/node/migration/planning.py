@@ -223,6 +223,7 @@ def _batches(cpus: Iterable[RequiredCpu]) -> list[dict[str, RequiredCpu]]:
     return batches
 
 
-def _constraints(reservations: Reservations, guest_id: int, hosts: Iterable[Host]) -> Constraints:
+def _constraints(reservations: Reservations, guest_id: int, hosts: Sequence[Host]) -> Constraints:
     obstacles = {host.name: reservations.obstacle(guest_id, host.name) for host in hosts}
-    return Constraints(obstacles, reservations.companions(guest_id), reservations.opponents(guest_id))
+    unfit = {host.name: reservations.unmet_requirement(guest_id, host) for host in hosts}
+    return Constraints(obstacles, reservations.companions(guest_id), reservations.opponents(guest_id), unfit)

@@ -24,6 +24,7 @@ from cluster.netconfig import iproute
 from cluster.node.guests.disks import Volumes, foreign_data
 from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.listing import cores_and_memory
+from cluster.node.guests.watch import GuestWatch
 from cluster.node.host.memory import read_memory
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.messages import Survey
@@ -36,6 +37,7 @@ async def this_host(
     containers: ContainerHost,
     storages: StorageWatch,
     endpoint: Endpoint,
+    watcher: GuestWatch,
 ) -> Host:
     abilities, memory = await hypervisor.abilities(), read_memory()
     spaces = {
@@ -70,6 +72,8 @@ async def this_host(
         converts_disks=True,
         sets_zfs_properties=True,
         addresses=await endpoint.addresses(),
+        lacks_cpu_for=watcher.unsupported,
+        unmet=watcher.unmet,
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory
         total = abilities.host_memory or memory.total
