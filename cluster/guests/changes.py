@@ -97,11 +97,9 @@ def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda 
 
 
 def next_start(config: GuestConfig) -> GuestConfig:
-    """The settings that the guest will start with. Resuming from hibernation applies no pending changes."""
-    result = replace(config, main=dict(config.main), pending={}, snapshots={})
-    if config.pending and config.main.get("lock") != "suspended":
-        result.pending = dict(config.pending)
-        _merge_pending(result, lambda key: True)
+    """The settings that the guest will boot with. A failover boots a hibernated VM too."""
+    result = replace(config, main=dict(config.main), pending=dict(config.pending), snapshots={})
+    _merge_pending(result, lambda key: True)
     return result
 
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+from collections.abc import Mapping
 from dataclasses import dataclass
 
 from cluster.errors import InvalidInput
@@ -25,8 +26,9 @@ class Requirements:
 
 def requirements(config: GuestConfig) -> Requirements:
     """For the next start, so pending changes count, while unused disks and snapshots do not."""
-    config = changes.next_start(config)
-    volumes, bridges = [config.main.get("vmstate", ""), config.main.get("hookscript", "")], []
+    if config.main.get("lock") != "suspended":  # resuming applies no pending changes
+        config = changes.next_start(config)
+    volumes, bridges = [config.main.get("vmstate", ""), *snippets(config.main)], []
     for key, value in config.main.items():
         if is_drive(key):
             volumes.append(parse_properties(value, "file").get("file", ""))
@@ -34,11 +36,18 @@ def requirements(config: GuestConfig) -> Requirements:
             volumes.append(parse_properties(value, "volume").get("volume", ""))
         elif series_name(key) == "net":
             bridges.append(parse_properties(value).get("bridge", ""))
-    with contextlib.suppress(InvalidInput):  # the start reports it
-        volumes += cloud_init.own_documents(config.main).values()
     paths = {each for each in volumes if each.startswith("/")}
     storages = {each.partition(":")[0] for each in volumes if ":" in each and each not in paths}
     return Requirements(tuple(sorted(storages)), tuple(sorted(paths)), tuple(sorted(set(bridges) - {""})))
+
+
+def snippets(values: Mapping[str, str]) -> list[str]:
+    """The hook script and the cloud-init documents, without which a start fails."""
+    found = [values.get("hookscript", "")]
+    if cloud_init.drive_of(values):
+        with contextlib.suppress(InvalidInput):  # the start reports it
+            found += cloud_init.own_documents(values).values()
+    return list(filter(None, found))
 
 
 def unmet_for(guest_id: int, lacks_cpu_for: tuple[int, ...], unmet: Unmet) -> str:

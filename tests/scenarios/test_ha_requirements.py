@@ -1,19 +1,27 @@
 """HA considers a VM's pending changes, and does not stop a VM that it cannot relocate. The guests are simulated."""
 
+import signal
+
 import pytest
 
 from demo.machines import Machine
 from demo.visitor import eventually
+from lab import processes
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.fixture(scope="module")
-def alpha():
+def cluster():
     with demo_of("loopback", 3, hypervisor="simulated") as cluster:
         cluster.form()
-        yield cluster.first
+        yield cluster
+
+
+@pytest.fixture
+def alpha(cluster):
+    return cluster.first
 
 
 def protected(node, vmid, **settings):
@@ -67,3 +75,49 @@ def test_the_migration_check_and_bulk_migration_know_what_ha_requires(alpha, tmp
     eventually("a blocker", lambda: "/missing-share" in str(alpha.get(f"{vm.path}/migrate", target="beta")), 30)
     assert alpha.task_end(alpha.post("/nodes/alpha/migrateall", target="beta", vms="105")) != "OK"
     assert vm.state() == "running"
+
+
+@pytest.mark.parametrize(("vmid", "key", "prefix"), [(106, "hookscript", ""), (107, "cicustom", "user=")])
+def test_only_a_node_with_the_snippet_is_a_target(alpha, tmp_path, vmid, key, prefix):
+    add_storage(alpha, key, tmp_path / "snippets", nodes="alpha", content="snippets")
+    add_storage(alpha, f"nas{vmid}", tmp_path / "nas", shared=1, content="images")
+    (script := tmp_path / "snippets/snippets/own").parent.mkdir(exist_ok=True)
+    script.write_text("#!/bin/sh\n")
+    script.chmod(0o755)
+    vm = protected(alpha, vmid, ide2=f"nas{vmid}:cloudinit", **{key: f"{prefix}{key}:snippets/own"})
+    eventually("no target", lambda: "snippets/own" in prediction(vm), 30)
+    alpha.put(f"/storage/{key}", nodes="alpha,gamma")
+    eventually("gamma is the target", lambda: "'target': 'gamma'" in prediction(vm), 30)
+
+
+def add_storage(node, name, path, **options):
+    path.mkdir(exist_ok=True)
+    node.post("/storage", storage=name, type="dir", path=path, **options)
+    eventually("the storage is active", lambda: node.get(f"/nodes/{node.name}/storage/{name}/status")["active"], 40)
+
+
+def test_a_failover_does_without_isos_unused_disks_and_the_hibernation_state(cluster, alpha, tmp_path):
+    gamma = cluster["gamma"]
+    add_storage(gamma, "own", tmp_path, shared=1, nodes="gamma", content="images,iso")
+    (tmp_path / "template/iso").mkdir(parents=True, exist_ok=True)
+    (tmp_path / "template/iso/a.iso").write_bytes(bytes(2048))
+    vm, iso = Machine(gamma, 108), "own:iso/a.iso,media=cdrom"
+    vm.done(gamma.post("/nodes/gamma/qemu", vmid=108, memory=32, hotplug=0, scsi0="own:0.01", ide2=iso))
+    vm.do("config", delete="scsi0")
+    vm.do("status/start")
+    vm.do("config", sata2=iso)
+    vm.do("status/suspend", todisk=1, statestorage="own")
+    alpha.post("/cluster/ha/resources", sid="vm:108", state="stopped")
+    eventually("a target", lambda: alpha.get("/cluster/ha/what-if", off="gamma")[0]["target"], 30)
+    processes.send(gamma.pid, signal.SIGKILL)
+    eventually("confirmed", lambda: [alpha.post("/cluster/ha/nodes/gamma/is-off", confirm="gamma")], 90)
+
+    def recovery():
+        tasks = alpha.get("/cluster/tasks")
+        return next((each for each in tasks if each["id"] == "108" and each["node"] != "gamma"), None)
+
+    task = eventually("the VM is recovered", recovery, 90)
+    vm = Machine(cluster[task["node"]], 108)
+    assert vm.node.task_end(task["upid"]) == "WARNINGS: 3"
+    vm.do("status/start")
+    assert vm.state() == "running" and not {"vmstate", "lock"} & vm.config().keys() and "unused0" in vm.config()

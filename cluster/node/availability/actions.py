@@ -12,6 +12,7 @@ from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, TaskFailed
+from cluster.guests.changes import next_start
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.properties import parse_properties
@@ -96,13 +97,17 @@ class Actions:
         if not await self._is_up(sid):
             await self._disk_fence.fence(task, guest_id)
         await self._take_over(guest_id, task.log)
-        for key, value in guests.files.here(guest_id).config.main.items():
+        config = guests.files.here(guest_id).config
+        if "lock" not in config.main and (state := config.main.get("vmstate")):  # the master has removed the lock
+            await guests.files.change(guest_id, lambda now: now.main.pop("vmstate", None), task.user)
+            task.warn(f"The VM was hibernated, and will boot normally. Its saved RAM {state} is no longer used.")
+        for key, value in next_start(config).main.items():
             if is_drive(key) and is_iso(volume := parse_properties(value, "file").get("file", "")):
                 await self._eject_if_lacking(task, guest_id, key, volume)
 
     async def _eject_if_lacking(self, task: Task, guest_id: int, key: str, volume: str) -> None:
         def eject(config: GuestConfig) -> None:
-            config.main[key] = "none,media=cdrom"
+            (config.pending if key in config.pending else config.main)[key] = "none,media=cdrom"
 
         try:
             await self._guests.disks.source(volume)

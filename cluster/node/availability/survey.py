@@ -13,13 +13,13 @@ from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
 from cluster.guests.changes import next_start
-from cluster.guests.config import parse
+from cluster.guests.config import GuestConfig, parse
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.host_resources import host_resources
-from cluster.guests.keys import Kind
+from cluster.guests.keys import Kind, is_drive, is_mount
 from cluster.guests.migration_checks import devices_of
 from cluster.guests.requirements import unmet_for
-from cluster.guests.volume_ids import is_of_host, storage_of
+from cluster.guests.volume_ids import is_iso, is_of_host, storage_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
 from cluster.node.guests.bulk_actions import start_order
@@ -32,7 +32,7 @@ from cluster.replication.volumes import local_disks
 
 @dataclass(frozen=True, slots=True)
 class Described:
-    """What a guest's file says. `tie` keeps it on its node; `storages` are those of its volumes."""
+    """What a guest's file says. `tie` keeps it on its node; `storages` are those of its attached disks."""
 
     locked: bool
     order: int
@@ -132,7 +132,8 @@ def _places(
 def _described(data: bytes, kind: Kind) -> Described:
     config = parse(data, kind)
     at_start = next_start(config)
-    volumes = volumes_of(at_start)
+    attached = {key: value for key, value in at_start.main.items() if is_drive(key) or is_mount(key)}
+    volumes = [each for each in volumes_of(GuestConfig(kind, attached)) if is_of_host(each) or not is_iso(each)]
     before = {each.volume for each in local_disks(config, ())}
     added = tuple(each.volume for each in local_disks(at_start, ()) if each.volume not in before)
     tie = ""

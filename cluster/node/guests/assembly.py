@@ -130,7 +130,7 @@ class Guests(NodeService):
         self.vlans = vlans
         self.power = PowerControl(files, operations, hypervisor, disks, folder, rule, room, guard, self.vlans)
         self._requirements = RequirementWatch(
-            files, vlans, self.power.devices.resolver, container_host, is_protected, self.watcher.show_unmet
+            files, vlans, self.power.devices.resolver, container_host, volumes, is_protected, self.watcher.show_unmet
         )
         self.settings = Settings(
             files, operations, hypervisor, disks, live_copies, os.urandom, self.power.devices, self.vlans

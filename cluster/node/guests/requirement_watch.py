@@ -1,4 +1,4 @@
-"""Finds the cluster's HA guests whose networks or devices this node lacks, so that HA places them elsewhere."""
+"""Finds the cluster's HA guests whose networks, devices or snippets this node lacks, so that HA avoids it."""
 
 from __future__ import annotations
 
@@ -14,10 +14,12 @@ from cluster.guests import changes
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.host_resources import host_resources
 from cluster.guests.keys import Kind
+from cluster.guests.requirements import snippets
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, clipped
 from cluster.node.devices.resolver import Resolver
 from cluster.node.guest_networks.vlans import VlanBridges
+from cluster.node.guests.disks import Volumes
 from cluster.node.guests.files import GuestFiles, path_of
 
 EVERY_S, READY_POLL_S = 5.0, 0.2
@@ -32,6 +34,7 @@ class RequirementWatch:
     vlans: VlanBridges
     devices: Resolver
     containers: ContainerHost
+    volumes: Volumes
     has_ha: Callable[[int], bool]
     publish: Callable[[Mapping[int, str]], None]
 
@@ -54,12 +57,17 @@ class RequirementWatch:
         links = await self.vlans.links() if guests else {}
         no_lxc = (await self.containers.abilities()).problem if guests else ""
         by_mapping, found = dict[tuple[str, str], str](), {}
+        here = _Snippets(self.volumes)
         for count, (guest_id, node, kind) in enumerate(guests, 1):
             config, mapped = _at_next_start(files.read(path_of(node, kind, guest_id)) or b"", kind)
             by_mapping |= {each: await self._mapping_problem(*each) for each in mapped if each not in by_mapping}
             if no_lxc and kind is Kind.CONTAINER:
                 found[guest_id] = no_lxc
-            elif reason := self.vlans.problem(config, links) or next(filter(None, map(by_mapping.get, mapped)), ""):
+            elif reason := (
+                self.vlans.problem(config, links)
+                or next(filter(None, map(by_mapping.get, mapped)), "")
+                or await here.problem(config)
+            ):
                 found[guest_id] = clipped(reason, REASON_LENGTH_MAX)
             if not count % BATCH:
                 await asyncio.sleep(0)
@@ -74,6 +82,34 @@ class RequirementWatch:
             return ""
         problems = [await self.devices.absence(kind, entry) for entry in mapping.on(node)]
         return problems[0] if all(problems) else ""
+
+
+class _Snippets:
+    """Lists each storage once, because every VM may have snippets of its own."""
+
+    def __init__(self, volumes: Volumes) -> None:
+        self._volumes = volumes
+        self._listed: dict[str, set[str] | None] = {}  # None if the storage is unavailable
+
+    async def problem(self, config: GuestConfig) -> str:
+        for volume in snippets(config.main):
+            if not await self._exists(volume):
+                return Message("The snippet {volume} is missing.", volume=volume)
+        return ""
+
+    async def _exists(self, volume: str) -> bool:
+        storage, _, name = volume.partition(":")
+        try:
+            if storage not in self._listed:
+                self._listed[storage] = None
+                rows = await self._volumes.look(storage, "list", content="snippets")
+                self._listed[storage] = {each["name"] for each in rows}
+            if (names := self._listed[storage]) is None:
+                return False
+            # A listing omits some files that a start can open.
+            return name in names or bool(await self._volumes.look(storage, "look", name=name))
+        except QuireError:
+            return False
 
 
 @lru_cache(maxsize=8192)

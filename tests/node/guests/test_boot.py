@@ -206,7 +206,8 @@ async def test_ha_waits_for_the_storage_after_a_boot_but_not_after_a_daemon_rest
 def test_requirements_follow_pending_changes_and_leave_out_unused_disks() -> None:
     vm = parse(
         b"scsi0: nas:100/vm-100-disk-0.raw,size=1G\nide2: none,media=cdrom\nscsi1: /srv/a:b.raw\n"
-        b"unused0: old:100/vm-100-disk-1.raw\ncicustom: user=snips:snippets/a.yml\n"
+        b"unused0: old:100/vm-100-disk-1.raw\nide3: nas:100/vm-100-cloudinit.raw,media=cdrom\n"
+        b"cicustom: user=snips:snippets/a.yml\n"
         b"net0: virtio=BC:24:11:00:00:01,bridge=vmbr0\nnet1: virtio=BC:24:11:00:00:02\n"
         b"[PENDING]\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr1\n"
     )

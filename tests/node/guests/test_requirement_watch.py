@@ -26,7 +26,13 @@ async def test_a_pending_mapping_must_be_present_unless_it_is_usb(office, kind, 
     await office.store.propose([Mkdir("mapping"), Write(PATHS[kind], f"it\n\tmap {entry}\n".encode())], "root@pam")
     await office.files.hand_over(100, "beta", lambda config: config.pending.update(setting), "root@pam")
     watch = RequirementWatch(
-        office.files, SIMULATED_VLANS, office.power.devices.resolver, office.containers.host, bool, pytest.fail
+        office.files,
+        SIMULATED_VLANS,
+        office.power.devices.resolver,
+        office.containers.host,
+        office.volumes,
+        bool,
+        pytest.fail,
     )
     unmet = await watch.unmet()
     assert reason in unmet[100] if reason else unmet == {}
@@ -35,5 +41,7 @@ async def test_a_pending_mapping_must_be_present_unless_it_is_usb(office, kind, 
 async def test_a_node_without_lxc_takes_no_containers(office):
     await office.files.create(200, parse(b"hostname: web\n", Kind.CONTAINER), "root@pam")
     lxc = SimulatedContainers(float, "LXC is not installed.")
-    watch = RequirementWatch(office.files, SIMULATED_VLANS, office.power.devices.resolver, lxc, bool, pytest.fail)
+    watch = RequirementWatch(
+        office.files, SIMULATED_VLANS, office.power.devices.resolver, lxc, office.volumes, bool, pytest.fail
+    )
     assert await watch.unmet() == {200: "LXC is not installed."}

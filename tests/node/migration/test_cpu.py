@@ -86,10 +86,10 @@ async def test_a_refusal_expires_before_a_failover_could_end(hall, monkeypatch):
     assert await watch.unsupported() == ()
 
 
-async def test_a_hibernated_vm_does_not_need_its_pending_cpu(hall):
+async def test_a_hibernated_vm_needs_its_pending_cpu_because_a_failover_boots_it(hall):
     await hall.alpha.make(more="lock: suspended\n[PENDING]\ncpu: x86-64-v3", runs=False)
     hall.beta.hypervisor.cpus = WithoutAvx2()
-    assert await watch_of(hall.beta).unsupported() == ()
+    assert await watch_of(hall.beta).unsupported() == (100,)
 
 
 def watch_of(node):
