@@ -1,12 +1,9 @@
 """HA considers a VM's pending changes, and does not stop a VM that it cannot relocate. The guests are simulated."""
 
-import signal
-
 import pytest
 
 from demo.machines import Machine
 from demo.visitor import eventually
-from lab import processes
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
@@ -109,7 +106,7 @@ def test_a_failover_does_without_isos_unused_disks_and_the_hibernation_state(clu
     vm.do("status/suspend", todisk=1, statestorage="own")
     alpha.post("/cluster/ha/resources", sid="vm:108", state="stopped")
     eventually("a target", lambda: alpha.get("/cluster/ha/what-if", off="gamma")[0]["target"], 30)
-    processes.send(gamma.pid, signal.SIGKILL)
+    gamma.kill()
     eventually("confirmed", lambda: [alpha.post("/cluster/ha/nodes/gamma/is-off", confirm="gamma")], 90)
 
     def recovery():
