@@ -2,10 +2,21 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 from cluster.control.request import Request
 from cluster.secret import Secret
 
 READ_BYTES_MAX = 512 << 10  # of a file or an output stream in one response
+ControlCommand = Literal["fsfreeze-freeze", "fsfreeze-status", "fsfreeze-thaw", "fstrim", "shutdown"]
+_FILE_SYSTEMS = ("VM.GuestAgent.FileSystemMgmt", "VM.GuestAgent.Unrestricted")
+CONTROL_PRIVILEGES: dict[ControlCommand, tuple[str, ...]] = {  # any one of them
+    "fsfreeze-freeze": _FILE_SYSTEMS,
+    "fsfreeze-status": ("VM.GuestAgent.Audit", *_FILE_SYSTEMS),
+    "fsfreeze-thaw": _FILE_SYSTEMS,
+    "fstrim": _FILE_SYSTEMS,
+    "shutdown": ("VM.PowerMgmt", "VM.GuestAgent.Unrestricted"),
+}
 
 
 class AgentExec(Request[int], tag="agent.exec"):
@@ -48,4 +59,12 @@ class AgentSetPassword(Request[None], tag="agent.set-password"):
     username: str
     password: Secret
     crypted: bool = False
+    user: str = "root@pam"
+
+
+class AgentControl(Request[object], tag="agent.control"):
+    """Returns the agent's response."""
+
+    vmid: int
+    command: ControlCommand
     user: str = "root@pam"

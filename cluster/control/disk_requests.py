@@ -187,3 +187,13 @@ class CreateDirectory(Request[TaskStarted], tag="disks.create-directory"):
 class WipeDisk(Request[TaskStarted], tag="disks.wipe"):
     user: str
     disk: str
+
+
+class DestroyPool(Request[TaskStarted], tag="disks.destroy-pool"):
+    """A thin pool if there is a `volume_group`, otherwise a ZFS pool."""
+
+    user: str
+    name: str
+    volume_group: str = ""
+    cleanup_config: bool = False
+    cleanup_disks: bool = False

@@ -206,6 +206,15 @@ class VolumeRemove(Request[OptionalTask], tag="volume.remove"):
     wait_s: float = 0.0
 
 
+class VolumeCopy(Request[TaskStarted], tag="volume.copy"):
+    """`volume` and `target` are volume IDs. An empty `target_node` is this node."""
+
+    user: str
+    volume: str
+    target: str
+    target_node: str = ""
+
+
 class UploadPlace(Request[str], tag="upload.place"):
     """Returns the path of an empty file for the site to fill. `elsewhere`: the storage is another node's."""
 

@@ -33,6 +33,8 @@ from cluster.node.shell.sessions import Shells
 from cluster.node.storage.peer_images import PeerImages
 from cluster.node.updates.local import LocalUpdates
 from cluster.node.updates.messages import DescribeUpdates
+from cluster.node.volume_copies.messages import ReceiveVolume
+from cluster.node.volume_copies.target import CopyTarget
 
 
 @dataclass(frozen=True)
@@ -49,6 +51,7 @@ class PeerLineHandlers:
     shells: Shells
     updates: LocalUpdates
     evacuation: LocalEvacuation
+    copies: CopyTarget
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -80,4 +83,6 @@ class PeerLineHandlers:
             return Answer(self.updates.describe(call))
         if isinstance(call, EvacuationCall):
             return Answer(self.evacuation.respond(call))
+        if isinstance(call, ReceiveVolume):
+            return Answer(self.copies.receive(call))
         return self.replication.line_for(call) if isinstance(call, CopyCall) else self.migration.line_for(call)

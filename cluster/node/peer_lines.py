@@ -23,6 +23,7 @@ from cluster.node.network_test.messages import ProbeCall
 from cluster.node.replication.messages import CopyCall
 from cluster.node.status.messages import Announcement
 from cluster.node.updates.messages import DescribeUpdates
+from cluster.node.volume_copies.messages import ReceiveVolume
 
 ASKED_HEADER = "Quire-Asked"
 DEADLINE_S = 8.0
@@ -52,7 +53,7 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
-Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | DescribeUpdates | EvacuationCall
+Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | DescribeUpdates | EvacuationCall | ReceiveVolume
 Wanted = ConsoleWanted | ShellWanted | ImageWanted | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 

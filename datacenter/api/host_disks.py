@@ -70,6 +70,18 @@ class NewDirectory(NewThinPool, kw_only=True):
     filesystem: Literal["ext4", "xfs"] = "ext4"
 
 
+class DestroyedPool(OnePool, kw_only=True):
+    """`cleanup-config` removes the pool's storages from this node, and requires Datastore.Allocate on /storage.
+    `cleanup-disks` wipes its disks."""
+
+    cleanup_config: bool = field(default=False, name="cleanup-config")
+    cleanup_disks: bool = field(default=False, name="cleanup-disks")
+
+
+class DestroyedThinPool(DestroyedPool, kw_only=True):
+    volume_group: StorageId = field(name="volume-group")
+
+
 def _starts(request: type[Request]) -> Handler:
     ask = asks(request, LOOK_S)
 
@@ -134,6 +146,26 @@ ENDPOINTS: tuple[Endpoint, ...] = (
         _starts(requests.CreateDirectory),
         _MODIFY,
         NewDirectory,
+        str,
+        on_node=True,
+    ),
+    Endpoint(
+        "DELETE",
+        f"{_DISKS}/zfs/{{name}}",
+        "Destroy a ZFS pool that has no datasets, snapshots or files.",
+        _starts(requests.DestroyPool),
+        _MODIFY,
+        DestroyedPool,
+        str,
+        on_node=True,
+    ),
+    Endpoint(
+        "DELETE",
+        f"{_DISKS}/lvmthin/{{name}}",
+        "Destroy an LVM thin pool that has no volumes.",
+        _starts(requests.DestroyPool),
+        _MODIFY,
+        DestroyedThinPool,
         str,
         on_node=True,
     ),

@@ -9,7 +9,7 @@ from __future__ import annotations
 GUESTS = "Quire does not support this guest operation yet"
 STORAGE = "Quire does not support this storage operation yet"
 DISKS = "Quire does not support this disk operation"
-PACKAGES = "Quire does not manage repositories or changelogs: use the host's package manager"
+PACKAGES = "Quire does not change repositories or show changelogs: use the host's package manager"
 HOST = "Quire does not manage this host setting: change it directly on the host"
 CONSOLE = "Quire provides the node shell only through termproxy"
 CEPH = "Quire uses an existing Ceph cluster, and does not deploy or change it"
@@ -22,7 +22,6 @@ SUBSCRIPTION = "Quire does not require a subscription"
 REASONS: dict[str, str] = {
     "/nodes/*/qemu": GUESTS,
     "/nodes/*/lxc": GUESTS,
-    "/nodes/*/suspendall": GUESTS,
     "/nodes/*/capabilities": GUESTS,
     "/nodes/*/query-oci-repo-tags": STORAGE,
     "/nodes/*/storage": STORAGE,

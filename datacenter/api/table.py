@@ -15,8 +15,10 @@ from datacenter.api import (
     access,
     acme,
     adoption,
+    agent_control,
     alerts,
     appliances,
+    apt_repositories,
     backup_jobs,
     bridges,
     ceph,
@@ -55,6 +57,7 @@ from datacenter.api import (
     log,
     mappings,
     membership,
+    metrics_export,
     migration,
     missing_disks,
     network_rollout,
@@ -78,12 +81,14 @@ from datacenter.api import (
     storage,
     storage_scan,
     store,
+    suspend_all,
     tasks,
     updates,
     uploads,
     user_tokens,
     users,
     version,
+    volume_copies,
     volumes,
     vzdump,
     what_if,
@@ -101,10 +106,12 @@ _ANSWERING = (
     *guest_snapshots.ENDPOINTS,
     *guest_disks.ENDPOINTS,
     *guest_agent.ENDPOINTS,
+    *agent_control.ENDPOINTS,
     *guest_commands.ENDPOINTS,
     *guest_usage.ENDPOINTS,
     *containers.ENDPOINTS,
     *node_guests.ENDPOINTS,
+    *suspend_all.ENDPOINTS,
     *adoption.ENDPOINTS,
     *migration.ENDPOINTS,
     *deleted_guests.ENDPOINTS,
@@ -147,8 +154,10 @@ _ANSWERING = (
     *host.ENDPOINTS,
     *host_actions.ENDPOINTS,
     *updates.ENDPOINTS,
+    *apt_repositories.ENDPOINTS,
     *acme.ENDPOINTS,
     *history.ENDPOINTS,
+    *metrics_export.ENDPOINTS,
     *report.ENDPOINTS,
     *tasks.ENDPOINTS,
     *storage.ENDPOINTS,
@@ -157,6 +166,7 @@ _ANSWERING = (
     *ceph.ENDPOINTS,
     *pools.ENDPOINTS,
     *volumes.ENDPOINTS,
+    *volume_copies.ENDPOINTS,
     *uploads.ENDPOINTS,
     *downloads.ENDPOINTS,
     *appliances.ENDPOINTS,
@@ -185,6 +195,18 @@ class Identifier(Row):
     id: str
 
 
+class NamedSubdirectory(Name):
+    subdir: str
+
+
+class NamedMethod(Name):
+    method: str
+
+
+class NamedType(Name):
+    type: str
+
+
 # The field in which clients look for the names; it is `name` where nothing else is said.
 _FIELDS: dict[str, type[Row]] = {
     "/": Subdirectory,
@@ -196,6 +218,16 @@ _FIELDS: dict[str, type[Row]] = {
     "/cluster/sdn": Identifier,
     "/nodes/{node}/apt": Identifier,
     "/nodes/{node}/services/{service}": Subdirectory,
+    # Release 0.3.0 returned only `name` for these.
+    "/nodes/{node}/hardware": NamedType,
+    "/nodes/{node}/hardware/pci/{pciid}": NamedMethod,
+    "/nodes/{node}/lxc/{vmid}": NamedSubdirectory,
+    "/nodes/{node}/lxc/{vmid}/status": NamedSubdirectory,
+    "/nodes/{node}/qemu/{vmid}": NamedSubdirectory,
+    "/nodes/{node}/qemu/{vmid}/status": NamedSubdirectory,
+    "/nodes/{node}/scan": NamedMethod,
+    "/nodes/{node}/sdn/zones/{zone}": NamedSubdirectory,
+    "/nodes/{node}/storage/{storage}": NamedSubdirectory,
 }
 
 
@@ -210,7 +242,7 @@ def _index(path: str) -> Endpoint:
     row = _FIELDS.get(path, Name)
 
     async def index(_call: Call, _asked: Any) -> list[Row]:
-        return [row(**{row.__struct_fields__[0]: name}) for name in names_below(path)]
+        return [row(**dict.fromkeys(row.__struct_fields__, name)) for name in names_below(path)]
 
     in_path = re.findall(r"{(\w+)}", path)
     kind: Any = NoParameters

@@ -133,7 +133,7 @@ TEXT = """
 /cluster/mapping/pci GET check-node
 /cluster/mapping/usb GET check-node
 /cluster/metrics GET
-/cluster/metrics/export -GET
+/cluster/metrics/export GET history local-only node-list start-time
 /cluster/metrics/server GET
 /cluster/nextid GET vmid
 /cluster/notifications GET
@@ -306,7 +306,7 @@ TEXT = """
 /nodes/{node}/storage/{storage}/upload POST content filename checksum checksum-algorithm
 /nodes/{node}/subscription GET
 /nodes/{node}/subscription -POST
-/nodes/{node}/suspendall -POST
+/nodes/{node}/suspendall POST vms max-workers
 /nodes/{node}/syslog GET start limit since until service
 /nodes/{node}/tasks GET start limit userfilter typefilter vmid errors source since until statusfilter
 /nodes/{node}/tasks/{upid} GET

@@ -26,6 +26,7 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}"),
 }
 ROOT_ONLY = {
+    ("POST", "/nodes/{node}/storage/{storage}/content/{volume}"),
     ("POST", "/nodes/{node}/storage/{storage}/repository"),
     ("POST", "/cluster/acme/account"),
     *((method, "/cluster/acme/account/{name}") for method in ("GET", "PUT", "DELETE")),

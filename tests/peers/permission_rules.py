@@ -135,7 +135,12 @@ GUESTS = (
     Case(f"POST {VM}/status/suspend", VM_DISK & SPACE, {"todisk": "1", "statestorage": "local"}),
     *(
         Case(f"POST {NODE}/{action}", on("/", name) | on("/vms/100", name), {"vms": "100"}, quire=on("/vms/100", name))
-        for action, name in (("startall", "VM.PowerMgmt"), ("stopall", "VM.PowerMgmt"), ("migrateall", "VM.Migrate"))
+        for action, name in (
+            ("startall", "VM.PowerMgmt"),
+            ("suspendall", "VM.PowerMgmt"),
+            ("stopall", "VM.PowerMgmt"),
+            ("migrateall", "VM.Migrate"),
+        )
     ),
 )
 ACCESS = (
@@ -167,6 +172,11 @@ NODES = (
     *(
         Case(f"POST {NODE}/disks/{each}", on("/storage", "Datastore.Allocate"), {"add_storage": "1"})
         for each in ("zfs", "lvmthin", "directory")
+    ),
+    *(
+        Case(f"DELETE {NODE}/disks/{each}/{{name}}", rule, {"cleanup-config": cleanup})
+        for each in ("zfs", "lvmthin")
+        for rule, cleanup in ((ANYONE, "0"), (on("/storage", "Datastore.Allocate"), "1"))
     ),
     *(
         Case(f"GET /cluster/mapping/{each}", on(f"/mapping/{each}/item", *MAPPING), shows="item")

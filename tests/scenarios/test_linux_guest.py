@@ -232,10 +232,7 @@ def test_a_snapshot_freezes_the_guest_and_leaves_an_administrators_freeze_alone(
     machine = shell.machine
 
     def fsfreeze(action):
-        command = json.dumps({"execute": f"guest-fsfreeze-{action}"})
-        ran = machine.node.command("virsh", "qemu-agent-command", f"quire-{machine.vmid}", command, timeout_s=120)
-        assert ran.returncode == 0, ran.stderr
-        return json.loads(ran.stdout)["return"]
+        return machine.node.post(f"{machine.path}/agent/fsfreeze-{action}")["result"]
 
     shell.run("echo 0 >/proc/sys/vm/dirty_writeback_centisecs; echo only-in-the-page-cache | rev >/root/unsynced")
     machine.do("snapshot", snapname="frozen")
@@ -248,6 +245,7 @@ def test_a_snapshot_freezes_the_guest_and_leaves_an_administrators_freeze_alone(
     fsfreeze("freeze")
     machine.do("snapshot", snapname="manual")
     assert fsfreeze("thaw") > 0
+    assert machine.node.post(f"{machine.path}/agent/fstrim")["result"]["paths"]
     for name in ("frozen", "manual"):
         machine.done(machine.node.delete(f"{machine.path}/snapshot/{name}"))
 

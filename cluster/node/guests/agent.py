@@ -8,6 +8,7 @@ from typing import Any
 from cluster.errors import InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.base import Hypervisor
+from cluster.hypervisor.thaw_timer import FREEZE_S
 from cluster.node.guests.files import GuestFiles
 
 # The agent's commands, without their `guest-` prefix.
@@ -17,7 +18,8 @@ READ_ONLY_COMMANDS = frozenset({
 })  # fmt: skip
 _KEY = re.compile(r"[a-z0-9_]+(-[a-z0-9_]+)*")
 KEY_LENGTH_MAX = 64
-QUERY_S, WORK_S = 5, 25
+QUERY_S, WORK_S, SHUTDOWN_S = 5, 25, 3
+_REFUSED = "unable to execute QEMU agent command"  # libvirt's prefix for an error response
 
 
 class GuestAgent:
@@ -44,6 +46,25 @@ class GuestAgent:
             raise TaskFailed(f"VM {guest_id} is not running") from None
         except Unavailable:
             raise TaskFailed("QEMU guest agent is not running") from None
+
+    async def on_file_systems(self, guest_id: int, command: str) -> Any:
+        """Freeze, thaw or trim. The ping distinguishes a missing agent from a slow command."""
+        await self.call(guest_id, "ping")
+        try:
+            return await self._hypervisor.ask_agent(guest_id, f"guest-{command}", None, FREEZE_S)
+        except Unavailable:
+            raise TaskFailed(
+                f"The guest agent did not finish {command} within {FREEZE_S} s. It may still be running."
+            ) from None
+
+    async def shut_down(self, guest_id: int) -> None:
+        """The agent responds only on failure. libvirt reports its silence as an error, which varies by version."""
+        await self.call(guest_id, "ping")
+        try:
+            await self._hypervisor.ask_agent(guest_id, "guest-shutdown", None, SHUTDOWN_S)
+        except (NotFound, TaskFailed, Unavailable) as error:
+            if _REFUSED in error.message:
+                raise
 
     async def press(self, guest_id: int, key: str) -> None:
         """One key, or a combination joined by dashes."""

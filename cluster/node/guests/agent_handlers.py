@@ -14,6 +14,7 @@ from cluster.control import agent_requests as requests
 from cluster.errors import TaskFailed, wrong_field
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.guests.agent import GuestAgent
 
@@ -43,9 +44,21 @@ class _Written(msgspec.Struct):
     count: int
 
 
+def _may_control(rights: Rights, request: requests.AgentControl) -> None:
+    privileges = requests.CONTROL_PRIVILEGES.get(request.command, (_ANYTHING,))
+    rights.demand(request.user, f"/vms/{request.vmid}", *privileges, one_is_enough=True)
+
+
 @dataclass(frozen=True)
 class AgentHandlers:
     agent: GuestAgent
+
+    @handles(requests.AgentControl, _may_control)
+    async def control(self, request: requests.AgentControl) -> object:
+        if request.command != "shutdown":
+            return await self.agent.on_file_systems(request.vmid, request.command)
+        await self.agent.shut_down(request.vmid)
+        return {}
 
     @handles(requests.AgentExec, require.on_guest(_ANYTHING))
     async def execute(self, request: requests.AgentExec) -> int:

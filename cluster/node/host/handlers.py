@@ -6,12 +6,13 @@ import asyncio
 from dataclasses import dataclass
 
 from cluster.control import host_requests as requests
+from cluster.control.apt_requests import AptSources, ListAptSources
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.forwarding import Forwarding
 from cluster.node.guests.files import Store
-from cluster.node.host import journal, node_config, packages, services, settings
+from cluster.node.host import apt_sources, journal, node_config, packages, services, settings
 from cluster.node.host.system import System
 from cluster.node.membership import qdevice
 from cluster.node.proposals import propose
@@ -69,6 +70,11 @@ class HostHandlers:
     @handles(requests.HostVersions, require.no_user)
     async def versions(self, request: requests.HostVersions) -> list[requests.InstalledPackage]:
         return await asyncio.to_thread(packages.versions)
+
+    @handles(ListAptSources, require.active_user)
+    async def repositories(self, request: ListAptSources) -> AptSources:
+        self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Audit")
+        return await asyncio.to_thread(apt_sources.read_sources, apt_sources.DIRECTORY)
 
     @handles(requests.HostJournal, require.active_user)
     async def read_journal(self, request: requests.HostJournal) -> requests.JournalPage:

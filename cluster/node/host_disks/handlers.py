@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable, Sequence
 
 from cluster.control import disk_requests as requests
 from cluster.control.responses import TaskStarted
@@ -11,6 +12,7 @@ from cluster.host_disks import inventory, pools
 from cluster.host_disks.facts import Collector, is_installed, mount_units
 from cluster.host_disks.inventory import Facts
 from cluster.message import Message
+from cluster.model import Node
 from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
@@ -18,6 +20,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests.device_paths import device_paths
 from cluster.node.guests.files import GuestFiles
 from cluster.node.host_disks import simulated
+from cluster.node.host_disks.pool_removal import PoolRemoval
 from cluster.node.host_disks.provisioning import DiskProvisioning
 from cluster.node.options import Options
 from cluster.node.tasks.task_runner import TaskRunner
@@ -31,14 +34,29 @@ def _may_create(
         rights.demand(request.user, "/storage", "Datastore.Allocate")
 
 
+def _may_destroy(rights: Rights, request: requests.DestroyPool) -> None:
+    rights.demand(request.user, "/", "Sys.Modify")
+    if request.cleanup_config:
+        rights.demand(request.user, "/storage", "Datastore.Allocate")
+
+
 class HostDiskHandlers:
     def __init__(
-        self, options: Options, guest_files: GuestFiles, directory: Directory, tasks: TaskRunner, rights: Rights
+        self,
+        options: Options,
+        guest_files: GuestFiles,
+        directory: Directory,
+        tasks: TaskRunner,
+        rights: Rights,
+        nodes: Callable[[], Sequence[Node]],
     ) -> None:
         self._node, self._rights = options.name, rights
         self._is_real = options.engine == "corosync" and not options.simulated_hardware
         self._guest_files, self._collector = guest_files, Collector()
         self._provisioning = DiskProvisioning(options.name, self._facts, directory, tasks)
+        self._removal = PoolRemoval(
+            self._provisioning, self._collector.scanner, self._facts, guest_files, nodes, directory, tasks
+        )
 
     @handles(requests.ListDisks, require.active_user)
     async def list_disks(self, request: requests.ListDisks) -> list[requests.HostDisk]:
@@ -95,6 +113,11 @@ class HostDiskHandlers:
     async def create_directory(self, request: requests.CreateDirectory) -> TaskStarted:
         return {"upid": await self._changing().directory(request)}
 
+    @handles(requests.DestroyPool, _may_destroy)
+    async def destroy_pool(self, request: requests.DestroyPool) -> TaskStarted:
+        self._check_real()
+        return {"upid": await self._removal.start(request)}
+
     @handles(requests.WipeDisk, require.root)
     async def wipe(self, request: requests.WipeDisk) -> TaskStarted:
         return {"upid": await self._changing().wipe(request)}
@@ -110,9 +133,12 @@ class HostDiskHandlers:
         return pools.zfs_pools(await self._collector.scanner.run("zpool", "list", "-Hp", "-o", pools.ZFS_FIELDS))
 
     def _changing(self) -> DiskProvisioning:
+        self._check_real()
+        return self._provisioning
+
+    def _check_real(self) -> None:
         if not self._is_real:
             raise Conflict(Message("The disks of a demo node are simulated and cannot be changed."))
-        return self._provisioning
 
     async def _facts(self) -> Facts:
         if not self._is_real:

@@ -39,7 +39,7 @@ class DiskProvisioning:
         self, node: str, facts: Callable[[], Awaitable[Facts]], directory: Directory, tasks: TaskRunner
     ) -> None:
         self._node, self._facts, self._directory, self._tasks = node, facts, directory, tasks
-        self._turn, self._processes = asyncio.Lock(), Subprocesses(2)
+        self.turn, self._processes = asyncio.Lock(), Subprocesses(2)
 
     async def zfs_pool(self, request: requests.CreateZfsPool) -> str:
         def planned(disks: Sequence[Device]) -> list[Command]:
@@ -74,13 +74,13 @@ class DiskProvisioning:
         unit = fstab.unit_file(path)
 
         async def create(task: TaskContext, disks: Sequence[Device]) -> None:
-            await self._run(task, ("sfdisk", "--quiet", "--label", "gpt", disks[0].path), b",\n")
+            await self.run(task, ("sfdisk", "--quiet", "--label", "gpt", disks[0].path), b",\n")
             make = commands.file_system(commands.first_partition(disks[0].path), request.filesystem, identifier)
             await self._run_all(task, [("udevadm", "settle"), make, ("udevadm", "settle")])
             await asyncio.to_thread(
                 _write, unit, commands.mount_unit(request.name, path, request.filesystem, identifier)
             )
-            await self._run(task, ("systemctl", "enable", "--now", "--", unit.name))
+            await self.run(task, ("systemctl", "enable", "--now", "--", unit.name))
 
         _, disks = await self._empty([request.device], "device", "sfdisk", f"mkfs.{request.filesystem}")
         if fstab.mounts_itself(path) or path in fstab.mount_points() or await asyncio.to_thread(_has_entries, path):
@@ -92,12 +92,25 @@ class DiskProvisioning:
         (disk,) = await self._unused(await self._facts(), [request.disk], "disk")
 
         async def work(task: TaskContext) -> None:
-            async with self._turn:
+            async with self.turn:
                 (now,) = _same([disk], await self._unused(await self._facts(), [disk.path], "disk"))
-                wiping = commands.wipe(now.path, [each.path for each in now.partitions])
-                await self._run_all(task, [*wiping, ("udevadm", "settle")])
+                await self._wipe(task, now)
 
         return self._tasks.start("wipedisk", disk.name, request.user, work)
+
+    async def wipe_released(self, task: TaskContext, device: Device) -> None:
+        """Wipes a disk or partition of a destroyed pool, unless it has another user, as a shared spare does."""
+        await self.run(task, ("udevadm", "settle"))
+        facts = await self._facts()
+        present = {each.path: each for disk in facts.disks for each in (disk, *disk.partitions)}
+        (now,) = _same([device], [present.get(device.path, Device(device.name, {}))])
+        if reason := await asyncio.to_thread(_obstacle, now, facts):
+            raise TaskFailed(f"The pool was destroyed, but not all of its disks were wiped. {reason}")
+        await self._wipe(task, now)
+
+    async def _wipe(self, task: TaskContext, device: Device) -> None:
+        wiping = commands.wipe(device.path, [each.path for each in device.partitions])
+        await self._run_all(task, [*wiping, ("udevadm", "settle")])
 
     def _start(
         self,
@@ -111,7 +124,7 @@ class DiskProvisioning:
             draft.put(PATH, self._with_storage(draft.tree.read(PATH) or b"", storage))
 
         async def work(task: TaskContext) -> None:
-            async with self._turn:
+            async with self.turn:
                 _, now = await self._empty([each.path for each in disks], "device")
                 await create(task, _same(disks, now))
             if request.add_storage:
@@ -168,9 +181,9 @@ class DiskProvisioning:
 
     async def _run_all(self, task: TaskContext, planned: Sequence[Command]) -> None:
         for command in planned:
-            await self._run(task, command)
+            await self.run(task, command)
 
-    async def _run(self, task: TaskContext, command: Command, given: bytes = b"") -> None:
+    async def run(self, task: TaskContext, command: Command, given: bytes = b"") -> None:
         task.log(f"# {' '.join(command)}")
         await self._output(command, COMMAND_S, given)
 

@@ -45,6 +45,7 @@ from cluster.node.guests.agent_handlers import AgentHandlers
 from cluster.node.guests.config_handlers import ConfigHandlers
 from cluster.node.guests.console_handlers import ConsoleHandlers
 from cluster.node.guests.disk_handlers import DiskHandlers, SnapshotHandlers
+from cluster.node.guests.hibernation_handlers import BulkHibernation
 from cluster.node.guests.inspection_handlers import InspectionHandlers
 from cluster.node.guests.inventory import Inventory
 from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
@@ -88,6 +89,8 @@ from cluster.node.store.handlers import StoreHandlers
 from cluster.node.store.history_handlers import HistoryHandlers
 from cluster.node.tasks.handlers import TaskHandlers
 from cluster.node.updates.handlers import UpdateHandlers
+from cluster.node.volume_copies.handlers import VolumeCopyHandlers
+from cluster.node.volume_copies.target import CopyTarget
 from cluster.node.what_if.handlers import WhatIfHandlers
 from cluster.node.wiring.services import Services
 
@@ -110,6 +113,7 @@ def _status(node: Services) -> list[object]:
         ),
         TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
         MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
+        node.metrics_export,
         PeerHandlers(node.forwarding, node.keys, store, node.timeline),
     ]
 
@@ -257,9 +261,10 @@ def _storage(node: Services) -> list[object]:
     return [
         StorageHandlers(storages, node.publisher, directory, rights),
         ScanHandlers(node.options, storages, volumes, directory.read),
-        HostDiskHandlers(node.options, guest_files, directory, tasks, rights),
+        HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes),
         PoolHandlers(directory, node.local_store, storages, rights),
         VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),
+        VolumeCopyHandlers(node.guests, node.forwarding.others),
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
         DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
         BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
@@ -307,6 +312,7 @@ def _guests(node: Services) -> list[object]:
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
         PowerHandlers(files, guests.power, containers.power, guests.together, guests.boot, guests.agent, guests.strays),
+        BulkHibernation(files, guests.power, node.ha_files.manages, node.tasks, rights),
         DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
         ContainerHandlers(files, containers.host, containers.provisioning, catalog),
@@ -331,5 +337,6 @@ def _guests(node: Services) -> list[object]:
             shells=node.shells,
             updates=node.updates.local,
             evacuation=_evacuation(node).local,
+            copies=CopyTarget(guests.disks, migration.transfers),
         ),
     ]

@@ -52,6 +52,7 @@ from cluster.node.membership.renaming import Renaming, lasting
 from cluster.node.membership.witness import Witness
 from cluster.node.membership.workflows import Workflows
 from cluster.node.metrics.archive import NodeArchive
+from cluster.node.metrics.export_handlers import MetricsExport
 from cluster.node.metrics.sampling import Sampling
 from cluster.node.metrics.trends import TrendBoard
 from cluster.node.migration.addresses import Endpoint
@@ -146,6 +147,7 @@ class Services:
             self.availability,
             self.health,
             self.sampling,
+            self.metrics_export,
             self.alerting,
             self.heartbeat,
             self.links,
@@ -442,6 +444,8 @@ class Services:
             lambda: self.timeline.recorder.newest,
             self.environment.sampler(self.guests.watcher.states),
         )
+        self.metrics_export = MetricsExport(self.publisher.current, self.guests.files)
+        self.board.sampled.connect(self.metrics_export.on_sample)
         self.host_notes = HostNotes(
             options.name,
             options.address,

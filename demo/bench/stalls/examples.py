@@ -68,6 +68,9 @@ _GIVEN = {
     "/template |/migrate |/move_|/unlink": "vmid=102",
     "/lxc.*(/template |/migrate |/move_)": "vmid=202",
     "/move_": "storage=old",
+    "POST .*/agent ": "command=ping",
+    "POST .*/content/{volume} ": "volume=local:100/vm-100-disk-9.raw target=100/vm-100-copy.raw target_node=alpha",
+    "/metrics/export": "node-list=alpha",
     "/sendkey": "key=ctrl-alt-f1",
     "/deleted-guests": "vmid=103",
     "POST .*/firewall/(rules|groups/{group}) ": "type=in action=ACCEPT",
@@ -209,7 +212,7 @@ SETUP = (
 
 # These wait for a person or for a peer's daemon, so they are canceled once they have begun.
 WAITING = re.compile(r"proxy$|POST .*/(bridges|apt/.*|access/ticket)$|/cluster/(config/|sdn$|network-rollout$)|/time$")
-_RUNNING = "(status/(stop|shutdown|reboot|reset|suspend|resume)|agent/|sendkey|[a-z]+proxy|interfaces)"
+_RUNNING = "(status/(stop|shutdown|reboot|reset|suspend|resume)|agent[/ ]|sendkey|[a-z]+proxy|interfaces)"
 BEFORE = {
     f"/qemu/.*/{_RUNNING}": [f"POST {_VM}/status/start"],
     f"/lxc/.*/{_RUNNING}": [f"POST {_CT}/status/start"],

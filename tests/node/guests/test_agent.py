@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.errors import InvalidInput, TaskFailed
+from cluster.errors import InvalidInput, TaskFailed, Unavailable
 from tests.node.guests.office import Office
 
 
@@ -41,3 +41,21 @@ async def test_keys_are_pressed_and_nothing_else_is_typed_into_the_monitor(offic
     assert office.hypervisor.told(100) == [("human-monitor-command", {"command-line": "sendkey ctrl-alt-delete"})]
     with pytest.raises(InvalidInput):
         await office.agent.press(100, "ret\nquit")
+
+
+async def test_a_shutdown_fails_only_if_the_agent_refuses_it(listening: Office, monkeypatch) -> None:
+    errors = [
+        Unavailable("QEMU guest agent is not running"),
+        TaskFailed("guest agent command timed out: Guest agent disappeared while executing command"),
+        TaskFailed("internal error: unable to execute QEMU agent command 'guest-shutdown': Command has been disabled"),
+    ]
+
+    async def respond(guest_id, command, *_):
+        if command == "guest-shutdown":
+            raise errors.pop(0)
+
+    monkeypatch.setattr(listening.hypervisor, "ask_agent", respond)
+    await listening.agent.shut_down(100)
+    await listening.agent.shut_down(100)
+    with pytest.raises(TaskFailed, match="disabled"):
+        await listening.agent.shut_down(100)

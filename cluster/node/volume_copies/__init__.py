@@ -1,0 +1,1 @@
+"""Copies of single disk images, which need not belong to an existing guest."""

@@ -1,0 +1,1 @@
+"""API calls that a real daemon answers."""
