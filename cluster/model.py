@@ -148,6 +148,8 @@ class MachineState:
     net_in: int = 0
     net_out: int = 0
     root_used: int = 0
+    swap: int = 0
+    pid: int = 0
 
 
 def runs(machines: tuple[MachineState, ...]) -> list[tuple[int, str]]:

@@ -31,6 +31,8 @@ class GuestStatus(TypedDict, total=False):
     cpu: float
     maxmem: int
     maxswap: int
+    swap: int
+    pid: int
     maxdisk: int
     disk: int
     mem: int

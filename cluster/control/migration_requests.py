@@ -17,6 +17,7 @@ class LocalDisk(TypedDict):
     volid: str
     size: int
     cdrom: int
+    is_unused: int
 
 
 class TargetNode(TypedDict):

@@ -9,7 +9,6 @@ from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 
 MIB = 1 << 20
-TARGET_USE = 0.8  # of the host's memory
 TOLERANCE = 0.01  # of the host's memory: within it, the host counts as on target
 DEFAULT_SHARES = 1000
 # In one round a VM changes by at most this part of its memory, which gives the guest time to swap or drop caches.
@@ -39,9 +38,11 @@ def balloon_of(guest_id: int, values: Mapping[str, str], size: int, maximum: int
     )
 
 
-def next_sizes(balloons: Sequence[Balloon], host_total: int, host_available: int) -> dict[int, int]:
+def next_sizes(
+    balloons: Sequence[Balloon], host_total: int, host_available: int, target_use: float = 0.8
+) -> dict[int, int]:
     """The new size of each VM that should change in this round."""
-    spare = host_available - round(host_total * (1 - TARGET_USE))
+    spare = host_available - round(host_total * (1 - target_use))
     if abs(spare) <= host_total * TOLERANCE:
         spare = 0
     automatic = [each for each in balloons if each.shares]

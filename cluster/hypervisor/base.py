@@ -56,6 +56,8 @@ class Usage:
     root_used: int = 0  # of a container's root file system
     balloon_size: int = 0  # the memory that the balloon leaves to the guest; 0: unknown
     balloon_max: int = 0
+    swap: int = 0  # of a container
+    pid: int = 0  # of QEMU or of the container's init; 0: unknown
 
 
 @dataclass(frozen=True, slots=True)

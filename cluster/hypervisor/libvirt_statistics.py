@@ -11,6 +11,7 @@ from cluster.hypervisor.libvirt_connection import (
     checked,
     typed_values,
 )
+from cluster.hypervisor.migrating_qemu import STATE_FOLDER
 
 
 def run_of(state: int, reason: int) -> Run:
@@ -26,19 +27,28 @@ def usage(libvirt: Connection, lib: c.Libvirt, connection: Any) -> list[Usage]:
         for index in range(count):
             record = records[0][index]
             if (guest_id := libvirt.guest_of(lib, record.dom)) is not None:
-                found.append(_usage_of(guest_id, typed_values(lib, record.params, record.nparams)))
+                pid = _pid(lib.ffi.string(lib.main.virDomainGetName(record.dom)).decode())
+                found.append(_usage_of(guest_id, pid, typed_values(lib, record.params, record.nparams)))
         return found
     finally:
         lib.main.virDomainStatsRecordListFree(records[0])
 
 
-def _usage_of(guest_id: int, values: dict[str, Any]) -> Usage:
+def _pid(name: str) -> int:
+    try:
+        return int((STATE_FOLDER / f"{name}.pid").read_bytes())
+    except (OSError, ValueError):  # QEMU is starting or has just ended
+        return 0
+
+
+def _usage_of(guest_id: int, pid: int, values: dict[str, Any]) -> Usage:
     def total(group: str, key: str) -> int:
         return sum(values.get(f"{group}.{number}.{key}", 0) for number in range(values.get(f"{group}.count", 0)))
 
     available, unused = values.get("balloon.available", 0), values.get("balloon.usable", 0)
     return Usage(
         guest_id=guest_id,
+        pid=pid,
         run=run_of(values.get("state.state", 1), values.get("state.reason", 0)),
         cpu_ns=values.get("cpu.time", 0),
         memory_host=values.get("balloon.rss", 0) * 1024,

@@ -174,7 +174,7 @@ def _interface(found: Interface) -> dict[str, Any]:
         "hardware-address": hardware,
         **{each["family"]: f"{each['local']}/{each['prefixlen']}" for each in reversed(addresses)},
         "ip-addresses": [
-            {"ip-address": each["local"], "ip-address-type": each["family"], "prefix": each["prefixlen"]}
+            {"ip-address": each["local"], "ip-address-type": each["family"], "prefix": str(each["prefixlen"])}
             for each in addresses
         ],
     }
@@ -197,7 +197,7 @@ ENDPOINTS = (
     *(_of_one(method, below) for method, paths in _SAME.items() for below in paths.split()),
     _of_one("PUT", "/config", parameters=with_keys("ChangedContainer", guest_settings.Change, CONTAINER_KEYS)),
     _of_one("GET", "/status/current", handler=current),
-    _of_one("POST", "/status/start", parameters=ContainerStart),
+    _of_one("POST", "/status/start", handler=guests.start, parameters=ContainerStart),
     _of_one("POST", "/clone", handler=clone, parameters=ContainerClone),
     _of_one("POST", "/template", handler=template, parameters=OfGuest, returns=None),
     _of_one("DELETE", "", handler=destroy, parameters=ContainerDestruction),

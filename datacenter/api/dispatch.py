@@ -20,6 +20,7 @@ from datacenter.access.middleware import CSRF_HEADER, is_from_our_page
 from datacenter.api import attachments, envelope, forward, not_implemented, parameters, uploads
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
+from datacenter.api.error_status import status_for
 from datacenter.api.permission import PUBLIC, require
 from datacenter.api.table import ENDPOINTS
 from datacenter.web.uploads import UPLOAD
@@ -95,7 +96,7 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         if endpoint.method != "GET" and endpoint.path.startswith(WHO_MAY) and endpoint.permission != PUBLIC:
             tickets.forget_all()  # who has just given a right or a token uses it with the next call
     except QuireError as error:
-        return envelope.failure(form, error, messages=messages)
+        return envelope.failure(form, error, messages=messages, status=await status_for(call, endpoint, error))
     except parameters.WrongBody as error:
         return envelope.refusal(form, error.status, error.reason)
     except asyncio.CancelledError:

@@ -40,8 +40,7 @@ FORMATS = ("json", "extjs")
 # Clients tell a stand-alone node from a failure by these words.
 NOT_IN_CLUSTER = "node is not in a cluster"
 
-# The first class an error is an instance of. What is not listed is a plain failure, 500: clients know no 409, but those
-# of the paths that are our own.
+# The first matching class counts, and the default is 500. `error_status.py` adapts these for Proxmox VE's clients.
 STATUS: tuple[tuple[type[QuireError], int], ...] = (
     (InvalidInput, 400),
     (Unauthenticated, 401),
@@ -73,14 +72,14 @@ def success(
     return _answer(codec.pack(body) if messages else body, 200, "OK", secret)
 
 
-def failure(form: str, error: QuireError, *, messages: bool = False) -> HttpResponse:
-    message = error.message
+def failure(form: str, error: QuireError, *, messages: bool = False, status: int | None = None) -> HttpResponse:
+    message, status = error.message, status or status_of(error)
     if messages:
         body = {"data": None, "message": message, "errors": error.fields}
-        return _answer(codec.pack(body), status_of(error), message)
+        return _answer(codec.pack(body), status, message)
     if isinstance(error, NotInCluster) and NOT_IN_CLUSTER not in message.lower():
         message = f"{NOT_IN_CLUSTER}: {message}"
-    return refusal(form, status_of(error), message, error.fields)
+    return refusal(form, status, message, error.fields)
 
 
 def refusal(form: str, status: int, message: str, fields: dict[str, str] | None = None) -> HttpResponse:

@@ -36,7 +36,7 @@ def status_figures(node: NodeState) -> dict[str, Any]:
     """Numbers for a node's own status page. Load averages are texts there, as clients expect."""
     values = node.sample.values if node.sample else {}
     found: dict[str, Any] = {"uptime": int(values.get("uptime", 0)), "idle": 0}
-    found |= {name: values[name] for name in ("cpu", "wait") if name in values}
+    found |= {name: values.get(name, 0) for name in ("cpu", "wait")}  # clients require these before the second sample
     if all(name in values for name in LOADS):
         found["loadavg"] = [f"{values[name]:.2f}" for name in LOADS]
     for group, fields in GROUPS.items():

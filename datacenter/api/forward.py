@@ -42,7 +42,7 @@ async def to_node(request: HttpRequest, form: str, endpoint: Endpoint, in_path: 
             http_method=endpoint.method,
             target=_target(request, form, endpoint, in_path),
             credentials=credentials(request),
-            content_type=request.content_type or "",
+            content_type=(request.content_type or "") if body else "",
             body=body,
         ),
         timeout_s=TIMEOUT_S,

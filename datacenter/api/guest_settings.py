@@ -79,6 +79,12 @@ class Change(OfGuest, kw_only=True):
     background_delay: Count | None = None
 
 
+class MachineChange(Change, kw_only=True):
+    """An OVA is read in place, so `import-working-storage` is unused."""
+
+    working_storage: StorageId | None = msgspec.field(default=None, name="import-working-storage")
+
+
 class MachineCreation(Creation, kw_only=True):
     """With `archive` it is restored from that backup. An OVA is read in place, so `import-working-storage` is unused.
     An import with `live-restore` starts once its disks are copied."""
@@ -89,7 +95,7 @@ class MachineCreation(Creation, kw_only=True):
 
 
 NewGuest = with_keys("NewGuest", MachineCreation, KEYS)
-ChangedGuest = with_keys("ChangedGuest", Change, KEYS)
+ChangedGuest = with_keys("ChangedGuest", MachineChange, KEYS)
 
 
 class ConfigParameters(OfGuest, kw_only=True):
@@ -189,6 +195,8 @@ def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[di
 async def change(call: Call, params: Any) -> None:
     """`delete=lock` alone takes away a lock that no task holds any more."""
     if listed(params.delete or "") == ["lock"]:
+        if given(params) or params.revert:
+            raise InvalidInput(HEADLINE, fields={"delete": "the lock must be removed in a separate call"})
         await gateway.call(requests.UnlockGuest(params.vmid, user=call.user))
         return
     await gateway.call(_change_request(call, params, background=False), timeout_s=TASK_TIMEOUT_S)
@@ -218,6 +226,8 @@ async def clone(call: Call, params: CloneParameters) -> str:
 
 
 async def template(call: Call, params: TemplateParameters) -> str | None:
+    if params.disk:
+        raise InvalidInput(HEADLINE, fields={"disk": "is not supported: all disks are converted"})
     started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user))
     return started["upid"] if started else None
 

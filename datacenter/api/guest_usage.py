@@ -12,6 +12,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
 from datacenter.api.guests import AUDIT, GUEST, OfGuest
+from datacenter.api.history import with_integers
 
 FIGURES = ("cpu", "maxcpu", "mem", "maxmem", "memhost", "netin", "netout", "diskread", "diskwrite")
 
@@ -28,7 +29,8 @@ MachinePoint: Any = msgspec.defstruct(
 
 
 async def rrddata(call: Call, params: UsageParameters) -> list[dict[str, float]]:
-    return await gateway.call(GuestUsage(params.vmid, params.timeframe, params.cf == "MAX", user=call.user))
+    points = await gateway.call(GuestUsage(params.vmid, params.timeframe, params.cf == "MAX", user=call.user))
+    return list(map(with_integers, points))
 
 
 ENDPOINTS = (

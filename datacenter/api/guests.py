@@ -11,7 +11,7 @@ from cluster.control import guest_requests as requests
 from cluster.control.container_requests import GuestKind
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
-from cluster.errors import NotFound
+from cluster.errors import NotFound, wrong_field
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
@@ -98,7 +98,13 @@ def listed_row(row: requests.GuestStatus) -> dict[str, Any]:
     return {key: value for key, value in row.items() if key not in dropped and value is not None}
 
 
-async def start(call: Call, params: StartParameters) -> str:
+async def start_vm(call: Call, params: StartParameters) -> str:
+    if params.machine or params.force_cpu:
+        raise wrong_field("machine" if params.machine else "force-cpu", "is not supported: change the VM's config")
+    return await start(call, params)
+
+
+async def start(call: Call, params: Timed) -> str:
     return await begun(requests.StartGuest(params.vmid, params.timeout, user=call.user))
 
 
@@ -159,7 +165,7 @@ def post(path: str, summary: str, handler: Any, permission: Permission, paramete
 ENDPOINTS = (
     Endpoint("GET", PATH, "List the VMs on a node.", machines, SIGNED_IN, ListParameters, list[GuestRow]),
     Endpoint("GET", f"{GUEST}/status/current", "Get the current status of a VM.", current, AUDIT, OfGuest, GuestRow),
-    post("/status/start", "Start a VM.", start, POWER, StartParameters),
+    post("/status/start", "Start a VM.", start_vm, POWER, StartParameters),
     post("/status/stop", "Stop a VM immediately, without a graceful shutdown.", stop, POWER, StopParameters),
     post("/status/shutdown", "Shut down a VM gracefully.", shutdown, POWER, ShutdownParameters),
     post("/status/reboot", "Reboot a VM and apply its pending changes.", reboot, POWER, Timed),

@@ -43,8 +43,14 @@ Point: Any = msgspec.defstruct(
 async def rrddata(_call: Call, asked: HistoryParameters) -> list[dict[str, Any]]:
     rows = await gateway.call(NodeHistory(asked.node, asked.timeframe, asked.cf == "MAX"))
     return [
-        {"time": row["time"]} | {name: row[metric] for name, metric in METRICS.items() if metric in row} for row in rows
+        {"time": row["time"]} | with_integers({name: row[metric] for name, metric in METRICS.items() if metric in row})
+        for row in rows
     ]
+
+
+def with_integers(point: dict[str, float]) -> dict[str, float]:
+    """Typed clients decode counts and capacities as integers, and reject `16.0`."""
+    return {name: round(value) if name.startswith("max") or value % 1 == 0 else value for name, value in point.items()}
 
 
 ENDPOINTS = (

@@ -12,6 +12,7 @@ from cluster.control.host_requests import Certificate, Clock, InstalledPackage, 
 from cluster.control.store_requests import StoreRead
 from cluster.control.task_requests import LogLine
 from cluster.errors import InvalidInput, NotFound
+from cluster.formats.bounds import is_whole
 from cluster.formats.key_values import read_key_values
 from cluster.secret import Secret
 from datacenter import gateway
@@ -145,7 +146,12 @@ async def config(call: Call, asked: ConfigParameters) -> dict[str, Any]:
     kept = read_key_values(read["data"])
     described = {"description": kept.description} if kept.description else {}
     chosen = {name: value for name, value in {**kept.values, **described}.items() if asked.property in (None, name)}
-    return {**chosen, "digest": read["digest"]}
+    numbers = {
+        name: int(chosen[name])
+        for name in ("ballooning-target", "startall-onboot-delay")
+        if is_whole(chosen.get(name, ""))
+    }
+    return {**chosen, **numbers, "digest": read["digest"]}
 
 
 def _on_node(

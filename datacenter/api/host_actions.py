@@ -14,6 +14,7 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.guest_consoles import Port, Terminal, no_socket
 from datacenter.api.nodes import NodeParameters
+from datacenter.api.parameter_tables import texts
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import perm
 from datacenter.api.types import FileDigest, Filter, OptionText, Text, WordList
@@ -41,6 +42,8 @@ class DnsParameters(NodeParameters, kw_only=True):
 class NodeConfigParameters(NodeParameters, kw_only=True):
     description: OptionText | None = None
     wakeonlan: Text | None = None
+    ballooning_target: int | None = msgspec.field(default=None, name="ballooning-target")
+    boot_delay_s: int | None = msgspec.field(default=None, name="startall-onboot-delay")
     acme: Text | None = None
     acmedomain0: Text | None = None
     acmedomain1: Text | None = None
@@ -62,8 +65,7 @@ class ShellSocketParameters(NodeParameters, kw_only=True):
 
 
 async def set_config(call: Call, params: NodeConfigParameters) -> None:
-    given = msgspec.structs.asdict(params).items()
-    values = {key: value for key, value in given if value is not None and key not in ("node", "delete", "digest")}
+    values = {key: value for key, value in texts(params).items() if key not in ("node", "delete", "digest")}
     deleted = dict.fromkeys(listed(params.delete), "")
     if values.keys() & deleted:
         raise wrong_field("delete", "names a setting that is also being set")

@@ -47,7 +47,7 @@ class Processor(Row):
     sockets: int
     cores: int
     user_hz: int
-    hvm: Flag
+    hvm: str
 
 
 class BootInfo(Row):
@@ -134,7 +134,9 @@ async def status(_call: Call, asked: NodeParameters) -> dict[str, Any]:
     known = await gateway.call(Version())
     row = status_figures(await node_state(asked.node)) | {"ksm": {"shared": 0}}
     row["pveversion"] = f"pve-manager/{known['version']}/{known['repoid']}"
-    return row | await gateway.call(NodeFacts())
+    row |= await gateway.call(NodeFacts())
+    row["cpuinfo"] |= {"hvm": "1" if row["cpuinfo"]["hvm"] else ""}
+    return row
 
 
 ENDPOINTS = (

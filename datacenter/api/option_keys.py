@@ -199,6 +199,7 @@ OPTIONS = {
     "migration_unsecure": Option(_("0 or 1"), FLAG),
     "onboot-quorum-wait": Option(_("a number of seconds, or forever"), _fits(r"[0-9]{1,6}|(?i:forever)")),
     "partition-healing": Option(_("0 or 1"), FLAG),
+    "detailed-status-codes": Option(_("0 or 1"), FLAG),
     "setup-checklist": Option(_("0 or 1"), FLAG),
 }
 FOR_EVERYBODY = ("console", "tag-style")

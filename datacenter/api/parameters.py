@@ -106,11 +106,12 @@ def _body(request: HttpRequest) -> Given:
             raise WrongBody(501, f"a {request.method} request takes no body")
         return {}
     content_type = request.content_type or FORM
+    if not (body := body_of(request)):
+        return {}
     if content_type not in (FORM, JSON):
         raise WrongBody(506, "the body must be a form or JSON")
-    body = body_of(request)
     if content_type == JSON:
-        return _json_object(body) if body else {}
+        return _json_object(body)
     try:
         return _pairs(body.decode("ascii"))
     except UnicodeDecodeError:
@@ -130,7 +131,17 @@ def _json_object(body: bytes) -> Given:
         decoded = msgspec.json.decode(body, type=dict[str, Any])
     except (msgspec.MsgspecError, RecursionError, UnicodeDecodeError):
         raise InvalidInput(HEADLINE, fields={"_root": "the body is not a JSON object"}) from None
-    return decoded
+    return {
+        name: list(map(_in_form, value)) if isinstance(value, list) else _in_form(value)
+        for name, value in decoded.items()
+    }
+
+
+def _in_form(value: Any) -> Any:
+    """A JSON number or boolean means the same as its digits in a form, whatever the parameter's type."""
+    if isinstance(value, float) and not value.is_integer():
+        return str(value)
+    return str(int(value)) if isinstance(value, int | float) else value
 
 
 def _pairs(text: str) -> Given:

@@ -33,7 +33,7 @@ class NewRole(OneRole, kw_only=True):
 
 
 class ChangedRole(OneRole, kw_only=True):
-    privs: NameList
+    privs: NameList = ""
     append: bool = False
 
 

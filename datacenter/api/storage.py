@@ -177,7 +177,9 @@ async def status(call: Call, asked: OneNodeStorage) -> StorageStatus:
     for each in await _states(call, asked.node):
         if each["here"] and each["storage"] == asked.storage:
             return StorageStatus(**_figures(each))
-    raise NotFound(f"storage '{asked.storage}' does not exist on node '{asked.node}'")
+    raise NotFound(
+        f"storage '{asked.storage}' does not exist on node '{asked.node}'", fields={"storage": "No such storage."}
+    )
 
 
 async def resource_storages(call: Call) -> list[ResourceStorage]:

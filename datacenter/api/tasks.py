@@ -21,7 +21,7 @@ from datacenter.api.endpoint import Endpoint, Listed, NoParameters, Parameters, 
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, Privileged, Within, perm, permitted, require
-from datacenter.api.types import Count, Filter, Flag, NodeName, Time, Upid, Words
+from datacenter.api.types import Count, Filter, NodeName, Time, Upid, Words
 
 KEPT_MAX = 500  # finished tasks a node remembers
 OUTCOMES = ("ok", "warning", "error", "unknown")
@@ -64,7 +64,7 @@ class TaskRow(Row):
 
 
 class ClusterTask(TaskRow, kw_only=True):
-    saved: Flag
+    saved: str
 
 
 class NodeTask(TaskRow, kw_only=True):
@@ -188,8 +188,8 @@ def _node_row(task: TaskState) -> dict[str, Any]:
 def _cluster_row(task: TaskState) -> dict[str, Any]:
     """Here a pid says that the task runs."""
     if task.end_time_s is None:
-        return _common(task) | {"pid": task.pid, "saved": 0}
-    return _common(task) | {"endtime": task.end_time_s, "status": task.status, "saved": 1}
+        return _common(task) | {"pid": task.pid, "saved": "0"}
+    return _common(task) | {"endtime": task.end_time_s, "status": task.status, "saved": "1"}
 
 
 MAY_READ = Within("The caller started the task, or has Sys.Audit on /nodes/{node}.")

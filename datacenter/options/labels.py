@@ -140,6 +140,11 @@ APPLIED: dict[str, Input | Structured] = {
         _("Guests that cannot run on another node then start without quorum. Enter forever to disable that."),
         _("Enter a number of seconds, or forever."),
     ),
+    "detailed-status-codes": Input(
+        _("Detailed API status codes"),
+        _("No"),
+        _("Returns 404 and 409, as Quire 0.3 did. Some Proxmox VE clients take these for success."),
+    ),
     "partition-healing": Input(
         _("Heal partial partitions"),
         _("Yes"),

@@ -82,7 +82,7 @@ def test_t68_other_methods_are_refused_on_the_wire(method: str, status: int, ser
 def test_the_reason_phrase_and_type_are_on_the_wire(server: Served) -> None:
     headers = {"Cookie": "PVEAuthCookie=" + quote(TICKET, safe="")}
     response, body = server.request("GET", "/api2/json/nodes/gamma/status", headers=headers)
-    assert (response.status, response.reason) == (404, "there is no node 'gamma' here")
+    assert (response.status, response.reason) == (500, "there is no node 'gamma' here")
     assert response.getheader("Content-Type") == "application/json;charset=UTF-8"
     assert response.getheader("Server") == "pve-api-daemon/3.0"
     assert response.getheader("X-Quire-Reason") is None

@@ -131,4 +131,4 @@ async def test_the_next_id_keeps_to_the_bounds_that_are_set(api: Api, kept: Fake
     kept.guests = [200]
     assert data(await api.get("/cluster/nextid")) == "201"
     kept.guests = [200, 201, 202]
-    assert (await api.get("/cluster/nextid")).status_code == 404
+    assert (await api.get("/cluster/nextid")).status_code == 500

@@ -52,7 +52,7 @@ async def test_a_body_that_is_no_json_object_is_refused(content: bytes, api: Api
     assert list(body(response)["errors"]) == ["_root"]
 
 
-@pytest.mark.parametrize("value", ["[]", "{}", "1", "true", "1e400", '["demo"]'])
+@pytest.mark.parametrize("value", ["[]", "{}", "1e400", '["demo"]'])
 async def test_a_value_of_the_wrong_type_names_its_field(value: str, api: Api, node: FakeNode) -> None:
     response = await send(api, f'{{"clustername": {value}}}', "application/json")
     assert response.status_code == 400
@@ -63,6 +63,11 @@ async def test_a_value_of_the_wrong_type_names_its_field(value: str, api: Api, n
 @pytest.mark.parametrize("kind", ["multipart/form-data; boundary=x", "text/plain", "application/xml", "text/json"])
 async def test_other_kinds_of_body_are_506(kind: str, api: Api) -> None:
     assert (await send(api, "clustername=demo", kind)).status_code == 506
+
+
+async def test_the_content_type_of_an_empty_body_is_ignored(api: Api) -> None:
+    headers = api.headers | {"Content-Type": "application/octet-stream"}
+    data(await api.client.generic("POST", "/api2/json/cluster/config?clustername=demo", headers=headers))
 
 
 async def test_a_charset_beside_the_kind_is_fine(api: Api) -> None:
@@ -98,7 +103,7 @@ def test_every_list_may_be_sent_as_its_items(described: tuple[str, str, str]) ->
     wanted = LISTS[described]
     items = ["/dev/sdb", "/dev/sdc"] if described[2] == "devices" else ["first", "second"]
     assert parameters.converted(items, wanted) == parameters.converted(",".join(items), wanted)
-    for wrong in (["first", {"a": 1}], [True], [None], [["first"]]):
+    for wrong in (["first", {"a": 1}], [None], [["first"]]):
         with pytest.raises(ValueError):
             parameters.converted(wrong, wanted)
 

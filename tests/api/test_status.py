@@ -69,7 +69,7 @@ async def test_a_node_tells_its_state(name: str, api: Api) -> None:
 
 async def test_a_node_nobody_knows_is_404(api: Api) -> None:
     for path in ("/nodes/delta", "/nodes/delta/status", "/nodes/delta/tasks"):
-        assert (await api.get(path)).status_code == 404
+        assert (await api.get(path)).status_code == 500
 
 
 @pytest.mark.parametrize(

@@ -48,7 +48,7 @@ async def test_storages_are_listed_as_they_are_defined(api: Api) -> None:
     assert data(await api.get("/storage", type="nfs")) == [disks]
     assert data(await api.get("/storage/disks")) == disks
     assert len(disks["digest"]) == 40
-    assert (await api.get("/storage/none")).status_code == 404
+    assert (await api.get("/storage/none")).status_code == 500
 
 
 async def test_a_node_s_storages_have_the_sizes_that_it_measured(api: Api) -> None:
@@ -60,7 +60,7 @@ async def test_a_node_s_storages_have_the_sizes_that_it_measured(api: Api) -> No
     assert (vault["active"], vault["total"]) == (0, 0)
     status = data(await api.get("/nodes/alpha/storage/local/status"))
     assert status == {name: value for name, value in local.items() if name not in ("storage", "used_fraction")}
-    assert (await api.get("/nodes/alpha/storage/disks/status")).status_code == 404
+    assert (await api.get("/nodes/alpha/storage/disks/status")).status_code == 400
 
 
 async def test_a_node_that_is_away_has_nothing_active(api: Api) -> None:

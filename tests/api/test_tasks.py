@@ -83,7 +83,7 @@ async def test_rows_tell_running_from_ended(api: Api) -> None:
     running, ended, elsewhere = data(await api.get("/cluster/tasks"))
     assert (elsewhere["node"], elsewhere["status"]) == ("beta", "OK")
     assert running["pid"] == RUNNING.pid and "status" not in running
-    assert "pid" not in ended and ended["saved"] == 1
+    assert "pid" not in ended and ended["saved"] == "1"
 
 
 async def test_everybody_sees_their_own_tasks_and_no_others(node: FakeNode) -> None:

@@ -70,7 +70,7 @@ def test_who_waits_for_a_word_is_told_to_go_on(server: Served) -> None:
 def test_who_sends_all_the_same_hears_why_it_was_not_taken(server: Served) -> None:
     body, headers = form(DISC * 3)
     response, answer = server.request("POST", PATH.format("nowhere"), body, {**SIGNED_IN, **headers})
-    assert (response.status, response.reason) == (404, "storage 'nowhere' does not exist")
+    assert (response.status, response.reason) == (500, "storage 'nowhere' does not exist")
     assert b"'nowhere' does not exist" in answer
 
 

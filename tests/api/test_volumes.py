@@ -35,7 +35,7 @@ async def test_a_volume_is_found_by_its_id_or_its_name_however_it_is_quoted(volu
     found = data(await api.get(f"{CONTENT}/{volume}"))
     assert (found["path"], found["format"]) == ("/var/lib/vz/images/100/vm-100-disk-0.qcow2", "qcow2")
     assert data(await api.delete(f"{CONTENT}/{volume}")) == UPID
-    assert (await api.get(f"{CONTENT}/{volume}")).status_code == 404
+    assert (await api.get(f"{CONTENT}/{volume}")).status_code == 500
 
 
 async def test_a_backup_has_notes_and_may_be_protected(api: Api, node: FakeNode, image: str) -> None:

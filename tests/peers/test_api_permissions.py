@@ -6,8 +6,6 @@ path except the few that the rule cannot do without. No entry propagates, so a c
 
 from __future__ import annotations
 
-import json
-import re
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass
 from pathlib import Path
@@ -19,19 +17,12 @@ from cluster.access import hashes
 from cluster.access.privileges import PRIVILEGES
 from cluster.node.access import secret_hashes
 from datacenter.api import parameters
-from datacenter.api.table import ENDPOINTS
-from tests.peers import CHECKOUT, peer_data
+from tests.peers import CHECKOUT
+from tests.peers.api_schema import OURS, SHARED
 from tests.peers.permission_rules import ANYONE, CASES, ROOT_ONLY, Case, Grants, Rule, from_check
 from tests.security.populated import OWNER, TOKEN_SECRET, Site, populated, stop
 
-
-def unnamed(endpoint: str) -> str:
-    return re.sub(r"{.+?}", "{}", endpoint)
-
-
-METHODS = {unnamed(name): method for name, method in json.loads(peer_data("api/methods.json").read_text()).items()}
-OURS = {f"{each.method} {each.path}": each for each in ENDPOINTS}
-SCHEMA = {name: METHODS[unnamed(name)]["permissions"] or {} for name in OURS if unnamed(name) in METHODS}
+SCHEMA = {name: method["permissions"] or {} for name, method in SHARED.items()}
 PUBLIC = {name for name, rule in SCHEMA.items() if rule.get("user") == "world"}
 TOP_LEVEL = ("/access", "/mapping", "/nodes", "/pool", "/sdn", "/storage", "/vms")
 
@@ -93,7 +84,7 @@ def stop_effects(site: Site, patch: pytest.MonkeyPatch) -> None:
 
 
 async def mismatches(site: Site, case: Case, values: dict[str, str], users: dict[Caller, str]) -> AsyncIterator[str]:
-    endpoint, allows_tokens = OURS[case.endpoint], METHODS[unnamed(case.endpoint)]["allow_token"]
+    endpoint, allows_tokens = OURS[case.endpoint], SHARED[case.endpoint]["allow_token"]
     parameters.read(endpoint.parameters, values)  # an invalid call would not reach the daemon's checks
     for caller, user in users.items():
         expected = {user: not caller.inverted}

@@ -74,7 +74,7 @@ def test_a_volume_that_cannot_be_read_or_replayed_has_a_warning(backup):
         "9": ("l", "unsupported"),
     }
     assert backup.list("/scsi0/6")["hiberfil.sys"]["warning"] == "unclean"
-    for path, reason in (("/scsi0/7", "is encrypted"), ("/sata0", "is damaged"), ("/scsi0/10", "404"), ("/x", "404")):
+    for path, reason in (("/scsi0/7", "is encrypted"), ("/sata0", "is damaged"), ("/scsi0/10", "500"), ("/x", "500")):
         with pytest.raises(Refused, match=reason):
             backup.list(path)
 
@@ -125,7 +125,7 @@ def test_links_are_followed_within_the_file_system_and_kept_in_a_tar(backup):
     assert types == {"absolute": "f", "up": "d", "dangling": "l", "loop": "l", "pipe": "l"}
     assert backup.read("/virtio0/disk/links/absolute") == disks.ODD_NAMES[1]
     for name in ("dangling", "loop", "pipe"):
-        with pytest.raises(urllib.error.HTTPError, match="404"):
+        with pytest.raises(urllib.error.HTTPError, match="500"):
             backup.read(f"/virtio0/disk/links/{name}")
     with backup.tar("/virtio0/disk/links") as tar:
         assert {Path(each.name).name: each.linkname for each in tar if each.issym()} == disks.LINKS

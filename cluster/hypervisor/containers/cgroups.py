@@ -43,7 +43,8 @@ class Cgroups:
             cpu_ns, memory = self._sum("cpuacct.usage"), self._sum("memory.usage_in_bytes")
             read, written = (self._sum("blkio.throttle.io_service_bytes_recursive", way) for way in ("Read ", "Write "))
         cache = self._sum("memory.stat", f"^{'' if self._unified else 'total_'}(?:in)?active_file ")
-        return Usage(guest_id, self.run(), cpu_ns, memory, max(memory - cache, 0), read, written)
+        swap = self._sum("memory.swap.current") if self._unified else self._sum("memory.stat", "^total_swap ")
+        return Usage(guest_id, self.run(), cpu_ns, memory, max(memory - cache, 0), read, written, swap=swap)
 
     def limit(self, limits: Mapping[str, str]) -> None:
         """Raises OSError. In version 1 memory and swap together are never less than memory, so either may be first."""

@@ -274,7 +274,7 @@ def _mounted(guest_id: int, running: _Running, key: str) -> str:
 
 
 def _usage(guest_id: int, running: _Running) -> Usage:
-    usage = running.cgroups.usage(guest_id)
+    usage = replace(running.cgroups.usage(guest_id), pid=running.init.pid)
     with contextlib.suppress(OSError):  # it has just ended, or is adopted and has no volume
         lines = Path(f"/proc/{running.init.pid}/net/dev").read_bytes().splitlines()[2:]
         cards = [line.rpartition(b":")[2].split() for line in lines if not line.lstrip().startswith(b"lo:")]

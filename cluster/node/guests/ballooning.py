@@ -10,6 +10,7 @@ from cluster.errors import QuireError
 from cluster.guests.ballooning import Balloon, balloon_of, next_sizes
 from cluster.hypervisor.base import Hypervisor, Run, Usage
 from cluster.node.guests.files import GuestFiles
+from cluster.node.host import node_config
 from cluster.node.host.memory import read_memory
 
 ROUND_S = 10.0
@@ -41,7 +42,9 @@ class Ballooning:
     async def adjust(self) -> None:
         """Run one round."""
         balloons = self._balloons(await self._hypervisor.usage())
-        for guest_id, size in next_sizes(balloons, *self._memory()).items():
+        config = self._files.read(node_config.path_of(self._files.node))
+        target_use = node_config.number(config, node_config.BALLOONING_TARGET) / 100
+        for guest_id, size in next_sizes(balloons, *self._memory(), target_use).items():
             try:
                 await self._hypervisor.set_balloon(guest_id, size)
             except QuireError as error:

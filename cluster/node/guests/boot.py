@@ -31,6 +31,7 @@ from cluster.node.guests.bulk_actions import Power, start_delay_s, start_order
 from cluster.node.guests.files import OPTIONS, GuestFiles
 from cluster.node.guests.start_rule import StartRule
 from cluster.node.guests.tasks import GuestTasks, Task
+from cluster.node.host import node_config
 from cluster.node.tasks.task_runner import TaskLines
 
 QUORUM_POLL_S, POLL_S = 0.05, 1.0
@@ -92,7 +93,7 @@ class BootStart:
         self._suspended = asyncio.Event()
         self._waiting: dict[int, str] = {}
         self._attempts, self._retry_at_s = Counter[int](), dict[int, float]()
-        self._order_deadline_s = 0.0
+        self._order_deadline_s, self._began_s = 0.0, time.monotonic()
         self._mode, self._alone_since_s = Mode.WAITING, time.monotonic()
         self._ha_deadlines_s: dict[int, float] = {}
         self._ha_starts: set[int] = set()
@@ -198,6 +199,9 @@ class BootStart:
             return NO_QUORUM
         if self._mode is not Mode.QUORUM and ("lock" in config.main or self._rule.refusal(guest_id)):
             return NO_QUORUM
+        delay_s = node_config.number(self._files.read(node_config.path_of(self._files.node)), node_config.BOOT_DELAY)
+        if time.monotonic() < self._began_s + delay_s:
+            return Message("Waiting for the node's start delay of {seconds} s.", seconds=delay_s)
         if message := await self._missing(config):
             return message
         if self._tasks.is_held(guest_id) or unfinished.read(config) is not None:

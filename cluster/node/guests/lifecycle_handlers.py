@@ -46,7 +46,10 @@ class ProvisioningHandlers:
                 foreign = await self.foreign_ids.of(request.user)
             return {"vmid": await self.ids.next_free(foreign)}
         if request.vmid in self.files.ids():
-            raise InvalidInput("Parameter verification failed.", fields={"vmid": Message("is already in use")})
+            raise InvalidInput(
+                "Parameter verification failed.",
+                fields={"vmid": Message("VM {vmid} already exists", vmid=request.vmid)},
+            )
         return {"vmid": request.vmid}
 
     @handles(requests.CreateGuest, permissions.create)

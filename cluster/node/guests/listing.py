@@ -30,7 +30,10 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
     cpus, memory = cores_and_memory(values)
     state = next((each for each in node.machines if each.guest_id == guest_id), MachineState(0, "stopped", now_s))
     is_running = state.run != "stopped"
+    if state.pid:
+        status["pid"] = state.pid
     if kind is Kind.CONTAINER:
+        status["swap"] = state.swap
         status["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
         cpus = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
     return status | {

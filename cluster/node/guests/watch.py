@@ -162,4 +162,6 @@ class MachineWatch:
             usage.net_in,
             usage.net_out,
             usage.root_used,
+            usage.swap,
+            usage.pid,
         )

@@ -1,4 +1,4 @@
-"""`nodes/<node>/config`: a node's notes, wake-on-LAN address and ACME domains."""
+"""`nodes/<node>/config`: a node's notes, wake-on-LAN address, ACME domains and guest settings."""
 
 from __future__ import annotations
 
@@ -6,7 +6,8 @@ from collections.abc import Mapping
 
 from cluster.acme import domains, plugins
 from cluster.errors import wrong_field
-from cluster.formats.key_values import KeyValues, read_key_values, write_key_values
+from cluster.formats.bounds import is_whole
+from cluster.formats.key_values import KeyValues, before_comment, read_key_values, write_key_values
 from cluster.message import Message
 from cluster.node.host import wake_on_lan
 from cluster.node.proposals import check_digest
@@ -14,6 +15,14 @@ from cluster.node.store.operations import writes
 from cluster.replica.operations import AnyOperation
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
+
+BALLOONING_TARGET, BOOT_DELAY = "ballooning-target", "startall-onboot-delay"
+NUMBERS = {BALLOONING_TARGET: (80, 100), BOOT_DELAY: (0, 300)}  # the default and the maximum
+
+
+def number(config: bytes | None, key: str) -> int:
+    (default, maximum), text = NUMBERS[key], before_comment(read_key_values(config or b"").values.get(key, ""))
+    return min(int(text), maximum) if is_whole(text) else default
 
 
 def path_of(node: str) -> str:
@@ -39,6 +48,10 @@ def changing(tree: Tree, node: str, changes: Mapping[str, str], digest: str) -> 
 
 
 def _checked(tree: Tree, key: str, text: str) -> str:
+    if key in NUMBERS:
+        if not is_whole(text) or int(text) > NUMBERS[key][1]:
+            raise wrong_field(key, Message("must be a number from 0 to {maximum}", maximum=NUMBERS[key][1]))
+        return text
     if key == "wakeonlan":
         return str(wake_on_lan.parse(text))
     if key == "acme":

@@ -55,13 +55,14 @@ class MigrationHandlers:
         plans = [(host, plan(migrant, now.source, host, storages)) for host in now.others]
         plans.sort(key=lambda each: (bool(each[0].problem), len(each[1].hindrances), share(each[0]), each[0].name))
         chosen = next((each for _, each in plans if wanted in ("", each.target)), None)
+        unused = {volume for key, volume in migrant.config.main.items() if key.startswith("unused")}
         return {
             "running": migrant.running,
             "devices": local_devices(migrant.config),
             "mappings": {each.key: each.mapping for each in host_resources(migrant.config.main) if each.mapping},
             "has_cpu": "cpu" in migrant.config.main,
             "local_disks": [
-                {"volid": volume, "size": image.size, "cdrom": int(is_iso(volume))}
+                {"volid": volume, "size": image.size, "cdrom": int(is_iso(volume)), "is_unused": int(volume in unused)}
                 for volume, image in migrant.images.items()
             ],
             "common_cpu": common_model(each.processor for each in (now.source, *now.others) if each.processor.flags),

@@ -79,6 +79,15 @@ async def host(office, monkeypatch):
     await made.stop_daemon()
 
 
+async def test_guests_wait_for_the_start_delay_of_their_node(host) -> None:
+    await host.add(101)
+    await host.office.store.propose([Write("nodes/alpha/config", b"startall-onboot-delay: 300\n")], ROOT)
+    await host.start_daemon()
+    await host.waits({101: "Waiting for the node's start delay of 300 s."})
+    await host.office.store.propose([Write("nodes/alpha/config", b"startall-onboot-delay: 1\n")], ROOT)
+    assert await host.outcome() == ("OK", [101])
+
+
 async def test_guests_wait_for_quorum_and_storage_and_start_in_order(host) -> None:
     for guest_id, order in ((101, 2), (102, 1), (103, 1)):
         await host.add(guest_id, f"startup: order={order}")

@@ -1,0 +1,30 @@
+"""Chooses the HTTP status of a failed call. Some of Proxmox VE's clients take a status that it never sends for success."""
+
+from __future__ import annotations
+
+from cluster.control.store_requests import StoreRead
+from cluster.errors import QuireError
+from cluster.formats.key_values import before_comment, read_key_values
+from cluster.formats.sections import is_true
+from datacenter import gateway
+from datacenter.api import envelope, options
+from datacenter.api.call import Call
+from datacenter.api.endpoint import Endpoint
+from datacenter.api.permission import PUBLIC
+
+OPTION, READ_S = "detailed-status-codes", 2.0
+
+
+async def status_for(call: Call, endpoint: Endpoint, error: QuireError) -> int:
+    """A read keeps its 503, which tells clients to repeat it."""
+    status = envelope.status_of(error)
+    is_detailed = status in (404, 409) or (status in (503, 504) and endpoint.method != "GET")
+    if not is_detailed or endpoint.path.startswith("/quire/") or endpoint.permission == PUBLIC:
+        return status
+    try:
+        stored = (await gateway.call(StoreRead(options.FILE, user=call.user), READ_S))["data"]
+    except QuireError:  # the file is optional, and the first error is the one to report
+        stored = b""
+    if is_true(before_comment(read_key_values(stored).values.get(OPTION, "0"))):
+        return status
+    return 400 if status == 404 and error.fields else 500
