@@ -12,12 +12,14 @@ from cluster.appliances.accounting import disk_warnings
 from cluster.appliances.model import Appliance, SourceDisk, SourceNic
 from cluster.appliances.plan import SLOTS, no_slot
 from cluster.errors import InvalidInput
+from cluster.message import Message
 
 _NICS_MAX, _SERIAL_PORTS_MAX, _WARNINGS_MAX = 32, 4, 100
 _NIC_MODELS = {"vlance": "pcnet", "pcnet32": "pcnet", "virtio-net": "virtio"} | {
-    name: name for name in ("e1000", "e1000e", "vmxnet3", "virtio")
+    name: name for name in ("e1000", "e1000e", "rtl8139", "vmxnet3", "virtio")
 }
 _CONTROLLERS = {"pvscsi": "pvscsi", "virtualscsi": "pvscsi", "virtioscsi": "virtio-scsi-pci"}
+_ARM = re.compile(r"^arm[-_]|_arm(32|64)$", re.IGNORECASE)  # in VMware's and VirtualBox's names of systems
 # Each type with a pattern for its names, and CIM's numbers for it. The first match counts.
 _SYSTEMS = (
     ("win11", r"windows(1[1-9]|2019srvnext|202)", ()),
@@ -41,6 +43,8 @@ _SYSTEMS = (
 
 def to_metadata(appliance: Appliance) -> dict[str, Any]:
     """Raises InvalidInput."""
+    if _ARM.search(appliance.os):
+        raise InvalidInput(Message("The VM is for ARM processors. Only x86-64 VMs can be imported."))
     if len(appliance.nics) > _NICS_MAX:
         raise InvalidInput(f"The VM has more than {_NICS_MAX} network devices.")
     placed = _placed(appliance.disks)
@@ -80,7 +84,7 @@ def _settings(appliance: Appliance, disks: Mapping[str, SourceDisk]) -> dict[str
         "sockets": cpus // cores,
         "memory": appliance.memory_mib,
         "bios": "ovmf" if appliance.uefi else "",
-        "machine": "q35" if appliance.uefi and appliance.secure_boot else "",
+        "machine": "q35" if appliance.q35 or (appliance.uefi and appliance.secure_boot) else "",
         "scsihw": _CONTROLLERS.get(scsi.model, "pvscsi" if scsi.bus == "nvme" else "lsi") if scsi else "",
         "smbios1": appliance.uuid and f"uuid={appliance.uuid}",
         "vmgenid": appliance.vmgenid,

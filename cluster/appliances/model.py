@@ -14,7 +14,7 @@ DESCRIPTION_BYTES_MAX = 4 << 20
 
 @dataclass(slots=True)
 class SourceDisk:
-    """`bus` is ide, sata, scsi or nvme, and `model` that of its controller. A disk without a `file` starts empty.
+    """`bus` is ide, sata, scsi, virtio or nvme, and `model` that of its controller. Without a `file` it starts empty.
 
     `reference` is its name in the description, which may state the file's size and that it is split into chunks.
     Once the disk is located, `parts` has the names of all its files by their identity."""
@@ -49,6 +49,7 @@ class Appliance:
     cpus: int = 1
     cores_per_socket: int = 0
     memory_mib: int = 0
+    q35: bool = False
     uefi: bool = False
     secure_boot: bool = False
     tpm: bool = False

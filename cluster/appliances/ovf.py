@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import re
 from collections import defaultdict
 from collections.abc import Iterator
@@ -10,6 +11,7 @@ from xml.etree import ElementTree as ET
 from xml.parsers import expat
 
 from cluster.appliances.model import Appliance, SourceDisk, SourceNic, decoded, number_in
+from cluster.appliances.vendors import add_platform
 from cluster.errors import InvalidInput
 from cluster.guests.properties import is_true
 
@@ -21,7 +23,9 @@ _BUSES = {"5": "ide", "6": "scsi", "20": "sata"}
 _SKIPPED = {"14": "floppy", "22": "parallel", "35": "sound"}
 _ITEMS = ("Item", "StorageItem", "EthernetPortItem")
 _DISK_FILE = re.compile(r"\.(vmdk|a?vhdx?|vdi|qcow2?|img|raw)(\.gz)?\Z", re.IGNORECASE)
-_UNITS = re.compile(r"bytes?(?:\*(2|10)\^([0-9]{1,2}))?|([kmgt])(?:i?b|[a-z]{3}bytes?)")
+_UNITS = re.compile(r"(?:bytes?|([kmgt])(?:i?b|[a-z]{3}bytes?))((?:\*[0-9]{1,13}(?:\^[0-9]{1,2})?){0,4})")
+_OVIRT_NICS = {"0": "virtio", "1": "rtl8139", "2": "e1000", "3": "virtio", "6": "e1000e"}
+_OVIRT_BUSES = {"IDE": ("ide", ""), "VirtIO": ("virtio", ""), "VirtIO_SCSI": ("scsi", "virtioscsi")}
 
 Item = defaultdict[str, str]
 
@@ -30,34 +34,32 @@ def read_ovf(data: bytes) -> Appliance:
     """Raises InvalidInput."""
     root = _parse(decoded(data))
     systems = list(root.iter("VirtualSystem"))
+    if not systems and any(each.get("type", "").endswith("VirtualSystem_Type") for each in root.iter("Content")):
+        raise InvalidInput(
+            "OVF 0.9 is not supported. Export the VM as an OVA of version 1.0 or later, or import its disks separately."
+        )
     if len(systems) != 1:
         raise InvalidInput(f"The OVF file describes {len(systems)} VMs. Export each VM separately.")
     system, options = systems[0], root.findall("DeploymentOptionSection/Configuration")
     chosen = next((each.get("id", "") for each in sorted(options, key=lambda one: not is_true(one.get("default")))), "")
     hardware, guest = _first(system, "VirtualHardwareSection"), _first(system, "OperatingSystemSection")
-    extra = {each.get("key"): each.get("value", "").lower() for each in hardware if each.tag.endswith("Config")}
     items = [_item(each) for each in hardware if each.tag in _ITEMS and _applies(each, chosen)]
-    xen = ";".join(each.text or "" for each in hardware.iterfind("VirtualSystemOtherConfigurationData/Value")).split(
-        ";"
-    )
-    extra |= {"firmware": "efi"} if "firmware=uefi" in xen else {}
-    extra |= {"uefi.secureBoot.enabled": "true"} if "secureboot=true" in xen else {}
     appliance = Appliance(
         name=system.findtext("Name", "").strip() or system.get("id", ""),
-        uefi=extra.get("firmware") == "efi" or _first(system, "Machine//Firmware").get("type", "").startswith("EFI"),
-        secure_boot=is_true(extra.get("bootOptions.efiSecureBootEnabled", extra.get("uefi.secureBoot.enabled"))),
         os=guest.get("osType") or guest.findtext("OSType") or "",
-        os_id=number_in("The operating system", guest.get("id", "0")),
+        os_id=_hint(guest.get("id", "")),
         configuration=chosen,
         has_properties=system.find("ProductSection/Property") is not None,
         disks=list(_disks(root, items, chosen)),
         named_disks=list(_named_disks(root)),
     )
+    add_platform(appliance, system, hardware)
     adapters = system.iterfind("Machine//Adapter[@enabled='true']")  # VirtualBox keeps the MAC addresses here
     for item in items:
         if item["ResourceType"] == _NIC:
-            mac = item["Address"] or next(adapters, ET.Element("")).get("MACAddress", "")
-            appliance.nics.append(SourceNic(item["ResourceSubType"].lower(), item["Connection"], mac))
+            model = item["ResourceSubType"].lower()
+            mac = item["MACAddress"] or item["Address"] or next(adapters, ET.Element("")).get("MACAddress", "")
+            appliance.nics.append(SourceNic(_OVIRT_NICS.get(model, model), item["Connection"], mac))
         else:
             _add_device(appliance, item)
     return appliance
@@ -67,7 +69,8 @@ def _add_device(appliance: Appliance, item: Item) -> None:
     type_, model = item["ResourceType"], item["ResourceSubType"].lower()
     if type_ == _CPU:
         appliance.cpus = number_in("The number of CPUs", item["VirtualQuantity"])
-        appliance.cores_per_socket = number_in("CoresPerSocket", item["CoresPerSocket"] or "0")
+        sockets = _hint(item["num_of_sockets"])
+        appliance.cores_per_socket = appliance.cpus // sockets if sockets else _hint(item["CoresPerSocket"])
     elif type_ == _MEMORY:
         size = number_in("The memory", item["VirtualQuantity"]) * _unit(item["AllocationUnits"] or "MB")
         appliance.memory_mib = size >> 20
@@ -75,7 +78,7 @@ def _add_device(appliance: Appliance, item: Item) -> None:
         appliance.cdroms.append(item["HostResource"])
     elif type_ == _SERIAL:
         appliance.serial_ports += 1
-    elif model == "vmware.vtpm":
+    elif model == "vmware.vtpm" or item["Device"] == "tpm":
         appliance.tpm = True
     elif type_ in _SKIPPED or model.startswith(("vmware.soundcard", "vmware.pcipassthrough")):
         appliance.skipped.append(_SKIPPED.get(type_) or model.split(".")[1])
@@ -101,9 +104,7 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         f"${{{each.get('key')}}}": next((one for one in each.iterfind("Value") if _applies(one, chosen)), each)
         for each in root.iter("Property")
     }
-    bootable = {name for name, each in disks.items() if is_true(each.get("isBootable"))}  # XenCenter's are in any order
-    attached = (each for each in items if each["ResourceType"] in _DISKS)
-    for item in sorted(attached, key=lambda each: _disk_id(each) not in bootable):
+    for item in _in_boot_order(root, [each for each in items if each["ResourceType"] in _DISKS]):
         disk = disks.get(_disk_id(item))
         if disk is None and not item["HostResource"] and item["VirtualQuantity"]:
             disk = ET.Element("", capacity=item["VirtualQuantity"], capacityAllocationUnits=item["AllocationUnits"])
@@ -114,20 +115,34 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         capacity, parent = disk.get("capacity", "0"), controllers.get(item["Parent"], Item(str))
         capacity = properties[capacity].get("value", "") if capacity in properties else capacity
         model = parent["ResourceSubType"].lower()
+        bus = "nvme" if "nvme" in model else _BUSES.get(parent["ResourceType"], "sata")
+        bus, model = _OVIRT_BUSES.get(disk.get("disk-interface", ""), (bus, model))
         file = files[disk.get("fileRef")] if disk.get("fileRef") else ET.Element("")
         # XenCenter states the space that the disk took on its storage, not the size of the file.
         size = "" if item["ResourceType"] == _XEN_DISK else file.get("size", "")
         yield SourceDisk(
-            bus="nvme" if "nvme" in model else _BUSES.get(parent["ResourceType"], "sata"),
-            controller=number_in("A controller's address", parent["Address"] or "0"),
-            unit=number_in("A disk's address", item["AddressOnParent"] or "0"),
+            bus=bus,
+            controller=_hint(parent["Address"]),
+            unit=_hint(item["AddressOnParent"]),
             file=_file_name(file) if disk.get("fileRef") else "",
             size=number_in("A disk's capacity", capacity) * _unit(disk.get("capacityAllocationUnits") or "byte"),
             model=model,
             reference=_reference(file) or disk.get("diskId", ""),
-            stated_bytes=int(size) if re.fullmatch(r"[0-9]{1,19}", size) else 0,
+            stated_bytes=_hint(size),
             is_chunked="chunkSize" in file.attrib,
         )
+
+
+def _in_boot_order(root: ET.Element, items: list[Item]) -> list[Item]:
+    """vSphere lists the boot devices. XenCenter and oVirt mark the boot disk."""
+    listed = {each.get("instanceId"): rank for rank, each in enumerate(root.iter("BootOrderSection"))}
+    marked = {each.get("diskId") for each in root.iter("Disk") if is_true(each.get("isBootable", each.get("boot")))}
+    return sorted(items, key=lambda each: (listed.get(each["InstanceID"], math.inf), _disk_id(each) not in marked))
+
+
+def _hint(text: str) -> int:
+    """A number that the import can do without; 0 if it is invalid."""
+    return int(text) if re.fullmatch(r"[0-9]{1,19}", text.strip()) else 0
 
 
 def _disk_id(item: Item) -> str:
@@ -146,9 +161,12 @@ def _file_name(file: ET.Element) -> str:
 
 
 def _unit(text: str) -> int:
-    if (found := _UNITS.fullmatch("".join(text.lower().split()))) is None:
-        raise InvalidInput(f"The OVF file uses the unknown unit {text[:40]!r}.")
-    return 1 << 10 * " kmgt".index(found[3]) if found[3] else int(int(found[1] or 1) ** int(found[2] or 0))
+    if found := _UNITS.fullmatch("".join(text.lower().split())):
+        factors = (each.partition("^") for each in found[2].split("*")[1:])
+        size: int = math.prod(int(base) ** int(power or 1) for base, _, power in factors)
+        if 0 < size < 1 << 64:
+            return size << 10 * " kmgt".index(found[1] or " ")
+    raise InvalidInput(f"The OVF file uses the unknown unit {text[:40]!r}.")
 
 
 def _applies(element: ET.Element, chosen: str) -> bool:
@@ -172,6 +190,7 @@ def _parse(text: str) -> ET.Element:
         depth, count = depth + 1, count + 1
         if depth > DEPTH_MAX or count > ELEMENTS_MAX:
             raise InvalidInput(f"The OVF file has more than {DEPTH_MAX} levels or {ELEMENTS_MAX} elements.")
+        attributes.pop("ovirt:id", None)  # it would replace the CIM number in ovf:id
         builder.start(tag.rpartition(":")[2], {name.rpartition(":")[2]: value for name, value in attributes.items()})
 
     def end(tag: str) -> None:

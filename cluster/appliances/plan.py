@@ -9,7 +9,7 @@ from cluster.errors import InvalidInput
 from cluster.message import Message, joined
 
 COMPATIBLE, VIRTIO, ORIGINAL = HARDWARE = ("compatible", "virtio", "original")
-SLOTS = {"ide": 4, "sata": 6, "scsi": 31}
+SLOTS = {"ide": 4, "sata": 6, "scsi": 31, "virtio": 16}
 _SATA_PORTS = SLOTS["sata"]
 _WARNINGS = {
     "disk-ignored": Message("A disk is not imported:"),

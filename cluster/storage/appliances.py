@@ -15,7 +15,7 @@ from cluster.errors import InvalidInput
 from cluster.message import Message
 from cluster.storage import detection, names
 from cluster.storage.headers import SECTOR, read_head
-from cluster.storage.ova import Ova
+from cluster.storage.ova import ADDED_EXTENSION, Ova
 
 
 def import_metadata(path: Path, prefix: str) -> dict[str, Any]:
@@ -38,11 +38,12 @@ def import_metadata(path: Path, prefix: str) -> dict[str, Any]:
 
 def _inside(archive: Ova, name: str, disk: SourceDisk) -> tuple[str, bytes]:
     """Records the disk's files, and returns the name and the start of the first."""
-    members = archive.parts(disk.file)
+    file = disk.file if "." in disk.file else disk.file + ADDED_EXTENSION
+    members = archive.parts(file)
     disk.parts, disk.found_bytes = {each.offset: each.name for each in members}, sum(each.size for each in members)
     if disk.is_chunked and disk.found_bytes < disk.stated_bytes:
         raise archive.incomplete(disk.file)
-    return f"{name}/{names.safe_name(disk.file)}", archive.start(members[0], detection.START_BYTES)
+    return f"{name}/{names.safe_name(file)}", archive.start(members[0], detection.START_BYTES)
 
 
 def _beside(path: Path, disk: SourceDisk) -> tuple[str, bytes]:

@@ -18,6 +18,7 @@ from cluster.formats.text import read_text
 from cluster.storage import detection, names
 
 MEMBERS_MAX, INDEX_BYTES_MAX = 1024, 4 << 20
+ADDED_EXTENSION = ".img"  # a volume ID needs one, and oVirt names its disks by their UUID alone
 _CHUNK_BYTES = 1 << 20
 _CHECKSUM = re.compile(r"\s*(SHA)(?:2?-)?(1|256|512)\s*\((.{1,300})\)\s*=\s*([0-9a-f]+)\s*", re.IGNORECASE)
 
@@ -55,8 +56,8 @@ class Ova:
     def parts(self, file: str) -> list[Member]:
         """A disk may be split into numbered chunks. If those are whole images instead, the last is the newest."""
         name = names.safe_name(file)
-        if name in self._members:
-            return [self._members[name]]
+        if member := self._members.get(name) or self._members.get(name.removesuffix(ADDED_EXTENSION)):
+            return [member]
         chunks = [self._members[each] for each in sorted(self._members) if re.sub(r"\.[0-9]{9}\Z", "", each) == name]
         if not chunks or int(chunks[-1].name[-9:]) != len(chunks) - 1:
             raise self.incomplete(file)
