@@ -27,6 +27,7 @@ from cluster.message import Message
 HTTP_PORT, CLIENTS_MAX = 80, 64
 CLIENT_S, DNS_S, HOOK_S, TTL_S = 5.0, 15.0, 300.0, 60
 KEY_FILE_BYTES_MAX = 8192
+_PROXY_VARIABLES = ("http_proxy", "https_proxy", "no_proxy")
 
 
 class _Server(socketserver.ThreadingTCPServer):
@@ -93,6 +94,7 @@ def published(
 
 
 def _run_hook(variables: Mapping[str, str], action: str, name: str, value: str) -> None:
+    variables = {**{key: os.environ[key] for key in _PROXY_VARIABLES if key in os.environ}, **variables}
     environment = {"PATH": os.environ.get("PATH", os.defpath), **variables}
     try:
         ran = subprocess.run(

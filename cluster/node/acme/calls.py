@@ -15,6 +15,7 @@ from cluster.deadline import time_limit, within
 from cluster.errors import Busy, TaskFailed
 from cluster.message import Message
 from cluster.node.guests.tasks import Task
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.storage import worker_calls
 
 CALL_S, CLEANUP_S = 90.0, 8.0
@@ -22,8 +23,8 @@ AT_ONCE, LINE_BYTES_MAX = 4, 1 << 20
 
 
 class AuthorityCalls:
-    def __init__(self) -> None:
-        self._slots = asyncio.Semaphore(AT_ONCE)
+    def __init__(self, proxy: ProxyOption) -> None:
+        self._proxy, self._slots = proxy, asyncio.Semaphore(AT_ONCE)
 
     async def call(
         self, task: Task, account: Mapping[str, Any], action: str, timeout_s: float = CALL_S, **given: Any
@@ -36,7 +37,7 @@ class AuthorityCalls:
                 *(sys.executable, "-B", "-P", "-m", "cluster.acme.worker"),
                 stdin=asyncio.subprocess.PIPE,
                 stdout=asyncio.subprocess.PIPE,
-                env={**os.environ, **worker_calls.environment()},
+                env={**os.environ, **worker_calls.environment(), **self._proxy.environment()},
                 limit=LINE_BYTES_MAX,
             )
             try:

@@ -22,6 +22,7 @@ from cluster.node.certificates.listing import list_certificates
 from cluster.node.guests.tasks import Task
 from cluster.node.host import node_config
 from cluster.node.lifecycle import NodeService
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
@@ -39,7 +40,7 @@ def renewal_time_s(certificate: Certificate) -> float:
 class AcmeCertificates(NodeService):
     def __init__(self, node: str, store: LocalStore, tasks: TaskRunner) -> None:
         self._node, self._store, self._tasks = node, store, tasks
-        self.authority = AuthorityCalls()
+        self.authority = AuthorityCalls(ProxyOption(lambda path: store.tree.read(path)))
         self._ordering, self._changed = asyncio.Lock(), asyncio.Event()
         self._inputs: tuple[bytes | None, ...] = ()
         self._failure, self._retry_s = "", 0.0

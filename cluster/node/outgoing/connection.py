@@ -58,6 +58,23 @@ def open_line(host: str, port: int, local: bool, secure: ssl.SSLContext | None, 
         raise
 
 
+def open_to_proxy(host: str, port: int, resolve: Resolve) -> socket.socket:
+    """A proxy may run on this host, but a cloud's metadata service must not pass for one. Raises OSError."""
+    found = resolve(host, port, type=socket.SOCK_STREAM)
+    is_loopback = all(ipaddress.ip_address(place[0]).is_loopback for *_, place in found)
+    return open_line(host, port, is_loopback, None, lambda *_, **__: found)
+
+
+def check_proxied(host: str, local: bool, resolve: Resolve) -> None:
+    """The proxy may choose any address of the name, and may be the only one that can resolve it. Raises Barred."""
+    try:
+        addresses = [str(place[0]) for *_, place in resolve(host, None, type=socket.SOCK_STREAM)]
+    except socket.gaierror:
+        return
+    if barred := [each for each in addresses if not may_be_reached(each, local)]:
+        raise _refusal(barred, host)
+
+
 def _refusal(addresses: list[str], host: str) -> OSError:
     here = next((one for one in addresses if may_be_reached(one, local=True)), None)
     if here is None:

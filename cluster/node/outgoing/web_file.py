@@ -25,12 +25,14 @@ from urllib.request import (
     HTTPRedirectHandler,
     OpenerDirector,
     Request,
+    proxy_bypass,
 )
 
 from cluster.errors import InvalidInput, Unavailable
 from cluster.formats.download_urls import check_url, url_fault
 from cluster.message import Message
-from cluster.node.outgoing.connection import Barred, Resolve, open_line
+from cluster.node.outgoing.connection import Barred, Resolve, check_proxied, open_line
+from cluster.node.outgoing.proxy import Proxy
 
 LOOK_S, FILE_S = 30.0, 6 * 3600.0
 BREAKS_MAX = 10  # of the line, one after another without a byte between
@@ -58,6 +60,7 @@ class WebFiles:
 
     local: bool = False
     resolve: Resolve = socket.getaddrinfo
+    proxy: Proxy | None = None
 
     def look(self, url: str, verify: bool = True) -> About:
         """Raises InvalidInput, and Unavailable with the server's answer."""
@@ -116,41 +119,46 @@ class WebFiles:
         opener = OpenerDirector()
         opener.addheaders = [("User-Agent", AGENT)]
         for handler in (
-            _Lines(self._line, secure), _Redirects(), HTTPDefaultErrorHandler(), HTTPErrorProcessor(),
+            _Lines(self, secure), _Redirects(), HTTPDefaultErrorHandler(), HTTPErrorProcessor(),
         ):  # fmt: skip
             opener.add_handler(handler)
         return opener
 
-    def _line(self, host: str, port: int, secure: ssl.SSLContext | None) -> socket.socket:
-        return open_line(host, port, self.local, secure, self.resolve)
-
-
-Connect = Callable[[str, int, ssl.SSLContext | None], socket.socket]
-
 
 class _Lines(AbstractHTTPHandler):
-    """Both kinds of addresses, over lines of ours."""
+    """HTTP and HTTPS over checked connections. Hosts in the daemon's `no_proxy` variable bypass the proxy."""
 
-    def __init__(self, connect: Connect, secure: ssl.SSLContext) -> None:
+    def __init__(self, web: WebFiles, secure: ssl.SSLContext) -> None:
         super().__init__()
-        self._connect, self._secure = connect, secure
+        self._web, self._secure = web, secure
 
     def http_open(self, request: Request) -> Any:
-        return self.do_open(self._kind(http.client.HTTP_PORT, None), request)
+        if proxy := self._proxy_for(request):
+            request.selector = f"http://{request.host}{request.selector or '/'}"
+            for name, value in proxy.headers().items():
+                request.add_unredirected_header(name, value)  # after a redirect to HTTPS, the server would get it
+        return self.do_open(self._kind(http.client.HTTP_PORT, None, proxy), request)
 
     def https_open(self, request: Request) -> Any:
-        return self.do_open(self._kind(http.client.HTTPS_PORT, self._secure), request)
+        return self.do_open(self._kind(http.client.HTTPS_PORT, self._secure, self._proxy_for(request)), request)
 
     http_request = https_request = AbstractHTTPHandler.do_request_
 
-    def _kind(self, port: int, secure: ssl.SSLContext | None) -> Any:
-        connect = self._connect
+    def _proxy_for(self, request: Request) -> Proxy | None:
+        return None if proxy_bypass(request.host) else self._web.proxy
+
+    def _kind(self, port: int, secure: ssl.SSLContext | None, proxy: Proxy | None) -> Any:
+        local, resolve = self._web.local, self._web.resolve
 
         class Line(http.client.HTTPConnection):
             default_port = port
 
             def connect(self) -> None:
-                self.sock = connect(self.host, self.port, secure)
+                if proxy is None:
+                    self.sock = open_line(self.host, self.port, local, secure, resolve)
+                    return
+                check_proxied(self.host, local, resolve)
+                self.sock = proxy.tunnel(self.host, self.port, secure, resolve) if secure else proxy.connect(resolve)
 
         return Line
 

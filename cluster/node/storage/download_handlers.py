@@ -50,7 +50,7 @@ class DownloadHandlers:
         image.check()
 
         async def work(task: TaskContext) -> None:
-            await self.downloads.bring(task, request.storage, image)
+            await self.downloads.bring_new(task, request.storage, image)
 
         return {"upid": self.tasks.start("download", quote(request.filename, safe=""), request.user, work)}
 

@@ -11,20 +11,21 @@ import shutil
 import threading
 import time
 from collections.abc import Callable
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any, Protocol
 from urllib.parse import urlsplit
 
 from cluster.deadline import within
-from cluster.errors import InvalidInput, Unavailable
+from cluster.errors import Conflict, InvalidInput, Unavailable
 from cluster.formats.download_urls import check_url
 from cluster.message import Message
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.outgoing.web_file import About, WebFiles
 from cluster.node.storage.uploads import Uploads
 from cluster.storage.compression import COMPRESSIONS
 from cluster.storage.library import ALGORITHMS
-from cluster.storage.names import file_name, without_compression
+from cluster.storage.names import file_name, stored_names, without_compression
 
 
 class Task(Protocol):
@@ -73,12 +74,15 @@ class WebImage:
 class Downloads:
     """`room` returns a storage's free bytes, or None if they are unknown."""
 
-    def __init__(self, web: WebFiles, uploads: Uploads, volumes: Volumes, room: Callable[[str], int | None]) -> None:
+    def __init__(
+        self, web: WebFiles, uploads: Uploads, volumes: Volumes, room: Callable[[str], int | None], proxy: ProxyOption
+    ) -> None:
         self._web, self._uploads, self._volumes, self._room = web, uploads, volumes, room
+        self._proxy = proxy
 
     async def look(self, url: str, verify: bool = True) -> About:
         """Raises InvalidInput, Unavailable."""
-        return await asyncio.to_thread(self._web.look, url, verify)
+        return await asyncio.to_thread(self._client().look, url, verify)
 
     async def read(self, url: str, bytes_max: int, timeout_s: float) -> bytes:
         """A small file. Raises InvalidInput, Unavailable."""
@@ -90,7 +94,7 @@ class Downloads:
                 raise late
 
         try:
-            await within(asyncio.to_thread(self._web.fetch, url, file, bytes_max, True, check_time), timeout_s)
+            await within(asyncio.to_thread(self._client().fetch, url, file, bytes_max, True, check_time), timeout_s)
         except TimeoutError:
             raise late from None
         return file.getvalue()
@@ -119,8 +123,32 @@ class Downloads:
         finally:
             path.unlink(missing_ok=True)
 
+    async def bring_new(self, task: Task, storage: str, image: WebImage) -> None:
+        """Never replaces a file: one with the given checksum counts as downloaded. Clients match the refusal."""
+        files = stored_names(image.content, file_name(image.content, image.name))
+        stored = {each["name"] for each in await self._volumes.work(storage, "list", content=image.content)}
+        existing = sorted(stored & {f"{image.content}/{each}" for each in files})
+        for name in existing if image.checksum else ():
+            if image.checksum.lower() == await self._volumes.work(
+                storage, "digest", name=name, algorithm=image.algorithm
+            ):
+                task.log(f"{storage}:{name} already exists and has this checksum.")
+                return
+        if existing:
+            raise Conflict(
+                Message(
+                    "refusing to override existing file '{volume}'. Delete it first, or choose another file name.",
+                    volume=f"{storage}:{existing[0]}",
+                )
+            )
+        await self.bring(task, storage, image, existing="refuse")
+
+    def _client(self) -> WebFiles:
+        return replace(self._web, proxy=self._proxy.current())
+
     async def _fetched(self, task: Task, path: Path, image: WebImage, room: int) -> int:
         loop, ended, reported = asyncio.get_running_loop(), threading.Event(), 0.0
+        client = self._client()
 
         def on_progress(done: int, size: int | None) -> None:
             """Runs in the thread, and reports each percent."""
@@ -134,7 +162,7 @@ class Downloads:
 
         def fetch() -> int:
             with path.open("r+b") as file:
-                return self._web.fetch(image.url, file, room, image.verify, on_progress)
+                return client.fetch(image.url, file, room, image.verify, on_progress)
 
         try:
             return await asyncio.to_thread(fetch)

@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+import os
 import re
 
 from cluster.errors import InvalidInput, TaskFailed
 from cluster.message import Message
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.storage.downloads import Task, Volumes, store
 from cluster.node.storage.uploads import Uploads
 from cluster.storage.names import file_name
@@ -23,20 +25,21 @@ def named(reference: str, filename: str = "") -> tuple[str, str]:
             Message("The image reference is invalid."),
             fields={"reference": Message("must be like docker.io/library/nginx:latest")},
         )
-    return reference, file_name("vztmpl", f"{(filename or reference).removesuffix('.tar')}.tar")
+    pinned = re.sub(r":[\w.-]+(?=@sha)", "", reference)  # skopeo refuses a tag together with a digest
+    return pinned, file_name("vztmpl", f"{(filename or reference).removesuffix('.tar')}.tar")
 
 
 class Registries:
-    def __init__(self, uploads: Uploads, volumes: Volumes) -> None:
+    def __init__(self, uploads: Uploads, volumes: Volumes, proxy: ProxyOption) -> None:
         self._uploads, self._volumes, self._pulls = uploads, volumes, Subprocesses(AT_ONCE)
+        self._proxy = proxy
 
     async def pull(self, task: Task, storage: str, reference: str, file: str) -> None:
         path = self._uploads.place()
         try:
             task.step(Message("Downloading"), 0.1)
-            ran = await self._pulls.run(
-                "skopeo", "copy", "--quiet", f"docker://{reference}", f"oci-archive:{path}", timeout_s=PULL_S
-            )
+            command = ("skopeo", "copy", "--quiet", f"docker://{reference}", f"oci-archive:{path}")
+            ran = await self._pulls.run(*command, timeout_s=PULL_S, environment=os.environ | self._proxy.environment())
             if ran.status:
                 raise TaskFailed(ran.trouble.rpartition("msg=")[2].strip('"'))
             await store(task, self._volumes, storage, "vztmpl", source=str(path), file=file)

@@ -257,7 +257,7 @@ def check_handlers(node: Services) -> CheckHandlers:
 def _storage(node: Services) -> list[object]:
     rights, directory, guest_files = node.access.rights, node.access.directory, node.guests.files
     storages, volumes, backups, tasks = node.storages, node.volumes, node.backups, node.tasks
-    disks, registries = node.guests.disks, Registries(node.uploads, volumes)
+    disks, registries = node.guests.disks, Registries(node.uploads, volumes, node.proxy)
     return [
         StorageHandlers(storages, node.publisher, directory, rights),
         ScanHandlers(node.options, storages, volumes, directory.read),

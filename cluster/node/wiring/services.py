@@ -58,6 +58,7 @@ from cluster.node.metrics.trends import TrendBoard
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.network_test.service import NetworkTest
 from cluster.node.options import Options
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.partitions.exchange import Exchange
 from cluster.node.partitions.healing import PartitionHealing
@@ -271,7 +272,8 @@ class Services:
             self.storages, is_simulated=options.engine == "simulated", simulates_pools=options.simulated_hardware
         )
         self.volumes.snapshots_deleted.connect(self.cluster_log.write)
-        self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room)
+        self.proxy = ProxyOption(lambda path: store.tree.read(path))
+        self.downloads = Downloads(WebFiles(), self.uploads, self.volumes, self.storages.room, self.proxy)
         self.peer_lines = PeerLines(self.forwarding, store.node_id, self.keys.corosync)
         self.peer_images = PeerImages(self.volumes, self.uploads, self.peer_lines.open, self.forwarding.others)
         self.network_host = (

@@ -31,12 +31,12 @@ _DEFAULTS = _words(f"""
     node=alpha nodes=alpha target=beta vmid=100 vms=100 exclude=100 storage=local targetstorage=local:local pos=0
     userid=old@pve users=old@pve username=old@pve password=long-enough roles=PVEAuditor privs=VM.Audit upid=<upid>
     email=a@localhost.localdomain mailto=a@localhost.localdomain contact=a@localhost.localdomain path=/
-    url={_URL} redirect-url={_URL} directory={_URL} issuer-url={_URL} http_proxy={_URL} template-server={_URL}
+    url={_URL} redirect-url={_URL} directory={_URL} issuer-url={_URL} template-server={_URL}
     server=127.0.0.1 server1=127.0.0.1 server2=127.0.0.1 hostname=localhost monhost=127.0.0.1:1 address=127.0.0.9
     link0=127.101.0.9,priority=1 fingerprint={":".join(["AB"] * 32)} migration_network=127.0.0.0/8 peers=127.0.0.9
     cidr=10.0.0.0/24 source=10.0.0.1 dest=10.0.0.1 dport=1:65535 sport=1:65535 proto=6 icmp-type=8 gateway=10.0.0.1
     cidr6=fd00::1/64 extra-cidrs=10.2.0.1/24 bridge_vids=2-4094 vlans=1-500 mac=BC:24:11:00:00:01 netmask=24
-    routed-cidrs=10.3.0.0/24
+    routed-cidrs=10.3.0.0/24 http_proxy=http://127.0.0.1:1
     log_ratelimit=enable=1,rate=1/second,burst=5 dhcp-range=start-address=10.0.0.10,end-address=10.0.0.20
     schedule='mon..fri 0..23:0/1' starttime=02:00 dow=mon prune-backups=keep-last=1,keep-daily=1 bwlimit=default=1
     fleecing=enabled=1,storage=local performance=max-workers=1 notes-template={{{{guestname}}}} exclude-path=/a

@@ -10,6 +10,7 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.storage.downloads import Downloads, WebImage, without_secrets
 from cluster.node.storage.uploads import Uploads
@@ -42,7 +43,9 @@ def web() -> Iterator[Web]:
 @pytest.fixture
 def downloads(tmp_path: Path, storage: object) -> Downloads:  # noqa: F811
     volumes = Real(DirectoryVolumes(storage))  # type: ignore[arg-type]
-    return Downloads(WebFiles(local=True), Uploads(tmp_path / "coming", None), volumes, lambda name: 64 * MIB)
+    return Downloads(
+        WebFiles(local=True), Uploads(tmp_path / "coming", None), volumes, lambda name: 64 * MIB, ProxyOption({}.get)
+    )
 
 
 def left(tmp_path: Path) -> list[Path]:

@@ -9,6 +9,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.ownership import attachment_faults
 from cluster.node.guests.images import Images
+from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.storage.downloads import Downloads, WebImage
 from cluster.node.storage.peer_images import PeerImages
@@ -38,7 +39,7 @@ class Node:
         self.storage = storages(f"dir: data\n\tpath {folder}\n\tcontent {','.join(CONTENT)}\n".encode())[1]
         self.volumes, uploads = DirectoryVolumes(self.storage), Uploads(folder / "coming", None)
         self.peers = PeerImages(self, uploads, lambda _, wanted: peer.peers.give(wanted.volume), lambda: ["alpha"])
-        self.downloads = Downloads(WebFiles(local=True), uploads, self, lambda _: None)
+        self.downloads = Downloads(WebFiles(local=True), uploads, self, lambda _: None, ProxyOption({}.get))
         self.images = Images(self.downloads, self, lambda: [self.storage], self.peers)
 
     async def look(self, _storage, name, /, **given):
