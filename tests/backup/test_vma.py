@@ -1,5 +1,6 @@
 """Restoring `.vma` files."""
 
+import hashlib
 import io
 import itertools
 import os
@@ -61,3 +62,15 @@ def test_every_cut_and_every_damaged_header_is_noticed(tmp_path):
         stream = io.BytesIO(damaged)
         with pytest.raises(InvalidInput, match="truncated or damaged"):
             list(vma.read_data(stream, vma.read_header(stream)))
+
+
+def test_a_backup_without_disks_has_one_empty_extent(tmp_path):
+    path = pack_vma({"qemu-server.conf": "name: web\n"}, {}, tmp_path / "a.vma")
+    header = path.read_bytes()
+    extent = bytearray((b"VMAE" + bytes(4) + header[8:24]).ljust(512, b"\0"))
+    extent[24:40] = hashlib.md5(extent).digest()
+    path.write_bytes(header + extent)
+    vma_files.restore(path, {}, 0, lambda share: None)
+    path.write_bytes(header + extent * 2)
+    with pytest.raises(InvalidInput, match="an extent is invalid"):
+        vma_files.restore(path, {}, 0, lambda share: None)

@@ -67,16 +67,15 @@ def read_data(stream: IO[bytes], header: Header) -> Iterator[tuple[int, int, mem
     # One bit for each cluster. A mapping takes memory only where it is written.
     seen = {number: mmap.mmap(-1, count // 8 + 1) for number, count in counts.items()}
     missing = sum(counts.values())
+    may_be_empty = not counts  # a backup without disks has one extent without entries
     while head := stream.read(_EXTENT.size):
         magic, blocks, uuid, table = _EXTENT.unpack(head + _exactly(stream, _EXTENT.size - len(head)))
         _check_md5(head, _EXTENT_MD5)
         entries = [entry for entry in _ENTRY.iter_unpack(table) if entry[1]]
-        if (magic, uuid, blocks) != (
-            b"VMAE",
-            header.uuid,
-            sum(entry[0].bit_count() for entry in entries),
-        ) or not entries:
+        expected = (b"VMAE", header.uuid, sum(entry[0].bit_count() for entry in entries))
+        if (magic, uuid, blocks) != expected or not (entries or may_be_empty):
             raise _damaged("an extent is invalid")
+        may_be_empty = False
         for _, device, cluster in entries:
             if cluster >= counts.get(device, 0) or seen[device][cluster >> 3] >> (cluster & 7) & 1:
                 raise _damaged("a cluster is repeated or outside of its disk")

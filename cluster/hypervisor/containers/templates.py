@@ -12,6 +12,7 @@ from typing import IO
 
 from cluster.errors import TaskFailed
 from cluster.guests.config import Values
+from cluster.hypervisor.containers.oci_layers import without_zstd
 from cluster.message import Message
 from cluster.storage.file_systems import run
 from cluster.storage.pacing import paced
@@ -43,7 +44,8 @@ def unpack(template: IO[bytes], limit_kib_s: int = 0) -> Values:
 
 def _unpack_layers() -> Values:
     index = json.loads((LAYOUT / "index.json").read_bytes())
-    index["manifests"] = [index["manifests"][0] | {"annotations": {"org.opencontainers.image.ref.name": "first"}}]
+    manifest = without_zstd(LAYOUT, index["manifests"][0])
+    index["manifests"] = [manifest | {"annotations": {"org.opencontainers.image.ref.name": "first"}}]
     (LAYOUT / "index.json").unlink()
     (LAYOUT / "index.json").write_text(json.dumps(index))
     run("umoci", "unpack", "--image", f"{LAYOUT}:first", str(BUNDLE))
