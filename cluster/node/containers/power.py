@@ -13,6 +13,7 @@ from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
+from cluster.node.guests import removal
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.hooks import Hooks
@@ -89,7 +90,9 @@ class ContainerPower:
             snapshots.check_unlocked(config)
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a CT if it's a template"))
+            before = config.copy()
             changes.apply_pending(config)
+            removal.release(self._disks.ownership, guest_id, before, config)
 
         await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin))
 

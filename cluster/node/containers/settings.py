@@ -62,6 +62,7 @@ class ContainerSettings:
             before = config.copy()
             plan = changes.change(config, values, wanted.delete, wanted.revert, is_running)
             changes.keep_disks(before, config)
+            removal.release(self._disks.ownership, guest_id, before, config)
             return plan
 
         async with contextlib.AsyncExitStack() as afterwards:

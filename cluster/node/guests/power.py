@@ -28,6 +28,7 @@ from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guests import removal
 from cluster.node.guests.capacity import ANY_ROOM, Room
 from cluster.node.guests.cloud_init import write_disc
 from cluster.node.guests.disks import Disks
@@ -176,7 +177,9 @@ class PowerControl:
             snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a vm if it's a template"))
+            before = config.copy()
             changes.apply_pending(config)
+            removal.release(self._disks.ownership, guest_id, before, config)
             record(config)
             if not memory and not adoption.is_adopted(config):
                 ensure_uuid(config.main)

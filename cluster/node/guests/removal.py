@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Mapping
 
 from cluster.guests import snapshots
@@ -38,3 +39,23 @@ def drop_unused(ownership: Ownership, guest_id: int, volumes: Collection[str], c
             is_needed = ownership.obstacle(guest_id, value, ignoring=settings_of(guest_id))
             if owner_of(value) != guest_id or not is_needed:
                 del config.main[key]
+
+
+def released(ownership: Ownership, guest_id: int, before: GuestConfig, config: GuestConfig) -> list[str]:
+    """The volumes of other owners that a change has turned into unused disks, and that the guest need not keep."""
+    attached = {volume for values in (before.main, before.pending) for _, volume in snapshots.volumes(before, values)}
+    detached = attached.intersection(unused_volumes(config, config.main))
+    return [each for each in detached if _is_borrowed(ownership, guest_id, each)]
+
+
+def release(ownership: Ownership, guest_id: int, before: GuestConfig, config: GuestConfig) -> None:
+    drop_unused(ownership, guest_id, released(ownership, guest_id, before, config), config)
+
+
+def _is_borrowed(ownership: Ownership, guest_id: int, volume: str) -> bool:
+    """The disks of a guest that a join has renumbered are named after another guest, and would pass to that one."""
+    if (owner := owner_of(volume)) in (None, guest_id):
+        return False
+    if owner not in ownership.store.tree.guests or not re.search(r"-disk-[0-9]+(\.\w+)?$", volume):
+        return True
+    return any(each.guest_id != guest_id for each in ownership.references(volume))

@@ -173,7 +173,9 @@ class Settings:
                     changes.postpone(config, Plan(dict(plan.live)), key)
 
             await self._files.change(guest_id, postpone, user)
-        if detached := _forced(before, wanted):
+        # Only now, because the unused entry protects a volume until QEMU has closed it.
+        released = removal.released(self._disks.ownership, guest_id, before, self._files.here(guest_id).config)
+        if detached := [*_forced(before, wanted), *released]:
             drop = partial(removal.drop_unused, self._disks.ownership, guest_id, detached)
             await self._files.change(guest_id, drop, user)
         return sorted([*plan.pending, *refused])

@@ -1,0 +1,43 @@
+"""A detached volume of another owner does not become an unused disk."""
+
+import pytest
+
+from tests.api.on_node.conftest import NODE
+
+pytestmark = pytest.mark.slow
+
+VM = f"{NODE}/qemu/100"
+
+
+async def allocate(site, vmid, name):
+    return await site.api("POST", f"{NODE}/storage/local/content", vmid=vmid, filename=name, size="4M")
+
+
+def unused(site):
+    return [value for key, value in site.values(100).items() if key.startswith("unused")]
+
+
+@pytest.mark.parametrize(("start", "hotplug"), [("0", "disk"), ("1", "disk"), ("1", "0")])
+async def test_a_detached_volume_can_be_deleted(site, start, hotplug):
+    volume = await allocate(site, "9999", "vm-9999-pvc-1.raw")
+    await site.api("POST", f"{NODE}/qemu", vmid="100", scsi0="local:0.004", scsi1=volume, start=start, hotplug=hotplug)
+    await site.api("PUT", f"{VM}/unlink", idlist="scsi0,scsi1")
+    if hotplug == "0":
+        await site.api("POST", f"{VM}/status/reboot")
+    assert [each.partition("/")[0] for each in unused(site)] == ["local:100"]
+    await site.api("DELETE", f"{NODE}/storage/local/content/{volume}")
+
+
+async def test_a_container_releases_it_too(site):
+    volume = await allocate(site, "9999", "vm-9999-disk-0.raw")
+    await site.node.write("nodes/alpha/lxc/100.conf", f"mp0: {volume},mp=/a\n")
+    await site.api("PUT", f"{NODE}/lxc/100/config", delete="mp0")
+    assert unused(site) == []
+
+
+async def test_the_disk_of_a_renumbered_guest_does_not_pass_to_the_guest_with_its_former_id(site):
+    borrowed, own = [await allocate(site, "700", f"vm-700-disk-{number}.raw") for number in range(2)]
+    await site.node.write("nodes/alpha/qemu-server/700.conf", f"scsi0: {borrowed}\n")
+    await site.node.write("nodes/alpha/qemu-server/100.conf", f"scsi0: {own}\nscsi1: {borrowed}\n")
+    await site.api("PUT", f"{VM}/unlink", idlist="scsi0,scsi1")
+    assert unused(site) == [own]
