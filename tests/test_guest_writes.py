@@ -51,6 +51,7 @@ KNOW_THE_PATH = {
     "cluster/availability/mastership.py": "failover",
     "cluster/node/guests/deleted.py": "the trash",
     "cluster/node/guests/files.py": "see WRITES",
+    "cluster/node/store/default_layout.py": "only creates the directories",
     "cluster/store_files/guest_lifecycle.py": "see WRITES",
 }
 

@@ -32,7 +32,9 @@ _STANZA = re.compile(r"^(?=[ \t]*(?:iface|auto|allow-\S+|mapping|source\S*)\s)",
 _OURS = re.compile(r"\s*(iface|address|netmask|gateway|broadcast)\s|\tpost-up ip route replace default .* onlink$")
 
 
-def files(values: Values, before: Mapping[str, str], network: str, host_resolver: str) -> dict[str, str]:
+def files(
+    values: Values, before: Mapping[str, str], network: str, host_resolver: str, *, has_busybox_ifup: bool = False
+) -> dict[str, str]:
     """By path. `before` has HOSTS and INTERFACES as they are."""
     name, cards = values["hostname"], list(series(values, "net").values())
     found = {"/etc/hostname": f"{name.partition('.')[0]}\n", HOSTS: _hosts(values, cards, before.get(HOSTS, ""))}
@@ -40,6 +42,9 @@ def files(values: Values, before: Mapping[str, str], network: str, host_resolver
         found[RESOLVER] = resolver
     cards = [each for each in cards if {"ip", "ip6"} & each.keys() and not is_true(each.get("host-managed"))]
     if network == "ifupdown" and cards:
+        # BusyBox rejects the whole file for an unknown method. The kernel does SLAAC without one.
+        unknown = ("auto", "dhcp") if has_busybox_ifup else ("auto",) if values.get("ostype") == "alpine" else ()
+        cards = [each | {"ip6": "manual"} if each.get("ip6") in unknown else each for each in cards]
         found[INTERFACES] = _interfaces(cards, before.get(INTERFACES, ""))
     if network == "NetworkManager" and resolver:
         found["/etc/NetworkManager/conf.d/quire.conf"] = "[main]\ndns=none\n"  # or it empties resolv.conf

@@ -17,6 +17,8 @@ from cluster.storage.kinds import CONTENT, KINDS, Kind
 
 PATH = "storage.cfg"
 LOCAL, LOCAL_PATH = "local", "/var/lib/vz"
+# The `storage.cfg` of a new node, which means the same as an empty one.
+DEFAULT_FILE = f"dir: {LOCAL}\n\tpath {LOCAL_PATH}\n\tcontent {','.join(CONTENT)}\n".encode()
 REPOSITORY = "restic-repository"  # the setting of a storage whose backups lie there
 MOUNTS = "/mnt/pve"  # where a network share is mounted, in a folder of the storage's name
 

@@ -11,6 +11,7 @@ import json
 import re
 import zlib
 from collections.abc import Iterator
+from typing import Any
 from urllib.parse import urljoin, urlsplit
 
 from cluster.errors import InvalidInput
@@ -74,9 +75,9 @@ def _simplestreams(text: str, url: str) -> Iterator[Template]:
             for item in build["items"].values()
             if item.get("ftype") == "root.tar.xz"
         }
-        if builds:
+        for package in _package_names(product) if builds else ():
             system, release, variant = product["os"], product["release"], product.get("variant", "default")
-            package, version = names.safe_name(f"{system}-{release}-{variant}".lower()), max(builds)
+            version = max(builds)
             yield {
                 "template": f"{package}_{product['arch']}.tar.xz",
                 "package": package,
@@ -89,6 +90,15 @@ def _simplestreams(text: str, url: str) -> Iterator[Template]:
                 "location": urljoin(urljoin(url, "../../"), builds[version]["path"]),
                 "sha256sum": builds[version].get("sha256", ""),
             }
+
+
+def _package_names(product: dict[str, Any]) -> Iterator[str]:
+    """Scripts search for Proxmox VE's names, like `debian-13-standard`. Only the aliases have the version number."""
+    system, variant = product["os"].lower(), product.get("variant", "default")
+    yield names.safe_name(f"{system}-{product['release']}-{variant}".lower())
+    number = re.search(r"/([0-9]+(?:\.[0-9]+)?)(?:[/,]|$)", f"/{product['release']},{product.get('aliases', '')}")
+    if number and system in ("debian", "devuan", "ubuntu") and variant == "default":
+        yield f"{system}-{number[1]}-standard"
 
 
 def _aplinfo(text: str, url: str) -> Iterator[Template]:

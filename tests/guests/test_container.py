@@ -1,5 +1,6 @@
 """A container's settings, what LXC is told of them, and what is written into it."""
 
+import subprocess
 from dataclasses import replace
 
 import pytest
@@ -144,3 +145,11 @@ def test_a_mount_point_may_be_relative_or_have_repeated_slashes(path: str) -> No
 def test_commands_and_variables_may_contain_tabs() -> None:
     values = container.checked({"env": "A=b\tc", "entrypoint": "sleep\t9"}, bytes, {})
     assert parse(render(GuestConfig(Kind.CONTAINER, values)), Kind.CONTAINER).main == values
+
+
+@pytest.mark.parametrize(("method", "options"), [("auto", {}), ("dhcp", {"has_busybox_ifup": True})])
+def test_busybox_sets_the_ipv4_address_beside_automatic_ipv6(tmp_path, method, options) -> None:
+    values = {"hostname": "web", "ostype": "alpine", "net0": f"name=test0,ip=192.0.2.5/24,ip6={method}"}
+    (tmp_path / "interfaces").write_text(files(values, {}, "ifupdown", "", **options)[INTERFACES])
+    assert "192.0.2.5" in subprocess.getoutput(f"busybox ifup -n -i {tmp_path}/interfaces test0")
+    assert f"inet6 {method}" in files(values | {"ostype": "debian"}, {}, "ifupdown", "")[INTERFACES]

@@ -267,8 +267,7 @@ def test_the_mount_of_a_node_is_its_store(node: Node) -> None:
     assert shown[".clusterlog"]["data"][:1] == node.client.call(ClusterLog(1))
     changed = json.loads((node.mount / ".version").read_text())["storage.cfg"]
     node.client.call(StoreWrite("storage.cfg", b"dir: local\n"))
-    until(lambda: (node.mount / "storage.cfg").exists(), "a change through the API is missing")
-    assert (node.mount / "storage.cfg").read_text() == "dir: local\n"
+    until(lambda: (node.mount / "storage.cfg").read_text() == "dir: local\n", "a change through the API is missing")
     assert json.loads((node.mount / ".version").read_text())["storage.cfg"] == changed + 1
 
 

@@ -20,7 +20,8 @@ def set_up(values: Values, host_resolver: str) -> bool:
     """Before each start; → whether the system sets its addresses itself."""
     network = "" if "entrypoint" in values else _network()
     before = {path: _read(path) for path in (HOSTS, INTERFACES)}
-    files = container_files.files(values, before, network, host_resolver)
+    has_busybox_ifup = os.path.realpath("/sbin/ifup").endswith("/busybox")
+    files = container_files.files(values, before, network, host_resolver, has_busybox_ifup=has_busybox_ifup)
     if boots_systemd() and os.access("/etc", os.W_OK):
         files |= SYSTEMD_DROP_INS
     for path, text in files.items():

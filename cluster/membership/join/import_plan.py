@@ -27,6 +27,7 @@ STORAGE, CLUSTER_RULES = "storage.cfg", "firewall/cluster.fw"
 GUEST_MIN, GUEST_MAX = 100, 999_999_999
 SMALL_BYTES = 128 << 10  # larger files are not configuration
 FILES_MAX = 1000
+_DEFAULT_STORAGES = taken({STORAGE: definition.DEFAULT_FILE}).storages.items()
 
 
 @dataclass(frozen=True, slots=True)
@@ -128,6 +129,12 @@ class _Planning:
         for head, lines in storage_sections(data):
             kind, name = (part.strip() for part in head.split(":", 1))
             storage = parsed.get(name)
+            if (head, self._mine.storages[head]) in _DEFAULT_STORAGES:
+                continue
+            is_default_there = (head, self._theirs.storages.get(head)) in _DEFAULT_STORAGES
+            if is_default_there and storage and "content-dirs" not in storage.properties:  # it finds the same volumes
+                self._report(STORAGE, head, "dropped", Message("Not imported: only the cluster's settings apply."))
+                continue
             settings = self._monitors(storage) if storage else {}
             if not settings and self._theirs.storages.get(head) == self._mine.storages[head]:
                 self._report(STORAGE, head, "kept", Message("Identical in the cluster."))

@@ -65,7 +65,7 @@ class _GuestTask:
 
     def log(self, line: str) -> None:
         self.lines.append(f"{time.strftime('%Y-%m-%d %H:%M:%S')} INFO: {line}")
-        self.task.log(line)
+        self.task.log(line if line.startswith("ERROR:") else f"INFO: {line}")
 
     def warn(self, line: str) -> None:
         self.lines.append(f"{time.strftime('%Y-%m-%d %H:%M:%S')} WARN: {line}")
@@ -119,6 +119,7 @@ class Runs:
                 await self.note_failure(task, guest_id, error.message)
             await self._last_hook(whole, options, "job-abort")
             raise
+        whole.log(f"Backup job finished {'with errors' if failures else 'successfully'}")
         if failures:
             raise TaskFailed(
                 joined(
@@ -206,6 +207,10 @@ class Runs:
         state = self._state()
         about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
         notes = notes_of(options.notes_template, guestname=title, **about)
+        # Scripts take the last word of the only line that names the archive.
+        task.log(
+            f"creating vzdump archive '{archive.volid(name) if archive.is_restic else task.environment['TARGET']}'"
+        )
         try:
             written = await self._write(task, guest_id, options, archive, name, folder, before, notes)
         except BaseException:
@@ -216,7 +221,7 @@ class Runs:
             int(began_s), archive.volid(name), found.node, seconds, written["size"], written["written"], task.upid
         )
         await self._records.note(task, guest_id, good=good, failure=None)
-        task.log(f"{archive.volid(name)}: {written['written'] / (1 << 20):.1f} MiB written")
+        task.log(f"{written['written'] / (1 << 20):.1f} MiB written")
         task.log(f"Finished Backup of VM {guest_id} ({time.strftime('%H:%M:%S', time.gmtime(seconds))})")
         await self._finish(task, options, archive, name)
 

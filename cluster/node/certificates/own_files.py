@@ -1,8 +1,8 @@
 """This node's own files: what it keeps for itself in the tree, and what it copies from the tree to this host's disk.
 
-Into the tree: missing keys and certificates, as soon as it can be written. Out of it: corosync.conf and corosync's key
-to where corosync reads them, the certificate to where the web process finds it. While a workflow changes what the node
-is, it does neither.
+Into the tree: missing keys, certificates and default entries, as soon as it can be written. Out of it: corosync.conf
+and corosync's key to where corosync reads them, the certificate to where the web process finds it. While a workflow
+changes what the node is, it does neither.
 """
 
 from __future__ import annotations
@@ -25,6 +25,7 @@ from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.membership.tombstones import has_retired_certificate
 from cluster.node.options import Options
 from cluster.node.signals import Signal
+from cluster.node.store.default_layout import missing_files, missing_folders
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.replica.effects import Committed
@@ -129,8 +130,8 @@ class OwnFiles(NodeService):
         files = first_start.shared_files(tree)
         renew = has_retired_certificate(tree, name)
         files.update(first_start.node_files(tree, name, address, time.time(), renew=renew, pending=files))
-        if files:
-            await self._local_store.driver.propose(writes(files), user="root@pam", door="node")
+        if operations := [*writes(files), *missing_folders(tree, name), *missing_files(tree)]:
+            await self._local_store.driver.propose(operations, user="root@pam", door="node")
 
     def _copy_configuration(self) -> None:
         """The committed corosync.conf, to where corosync reads it; never a lower version than lies there."""

@@ -37,7 +37,7 @@ class ContainerHandlers:
         if template.startswith(CATALOG_PREFIX) and "/" not in template:
             storage, fetch = self.catalog.default_storage(), self.catalog.fetch
             template = f"{storage}:vztmpl/{template.removeprefix(CATALOG_PREFIX)}"
-        if ":vztmpl/" not in template:
+        if ":vztmpl/" not in template and not template.startswith("/"):  # admission reserves a path for root
             reason = Message("must be like {example}", example="local:vztmpl/debian.tar.zst")
             raise InvalidInput(Message("The volume is not a container template."), fields={"ostemplate": reason})
         seed = Seed(template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
@@ -55,7 +56,7 @@ class ContainerProvisioning:
         fetch: Callable[[Task, str], Awaitable[None]] | None = None,  # downloads a template that no node has
         pool: str = "",
     ) -> tuple[str, int]:
-        """Returns the UPID and the guest ID. The seed's template is a volume."""
+        """Returns the UPID and the guest ID. The seed's template is a volume or a path."""
         values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
         config = GuestConfig(Kind.CONTAINER, values)
@@ -88,13 +89,7 @@ class ContainerProvisioning:
             for warning in schema.warnings(Kind.CONTAINER, values):
                 task.warn(warning)
             async with self._making(task, claim, config):
-                try:
-                    await self.bring(task, seed.template)
-                except NotFound:
-                    if fetch is None:
-                        raise
-                    await fetch(task, seed.template)
-                template = (await self.disks.source(seed.template)).path
+                template = await self._template_path(task, seed.template, fetch)
                 new = await self.guests.plan_disks(task, guest_id, wishes)
                 for wish in wishes:
                     config.main[wish.key] = await self.volumes.make(guest_id, config, wish, new.get(wish.key, ""))
@@ -108,6 +103,21 @@ class ContainerProvisioning:
                 await self.power.power_on(task, guest_id)
 
         return self.operations.start("vzcreate", guest_id, user, work), guest_id
+
+    async def _template_path(
+        self, task: Task, template: str, fetch: Callable[[Task, str], Awaitable[None]] | None
+    ) -> str:
+        if template.startswith("/"):
+            if not await asyncio.to_thread(os.path.isfile, template):
+                raise NotFound(f"The template {template} is not a file on {self.files.node}.")
+            return template
+        try:
+            await self.bring(task, template)
+        except NotFound:
+            if fetch is None:
+                raise
+            await fetch(task, template)
+        return (await self.disks.source(template)).path
 
     async def clone(
         self,

@@ -37,11 +37,13 @@ from cluster.node.polling import until
 from cluster.node.status.board import Board
 from cluster.node.status.cluster_state import store_state
 from cluster.node.store.applied import applied_everywhere
+from cluster.node.store.default_layout import missing_folders
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import cleans, writes
 from cluster.replica.events import Declared
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
+from cluster.storage import definition
 
 BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
@@ -162,7 +164,10 @@ class NodeHost:
         await self._local_store.driver.propose(writes(files), user="root@pam", door="workflow")
 
     async def store_is_pristine(self) -> bool:
-        return first_start.is_pristine(await self.store_paths(), self.name)
+        paths = set(await self.store_paths())
+        if self._local_store.tree.read(definition.PATH) == definition.DEFAULT_FILE:
+            paths.remove(definition.PATH)
+        return first_start.is_pristine(paths, self.name)
 
     async def cluster_uuid(self) -> str:
         return self._local_store.replica.uuid
@@ -293,7 +298,8 @@ class NodeHost:
 
     async def refresh_certificate(self) -> str:
         files = first_start.node_files(self._local_store.tree, self.name, self.address, time.time(), renew=True)
-        await self.store_write_all(files)
+        operations = [*writes(files), *missing_folders(self._local_store.tree, self.name)]
+        await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
         return self._renew_certificate()
 
     async def cluster_log(self, sentence: str) -> None:

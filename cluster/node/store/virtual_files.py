@@ -63,8 +63,11 @@ def guests(tree: Tree, guest_version: int) -> bytes:
         str(guest_id): {"node": guest.node, "type": guest.kind, "version": tree.entries[guest.inode].version}
         for guest_id, guest in sorted(tree.guests.items())
     }
-    shown: dict[str, Any] = {"version": guest_version}
-    return _text({**shown, "ids": ids} if ids else shown)
+    if not ids:
+        return _text({"version": guest_version})
+    # Scripts grep for a guest's line, and cut it at its spaces or quotes.
+    lines = ",\n".join(f'"{guest_id}": {{ {json.dumps(fields)[1:-1]} }}' for guest_id, fields in ids.items())
+    return f'{{\n"version": {guest_version},\n"ids": {{\n{lines}}}\n\n}}\n'.encode()
 
 
 def cluster_log(lines: list[dict[str, Any]]) -> bytes:
