@@ -7,7 +7,11 @@ Knows the socket's path and the bound on a call, and nothing of what a request m
 from __future__ import annotations
 
 import asyncio
+from collections.abc import AsyncIterator
+from contextlib import asynccontextmanager
 from contextvars import ContextVar
+from pathlib import Path
+from typing import Any
 
 from django.conf import settings
 
@@ -22,6 +26,10 @@ PASSWORD_TIMEOUT_S = 45.0
 # The ticket or API token that came with what is being answered: the daemon believes no name without it.
 shown_by: ContextVar[Secret | None] = ContextVar("shown_by", default=None)
 
+COMMAND_TIMEOUT_S = 60.0  # the daemon's own limit for a request
+
+Exchanges = list[tuple[Request, Any]]
+_command: ContextVar[tuple[Client, Exchanges] | None] = ContextVar("command", default=None)
 _clients: dict[str, tuple[asyncio.AbstractEventLoop, Client]] = {}
 
 
@@ -34,6 +42,18 @@ def client() -> Client:
     return known[1]
 
 
+@asynccontextmanager
+async def for_command(socket: Path) -> AsyncIterator[Exchanges]:
+    """Give the calls of one command-line request their own connection, and collect them with their responses."""
+    connection, exchanges = Client(socket), Exchanges()
+    token = _command.set((connection, exchanges))
+    try:
+        yield exchanges
+    finally:
+        _command.reset(token)
+        await connection.close()
+
+
 async def line(request: Request) -> Line:
     """A line that the daemon opens, a console's say. Raises as `call`."""
     by = shown_by.get() if getattr(request, "user", None) is not None else None
@@ -42,5 +62,10 @@ async def line(request: Request) -> Line:
 
 async def call(request: Request[R], timeout_s: float | None = None) -> R:
     """Ask the daemon. Raises the `QuireError` it answered with, `Unavailable` when it does not answer."""
+    if (command := _command.get()) is not None:
+        connection, exchanges = command
+        response = await connection.call(request, COMMAND_TIMEOUT_S)
+        exchanges.append((request, response))
+        return response
     by = shown_by.get() if getattr(request, "user", None) is not None else None
     return await client().call(request, timeout_s or settings.QUIRE_CALL_TIMEOUT_S, by)

@@ -120,6 +120,7 @@ class ExplainReach(Request[Reachability], tag="firewall.reach"):
     proto: str = "tcp"
     dport: str = ""
     user: str = "root@pam"
+    sport: int | None = None
 
 
 class TryReach(Request[str], tag="firewall.try"):
@@ -132,6 +133,13 @@ class TryReach(Request[str], tag="firewall.try"):
 
 
 class FirewallStatus(Request[FirewallState], tag="firewall.status"):
+    user: str = "root@pam"
+
+
+class FirewallRuleset(Request[str], tag="firewall.ruleset"):
+    """Bring this node's nftables rules up to date and return them, or "" if the firewall is disabled."""
+
+    reload: bool = False  # even if they have not changed
     user: str = "root@pam"
 
 

@@ -13,6 +13,7 @@ from cluster.control.request import Request
 from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
 from cluster.node import dispatch
+from cluster.node.api_handlers import ApiHandlers, LocalApi
 from cluster.node.options import Options
 from cluster.node.wiring.handlers import build_handlers
 from cluster.node.wiring.services import Services
@@ -25,11 +26,16 @@ class Daemon(Services):
 
     control: ControlServer | None = None
 
+    def __init__(self, given: Options, api: LocalApi | None = None) -> None:
+        super().__init__(given)
+        self._api = ApiHandlers(self.options.socket, api)
+
     async def start(self) -> None:
         """Raises QuireError if, for example, the store is damaged."""
         await self.background.start(self.in_start_order())
         self.cluster_log.write("this node has started")
-        self.handlers = dispatch.table(build_handlers(self), self.access.rights, self.availability.protected.before)
+        subjects = [*build_handlers(self), self._api]
+        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.protected.before)
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():
             if response_type(kind) is Line:

@@ -13,6 +13,7 @@ import argon2
 
 from cluster.control.request import Request
 from cluster.control.store_requests import StoreWrite
+from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 
@@ -48,7 +49,9 @@ def named(revision: list[int]) -> str:
 
 
 @contextlib.asynccontextmanager
-async def alone(folder: Path, password: str = "", hypervisor: str = "") -> AsyncIterator[Alone]:
+async def alone(
+    folder: Path, password: str = "", hypervisor: str = "", api: LocalApi | None = None
+) -> AsyncIterator[Alone]:
     """`password` is root@pam's. Yields once the node has made its own keys: a test's changes are the last ones."""
     folder.mkdir(mode=0o750, exist_ok=True)
     hashed = folder / "password.hash" if password else None
@@ -56,7 +59,7 @@ async def alone(folder: Path, password: str = "", hypervisor: str = "") -> Async
         hashed.write_text(CHEAP.hash(password))
     wire = folder / "wire.sock"
     options = Options("alpha", folder, "127.0.0.1", engine="loopback", wire_path=wire, password_hash_file=hashed)
-    daemon = Daemon(replace(options, hypervisor=hypervisor))
+    daemon = Daemon(replace(options, hypervisor=hypervisor), api)
     await daemon.start()
     try:
         running = Alone(daemon)

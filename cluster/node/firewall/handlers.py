@@ -95,7 +95,7 @@ class FirewallHandlers:
         ends = reach.end("from", request.sender), reach.end("to", request.receiver)
         for place in filter(None, (end.place for end in ends)):
             self.rights.demand(request.user, place, _audit_privilege(place))
-        return reach.explain(*ends, request.proto, request.dport)
+        return reach.explain(*ends, request.proto, request.dport, request.sport)
 
     @handles(requests.TryReach, require.active_user)
     async def test_connection(self, request: requests.TryReach) -> str:
@@ -123,6 +123,14 @@ class FirewallHandlers:
         elif loading.is_active:
             status["state"] = "on" if firewall.is_real else "pretended"
         return status
+
+    @handles(requests.FirewallRuleset, require.root)
+    async def ruleset(self, request: requests.FirewallRuleset) -> str:
+        loading = self.firewall.loading
+        await loading.look(reload=request.reload)
+        if loading.problem:
+            raise Conflict(loading.problem)
+        return loading.ruleset
 
     @handles(requests.FirewallLog, require.active_user)
     async def log(self, request: requests.FirewallLog) -> list[requests.LoggedPacket]:

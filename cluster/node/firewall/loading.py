@@ -49,6 +49,7 @@ class Loading:
         self._loaded: object = None if copy.exists() else ()
         self._lock = asyncio.Lock()
         self.problem, self.tried = "", set[str]()
+        self.ruleset = ""
 
     @property
     def is_active(self) -> bool:
@@ -76,7 +77,7 @@ class Loading:
                     Message("The guest's firewall is not active on {node}. {problem}", node=node, problem=self.problem)
                 )
 
-    async def look(self, *, check: bool = False) -> None:
+    async def look(self, *, check: bool = False, reload: bool = False) -> None:
         """If the new rules cannot be loaded, the previous ones stay active."""
         async with self._lock:
             try:
@@ -84,14 +85,14 @@ class Loading:
                     log.warning("The firewall's tables were deleted. Reloading them.")
                     self._loaded = None
                 if self._is_ready():
-                    await self._load()
+                    await self._load(reload)
                 self.problem = ""
             except QuireError as error:
                 if error.message != self.problem:
                     self._cluster_log(f"the firewall rules are not active: {error.message}")
                 self.problem = error.message
 
-    async def _load(self) -> None:
+    async def _load(self, reload: bool) -> None:
         files, node = self._files, self._files.guests.node
         trials = {
             path: each.record for path, each in files.trials.all().items() if not files.trials.is_over(path, each)
@@ -102,7 +103,7 @@ class Loading:
             ids = (guest_of(each) for each in files.places() if level_of(each) == "guest")
             guests = {each: (files.text(f"/vms/{each}"), files.nics(each)) for each in ids}
             wanted = (*map(files.text, own), files.network(node), guests, on_trial)
-            if wanted != self._loaded:
+            if reload or wanted != self._loaded:
                 filters = files.filters()
                 parsed = await asyncio.to_thread(
                     dict, ((each, (parse(text), its)) for each, (text, its) in guests.items())
@@ -120,6 +121,7 @@ class Loading:
 
     async def _put(self, text: str) -> None:
         await self._kernel.load(text)
+        self.ruleset = "" if text == NOTHING else text
         with contextlib.suppress(OSError):  # a full disk must not prevent filtering
             if text == NOTHING:
                 await asyncio.to_thread(self._copy.unlink, missing_ok=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import sys
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 
 from cluster.control.firewall_requests import FilterResult, Reachability
 from cluster.errors import wrong_field
@@ -48,8 +49,10 @@ class Reach:
             raise wrong_field(field, Message("add its address, like {name} 192.0.2.7", name=name))
         return End(address or found.address, found.node, found.guest_id, found.nic)
 
-    def explain(self, source: End, dest: End, proto: str, port: str) -> Reachability:
+    def explain(self, source: End, dest: End, proto: str, port: str, sport: int | None = None) -> Reachability:
         packet, addresses = _packet(source, dest, proto, port), {each.name: each.address for each in self._nodes()}
+        if sport is not None:
+            packet = replace(packet, sport=sport)
         hops = Paths(applied(self._files.store.tree.read), self._at, addresses).hops(source, dest, packet)
         steps = [self._filter(each) for each in hops if each.end.place]
         verdict = next((each["verdict"] for each in steps if each["verdict"] != "ACCEPT"), "ACCEPT")

@@ -1,4 +1,4 @@
-"""Handlers for `qm showcmd` and `qm rescan`. Only root may use them."""
+"""Handlers for `qm showcmd`, `qm monitor`, `pvesm path` and the `rescan` commands. Only root may use them."""
 
 from __future__ import annotations
 
@@ -9,7 +9,8 @@ from dataclasses import dataclass, replace
 from functools import partial
 
 from cluster.control import guest_requests as requests
-from cluster.errors import Changed, Conflict, NotFound, QuireError
+from cluster.control.command_requests import MonitorCommand, RescanVolumes, VolumePath
+from cluster.errors import Changed, Conflict, NotFound, NotRunning, QuireError
 from cluster.guests import changes, snapshots
 from cluster.guests.adoption import is_adopted
 from cluster.guests.cloud_init import is_disc
@@ -29,6 +30,10 @@ from cluster.node.guests.host import this_node
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.tasks import GuestTasks
 from cluster.node.storage.watch import StorageWatch
+from cluster.storage import names
+
+_LABELS = {Kind.MACHINE: "VM", Kind.CONTAINER: "CT"}
+_FORMATS = {Kind.MACHINE: ("raw", "qcow2", "vmdk"), Kind.CONTAINER: ("raw", "subvol")}
 
 
 @dataclass(frozen=True)
@@ -59,22 +64,49 @@ class InspectionHandlers:
             )
         return await self.hypervisor.command_line(domain_xml(machine, self.power.make_folder(request.vmid)))
 
+    @handles(MonitorCommand, require.root)
+    async def monitor(self, request: MonitorCommand) -> str:
+        self.files.check_vm(request.vmid)
+        if request.vmid not in await self.hypervisor.running():
+            raise NotRunning(f"VM {request.vmid} not running")
+        arguments = {"command-line": request.command.reveal()}
+        return str(await self.hypervisor.monitor(request.vmid, "human-monitor-command", arguments) or "")
+
+    @handles(VolumePath, require.root)
+    async def volume_path(self, request: VolumePath) -> str:
+        storage = self.storages.here(request.storage)
+        try:
+            return str((await self.disks.on_storage(storage.name, "look", name=request.volume))["path"])
+        except NotFound:
+            if storage.can.is_pool:
+                raise
+        place = names.place_of(request.volume)
+        return os.path.join(names.folder_of(storage, place.content), place.file)
+
+    @handles(RescanVolumes, require.root)
+    async def rescan_containers(self, request: RescanVolumes) -> list[str]:
+        return await self._rescan(Kind.CONTAINER, "rootdir", request)
+
     @handles(requests.RescanDisks, require.root)
-    async def rescan(self, request: requests.RescanDisks) -> list[str]:
-        """A VM whose config changes during the scan is skipped, because its volumes may have changed too."""
+    async def rescan_vms(self, request: requests.RescanDisks) -> list[str]:
+        return await self._rescan(Kind.MACHINE, "images", request)
+
+    async def _rescan(self, kind: Kind, content: str, request: requests.RescanDisks | RescanVolumes) -> list[str]:
+        """A guest whose config changes during the scan is skipped, because its volumes may have changed too."""
         guests = [self.files.here(each) for each in ([request.vmid] if request.vmid else self.files.own_ids())]
         sizes, lines = dict[str, int](), []
-        for storage in (each.name for each in self.storages.enabled() if "images" in each.content and each.is_used):
+        for storage in (each.name for each in self.storages.enabled() if content in each.content and each.is_used):
             try:
                 listed = await self.disks.on_storage(storage, "list", content="images", guest=request.vmid)
-                sizes |= {f"{storage}:{each['name']}": each["size"] for each in listed if each["format"] != "subvol"}
+                usable = (each for each in listed if each["format"] in _FORMATS[kind])
+                sizes |= {f"{storage}:{each['name']}": each["size"] for each in usable}
             except QuireError as error:
                 lines.append(f"WARN: storage {storage} is skipped: {error.message}")
         loose = defaultdict(list)
         for volume in self.disks.ownership.distinct(sorted(self.disks.ownership.unreferenced(sizes))):
             if not is_memory(volume) and not is_disc(volume):
                 loose[owner_of(volume)].append(volume)
-        for found in (each for each in guests if each.kind is Kind.MACHINE and not is_adopted(each.config)):
+        for found in (each for each in guests if each.kind is kind and not is_adopted(each.config)):
             edit = partial(_rescanned, found.guest_id, sizes, loose[found.guest_id])
             try:
                 if self.tasks.is_held(found.guest_id):
@@ -85,19 +117,21 @@ class InspectionHandlers:
                     else await self.files.change(found.guest_id, edit, request.user, found.digest)
                 )
             except (Conflict, Changed, NotFound) as error:
-                lines.append(f"WARN: VM {found.guest_id} is skipped: {error.message}")
+                lines.append(f"WARN: {_LABELS[kind]} {found.guest_id} is skipped: {error.message}")
         return lines
 
 
 def _rescanned(guest_id: int, sizes: Mapping[str, int], loose: list[str], config: GuestConfig) -> list[str]:
     snapshots.check_unlocked(config)
-    lines = []
+    lines, guest = [], f"{_LABELS[config.kind]} {guest_id}"
+    default = "file" if config.kind is Kind.MACHINE else "volume"
     for key, volume in list(snapshots.volumes(config, config.main)):
-        options = parse_properties(config.main[key], "file")
-        if is_drive(key) and volume in sizes and size_bytes(old := options.get("size", "0")) != sizes[volume]:
-            config.main[key] = render_properties(options | {"size": (new := size_text(sizes[volume]))}, "file")
-            lines.append(f"VM {guest_id} ({key}): size of disk '{volume}' updated from {old} to {new}")
+        options = parse_properties(config.main[key], default)
+        has_size = is_drive(key) or key.startswith(("rootfs", "mp"))
+        if has_size and sizes.get(volume) and size_bytes(old := options.get("size", "0")) != sizes[volume]:
+            config.main[key] = render_properties(options | {"size": (new := size_text(sizes[volume]))}, default)
+            lines.append(f"{guest} ({key}): size of disk '{volume}' updated from {old} to {new}")
     for volume in loose:
         config.main[key := snapshots.free_unused(config.main)] = volume
-        lines.append(f"VM {guest_id} add unreferenced volume '{volume}' as '{key}' to config")
+        lines.append(f"{guest} add unreferenced volume '{volume}' as '{key}' to config")
     return lines

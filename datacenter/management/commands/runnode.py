@@ -19,6 +19,7 @@ from django.core.management.base import BaseCommand, CommandError
 from cluster.errors import QuireError
 from cluster.node.daemon import Daemon, Options
 from cluster.node.options import WebUser
+from datacenter.api.local_call import local_call
 from datacenter.management import options as opt
 from datacenter.web import site
 from datacenter.web.address import until_here
@@ -115,7 +116,7 @@ async def run(node: Options, web: bool, redis_url: str) -> None:
     if web:
         site.load()
     collect_only_what_comes()
-    daemon = Daemon(node)
+    daemon = Daemon(node, local_call)
     try:
         started = await until_first(daemon.start(), stop.wait()) == 0
     except QuireError:

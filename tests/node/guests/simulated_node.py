@@ -6,6 +6,7 @@ import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path
 
+from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from tests.node.alone import Alone
 from tests.node.backup.office import Office
@@ -14,9 +15,9 @@ TEMPLATE = "local:vztmpl/any.tar.zst"
 
 
 @contextlib.asynccontextmanager
-async def simulated_node(folder: Path) -> AsyncIterator[Office]:
+async def simulated_node(folder: Path, api: LocalApi | None = None) -> AsyncIterator[Office]:
     folder.mkdir(mode=0o750)
-    daemon = Daemon(Options("alpha", folder, "127.0.0.1", engine="simulated", simulated_nodes=1))
+    daemon = Daemon(Options("alpha", folder, "127.0.0.1", engine="simulated", simulated_nodes=1), api)
     await daemon.start()
     try:
         office = Office(Alone(daemon))
