@@ -7,15 +7,23 @@ import os
 import sys
 from collections.abc import Sequence
 
-USAGE = """usage: quire COMMAND [OPTIONS]
-
-  quire demo       Start a demo cluster on this machine.
-  quire node       Run this node's daemon (requires root).
-  quire web        Run the web UI and API as a separate service.
-  quire rescue     Restore a cluster's configuration after all nodes have been lost.
-  quire version    Print the version.
-
-Run 'quire COMMAND --help' for a command's options, and 'pvecm help' for cluster management."""
+SUMMARIES = {
+    "demo": "Start a demo cluster on this machine.",
+    "node": "Run this node's daemon (requires root).",
+    "web": "Run the web UI and API as a separate service.",
+    "rescue": "Restore a cluster's configuration after all nodes have been lost.",
+    "version": "Print the version.",
+}
+HINT = "Run 'quire COMMAND --help' for a command's options, and 'pvecm help' for cluster management."
+USAGE = "\n".join(
+    [
+        "usage: quire COMMAND [OPTIONS]",
+        "",
+        *(f"  quire {name:<10} {text}" for name, text in SUMMARIES.items()),
+        "",
+        HINT,
+    ]
+)
 SERVICES = {"node": "runnode", "web": "runweb"}
 USAGE_ERROR = 2
 
@@ -30,10 +38,10 @@ def main(arguments: Sequence[str] | None = None) -> int:
         serve(command, words)
         return 0
     if command == "rescue":
-        from cluster.cli import main as pvecm
         from cluster.cli import rescue
+        from cluster.cli.dispatch import dispatch
 
-        return pvecm.main([command, *words], rescue.COMMANDS)
+        return dispatch(rescue.COMMANDS, [command, *words])
     if command in ("version", "--version"):
         from cluster.version import VERSION
 

@@ -11,9 +11,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.cli import qm as machines
-from cluster.cli.arguments import parse
-from cluster.cli.main import COMMANDS
+from cluster.cli.parser import find_command, parse
+from cluster.cli.programs import PROGRAMS, commands_of
 from tests.manual.pages import blocks
 
 ROOT = Path(__file__).resolve().parent.parent
@@ -58,11 +57,12 @@ def test_the_readme_stays_short() -> None:
 def test_every_command_of_a_page_can_be_typed(page: Path) -> None:
     for words in commands(page):
         program, *rest = words
-        if program == "pvecm":
-            command = COMMANDS.get(" ".join(rest[:2])) or COMMANDS[rest[0]]
-            parse(command, rest[len(command.name.split()) :])
-        elif program == "qm":
-            parse(machines.COMMANDS[rest[0]], rest[1:])
+        if program in PROGRAMS:
+            known = commands_of(program)
+            name, rest = find_command(known, rest if known.program else words)
+            values = parse(known[name], rest)
+            further = known[name].options_for(values["path"]) if known[name].options_for else ()
+            assert dict(values.get("given", ())).keys() <= {each.name for each in further}, words
         elif rest[:1] == ["manage.py"]:
             given = {word.partition("=")[0].removeprefix("--") for word in rest[2:] if word.startswith("--")}
             assert given <= options_of(rest[1])

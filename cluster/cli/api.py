@@ -1,89 +1,43 @@
-"""`pvecm api`: call the REST API as root@pam, like Proxmox VE's pvesh.
-
-Requests go to this node's web server over TLS, and pass the same checks as any other client's. The daemon provides the
-certificate's fingerprint, and a ticket that only root can read.
-"""
+"""`pvecm api`: call the REST API as root@pam, like Proxmox VE's pvesh."""
 
 from __future__ import annotations
 
 import json
-import os
 from functools import partial
-from typing import TYPE_CHECKING, Any
-from urllib.parse import quote, urlencode
+from typing import Any
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag
-from cluster.cli.output import Style, is_text, present, show, show_plan, style_of
-from cluster.cli.terminal import print_error
+from cluster.cli.arguments import DRY_RUN, FORMAT, PASSWORDS, Commands, Parameter, Values, argument
+from cluster.cli.output import OUTPUT_OPTIONS, is_text, present, show, show_plan, table_style
+from cluster.cli.terminal import print_error, read_password
+from cluster.cli.web_api import FORM, ApiClient
 from cluster.control.blocking import BlockingClient
-from cluster.errors import InvalidInput, PeerError
-
-if TYPE_CHECKING:
-    from cluster.control.session_requests import RootSessionFile
+from cluster.errors import InvalidInput
 
 COMMANDS = Commands()
 METHODS = {"get": "GET", "create": "POST", "set": "PUT", "delete": "DELETE"}
 LETTERS = {"get": "r", "put": "w", "post": "c", "delete": "d"}
-FORM = "application/x-www-form-urlencoded"
-DEADLINE_S = 90.0
-RESPONSE_BYTES_MAX = 16 << 20
 PATH = argument("path", "API path, such as /cluster/status")
-OUTPUT_OPTIONS = (
-    FORMAT,
-    flag("noborder", "Do not draw table borders"),
-    flag("noheader", "Do not print table headers"),
-    flag("quiet", "Do not print the result"),
-)
 
 
-class ApiClient:
-    def __init__(self, daemon: BlockingClient) -> None:
-        root: RootSessionFile = daemon.call({"method": "access.root-session"})
-        try:
-            with open(root["file"], encoding="ascii") as file:
-                session = json.load(file)
-        except OSError as error:
-            message = f"Cannot read the API ticket {root['file']}: {error.strerror}. Run the command as root."
-            raise PeerError(message) from None
-        finally:
-            if os.path.exists(root["file"]):
-                os.unlink(root["file"])
-        self._server = (root["address"], root["port"], root["fingerprint"])
-        self._headers = {
-            "Cookie": "PVEAuthCookie=" + quote(session["ticket"], safe=""),
-            "CSRFPreventionToken": session["CSRFPreventionToken"],
-        }
+def options_at(method: str, path: str) -> list[Parameter]:
+    from cluster.cli import api_schema  # most calls have no options to look up
 
-    def call(self, method: str, path: str, parameters: list[tuple[str, str]]) -> tuple[int, Any]:
-        """Return the HTTP status and the JSON body. Raises PeerError if the web server does not respond."""
-        url = "/api2/json" + quote(path)
-        form = urlencode(parameters)
-        if method in ("GET", "DELETE"):
-            return self._request(method, url + (f"?{form}" if form else ""), None)
-        return self._request(method, url, form.encode())
+    return api_schema.options_at(method, path)
 
-    def lookup(self, path: str) -> tuple[str, dict[str, Any]]:
-        """Return the OpenAPI path template that matches `path` (or else `path`), and all OpenAPI paths."""
-        paths: dict[str, Any] = self._request("GET", "/api2/openapi.json", None)[1]["paths"]
-        path = path.rstrip("/") or "/"
-        segments = path.split("/")
-        for template in paths:
-            parts = template.split("/")
-            same = (part == segment or part.startswith("{") for part, segment in zip(parts, segments, strict=False))
-            if len(parts) == len(segments) and all(same):
-                return template, paths
-        return path, paths
 
-    def _request(self, method: str, url: str, body: bytes | None) -> tuple[int, Any]:
-        from cluster.control.pinned import Exchange
-
-        exchange = Exchange(*self._server, deadline_s=DEADLINE_S, size_max=RESPONSE_BYTES_MAX)
-        headers = {**self._headers, **({} if body is None else {"Content-Type": FORM})}
-        response = exchange.run(method, url, headers, body)
-        try:
-            return response.status, json.loads(response.body)
-        except ValueError:
-            raise PeerError(f"This node's web server returned {response.status} {response.reason}.") from None
+def given_parameters(values: Values) -> list[tuple[str, object]]:
+    """A password option without a value prompts for it."""
+    return [
+        (
+            name,
+            read_password()
+            if value is True and name in PASSWORDS
+            else int(value)
+            if isinstance(value, bool)
+            else value,
+        )
+        for name, value in values["given"]
+    ]
 
 
 def call(method: str, values: Values, daemon: BlockingClient) -> int:
@@ -91,9 +45,9 @@ def call(method: str, values: Values, daemon: BlockingClient) -> int:
     if values.get("dry-run"):  # checks only that the endpoint exists
         template, paths = client.lookup(path)
         obstacle = "" if method.lower() in paths.get(template, {}) else f"The API has no endpoint {method} {path}."
-        parameters = [f"{key}={value}" for key, value in values["given"]]
+        parameters = [f"{key}={value}" for key, value in given_parameters(values)]
         return show_plan({"steps": [" ".join([method, path, *parameters])], "obstacle": obstacle}, values)
-    status, body = client.call(method, path, values["given"])
+    status, body = client.call(method, path, given_parameters(values))
     if status >= 400:
         print_error(f"{status} {str(body.get('message', '')).strip()}")
         for name, reason in (body.get("errors") or {}).items():
@@ -104,20 +58,18 @@ def call(method: str, values: Values, daemon: BlockingClient) -> int:
     return 0
 
 
-def table_style(values: Values) -> Style:
-    return Style(style_of(values).format, border=not values.get("noborder"), header=not values.get("noheader"))
-
-
 for _name, _method in METHODS.items():
     _text = f"Send a {_method} request to the API. Pass parameters as --NAME VALUE."
     _options = OUTPUT_OPTIONS if _method == "GET" else (*OUTPUT_OPTIONS, DRY_RUN)
-    COMMANDS.add(f"api {_name}", _text, PATH, *_options, open=True)(partial(call, _method))
+    COMMANDS.add(f"api {_name}", _text, PATH, *_options, open=True, options_for=partial(options_at, _method))(
+        partial(call, _method)
+    )
 
 
 @COMMANDS.add("api ls", "List the children of an API path.", PATH, FORMAT)
 def list_children(values: Values, daemon: BlockingClient) -> None:
     """Each line has the child's methods, and D if it has children of its own."""
-    path, client = _path(values).rstrip("/"), ApiClient(daemon)
+    path, client = _path(values).rstrip("/"), ApiClient(daemon, proxy=not values.get("noproxy"))
     template, paths = client.lookup(path)
     prefix = template.rstrip("/") + "/"
     children: dict[str, set[str]] = {}
@@ -141,15 +93,20 @@ def _expand(client: ApiClient, path: str, field: str) -> list[str]:
 
 
 def usage(values: Values, daemon: BlockingClient, program: str = "pvecm api") -> None:
-    path = _path(values)
-    template, paths = ApiClient(daemon).lookup(path)
+    path, client = _path(values), ApiClient(daemon)
+    template, paths = client.lookup(path)
     if template not in paths:
         raise InvalidInput(f"The API has no path {path}.", fields={"path": "unknown path"})
-    if not is_text(values):
-        present(paths[template], values)
-        return
     commands = {method.lower(): name for name, method in METHODS.items()}
-    for method, operation in paths[template].items():
+    operations = {
+        method: each for method, each in paths[template].items() if values.get("command") in (None, commands[method])
+    }
+    if not operations:
+        raise InvalidInput(f"The API has no such method for {path}.", fields={"command": "unknown method"})
+    if not is_text(values):
+        present(operations, values)
+        return
+    for method, operation in operations.items():
         print(f"USAGE: {program} {commands[method]} {path} [OPTIONS]\n\n  {operation['summary']}\n")
         for parameter in _parameters(operation):
             schema = parameter["schema"]
@@ -157,6 +114,8 @@ def usage(values: Values, daemon: BlockingClient, program: str = "pvecm api") ->
             optional = "" if parameter["required"] else " (optional)"
             print(f"  --{parameter['name']} <{kind}>{optional}\n          {schema.get('description', '')}")
         print(f"  Required permissions: {json.dumps(operation['x-permission'])}\n")
+        if values.get("returns"):
+            print(f"RETURNS: {json.dumps(client.response_schema(operation), indent=3)}\n")
 
 
 COMMANDS.add("api usage", "Show the methods and parameters of an API path.", PATH, FORMAT)(usage)

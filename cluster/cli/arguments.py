@@ -1,22 +1,15 @@
-"""Declare commands, parse their arguments and format their help.
-
-The syntax is Proxmox VE's: `-x`, `--x`, `--x=v`, booleans without a value, and unique prefixes. Only the types are
-checked here; the daemon validates the values.
-"""
+"""Declare commands and their parameters."""
 
 from __future__ import annotations
 
-import re
 from collections.abc import Callable, Sequence
-from itertools import groupby
 from typing import Any, NamedTuple
 
 from cluster.control.blocking import BlockingClient
-from cluster.errors import InvalidInput
 
 TRUE_WORDS = ("1", "on", "yes", "true")
 BOOLEAN_WORDS = (*TRUE_WORDS, "0", "off", "no", "false")
-_OPTION = r"--[a-z][\w-]*(=.*)?"
+PASSWORDS = ("password", "cipassword")
 INVALID = "Parameter verification failed."
 USAGE_FAILED, INTERRUPTED = 255, 130
 
@@ -25,9 +18,11 @@ Run = Callable[[Values, BlockingClient], int | None]
 
 
 class Parameter(NamedTuple):
-    """An option or a positional argument. `kind` is `string`, `integer`, `boolean` or `words`.
+    """An option or a positional argument. `kind` is string, integer, boolean, password, list or words.
 
     The last argument takes all remaining words: as a list if its kind is `words`, or as one string if it is `pasted`.
+    A `list` option can be repeated, and a `password` without a value is True. A `derived` parameter comes from the
+    API, which validates its value.
     """
 
     name: str
@@ -38,13 +33,14 @@ class Parameter(NamedTuple):
     choices: tuple[str, ...] = ()
     pasted: bool = False
     positional: bool = False
+    derived: bool = False
 
 
 class Command(NamedTuple):
-    """`name` has 1 to 3 words. `run` returns the exit code, or None for 0; `failed` is the code if it raises an error.
+    """`name` can have spaces. `run` returns the exit code, or None for 0; `failed` is the code if it raises an error.
 
-    An `open` command collects undeclared options as pairs in `values["given"]`. Its `settings` go there too, but can
-    be abbreviated, and need no value if they are boolean.
+    An `open` command collects undeclared options as pairs in `values["given"]`. `options_for` returns the
+    further options that the first argument selects; they go there too.
     """
 
     name: str
@@ -56,8 +52,10 @@ class Command(NamedTuple):
     open: bool = False
     exits: tuple[tuple[int, str], ...] = ()
     program: str = "pvecm"
-    settings: tuple[Parameter, ...] = ()
-    bare_flags: bool = False  # an undeclared option without a value is 1
+    options_for: Callable[[str], Sequence[Parameter]] | None = None
+    bare_flags: bool = False  # any API parameter without a value is 1
+    alias_of: str = ""
+    supported: bool = True
 
 
 class Commands(dict[str, Command]):
@@ -75,24 +73,30 @@ class Commands(dict[str, Command]):
         failed: int = 255,
         exits: tuple[tuple[int, str], ...] = (),
         open: bool = False,
-        settings: tuple[Parameter, ...] = (),
+        options_for: Callable[[str], Sequence[Parameter]] | None = None,
         bare_flags: bool = False,
     ) -> Callable[[Run], Run]:
         """A decorator that registers a function as a command."""
         positional = tuple(each for each in parameters if each.positional)
         options = tuple(each for each in (*parameters, *self.common) if not each.positional)
-        is_open = open or bool(settings) or bare_flags
+        is_open = open or bare_flags
 
         def register(run: Run) -> Run:
             self[name] = Command(
-                name, text, run, positional, options, failed, is_open, exits, self.program, settings, bare_flags
+                name, text, run, positional, options, failed, is_open, exits, self.program, options_for, bare_flags
             )
             return run
 
         return register
 
     def alias(self, alias: str, name: str) -> None:
-        self[alias] = self[name]._replace(name=alias, text=f"The same as {self.program} {name}.")
+        self[alias] = self[name]._replace(name=alias, text=f"The same as {self.program} {name}.", alias_of=name)
+
+    def unsupported(self, reason: str, *names: str) -> None:
+        """Commands of Proxmox VE that fail with this reason, whatever their arguments."""
+        for name in names:
+            text = f"{self.program} {name} is not supported. {reason}"
+            self[name] = Command(name, text, lambda *_: USAGE_FAILED, program=self.program, supported=False)
 
 
 def argument(
@@ -137,119 +141,9 @@ def flags(values: Values, *names: str) -> dict[str, bool]:
     return {name.replace("-", "_"): bool(values.get(name)) for name in names}
 
 
-def config_values(values: Values, parameters: Sequence[Parameter]) -> dict[str, str]:
-    """Those of the options that were given, as a config file stores them: booleans become 0 or 1."""
-    given = {each.name: values[each.name] for each in parameters if each.name in values}
-    return {name: str(int(value) if isinstance(value, bool) else value) for name, value in given.items()}
-
-
-# --- parsing ----------------------------------------------------------------------------------------------------------
-
-
-def parse(command: Command, words: Sequence[str]) -> Values:
-    """The given values by name, without defaults. Raises `InvalidInput` with an error for each invalid parameter."""
-    options = {each.name: each for each in (*command.options, *EVERYWHERE)}
-    settings = {each.name: each for each in command.settings}
-    values: Values = {"given": []} if command.open else {}
-    positional: list[str] = []
-    errors: dict[str, str] = {}
-    rest = list(words)
-    while rest:
-        word = rest.pop(0)
-        if word == "--":
-            positional += rest
-            break
-        if len(word) < 2 or not word.startswith("-"):
-            positional.append(word)
-            continue
-        name, has_value, value = word.lstrip("-").partition("=")
-        matches = _matches(settings | options, name, prefixes=bool(settings) or not command.open)
-        match = matches[0] if len(matches) == 1 else None
-        if match is not None and match.kind == "boolean" and not has_value:
-            follows = bool(rest) and rest[0].lower() in BOOLEAN_WORDS
-            has_value, value = "=", rest.pop(0) if follows else "1"
-        if not matches and command.bare_flags and not has_value and (not rest or re.fullmatch(_OPTION, rest[0])):
-            values["given"].append((name, "1"))
-        elif not matches and command.open and (has_value or rest):
-            values["given"].append((name, value if has_value else rest.pop(0)))
-        elif match is None:
-            candidates = [f"--{each.name}" for each in matches[:6]] + ["…"] * (len(matches) > 6)
-            errors[name] = f"ambiguous option; it matches {', '.join(candidates)}" if matches else "unknown option"
-        elif not has_value and not rest:
-            errors[match.name] = "requires a value"
-        elif match.name not in options:
-            values["given"].append((match.name, value if has_value else rest.pop(0)))
-        else:
-            _store(values, errors, match, value if has_value else rest.pop(0))
-    if "sockets" in settings and values.get("socket", "").isdecimal():  # `--socket 2` abbreviates --sockets
-        values["given"].append(("sockets", values.pop("socket")))
-    if not values.get("help"):
-        _store_positional(values, errors, command.positional, positional)
-    if errors:
-        raise InvalidInput(INVALID, fields=errors)
-    return values
-
-
-def _matches(options: dict[str, Parameter], name: str, *, prefixes: bool) -> list[Parameter]:
-    if name in options:
-        return [options[name]]
-    return [each for each in options.values() if prefixes and name and each.name.startswith(name)]
-
-
-def _store_positional(values: Values, errors: dict[str, str], expected: Sequence[Parameter], words: list[str]) -> None:
-    last = len(expected) - 1
-    if expected and words[last:] and expected[last].kind == "words":
-        values[expected[last].name] = words[last:]
-        words, expected = words[:last], expected[:last]
-    elif expected and words[last:] and expected[last].pasted:
-        words = [*words[:last], " ".join(words[last:])]
-    for parameter, word in zip(expected, words, strict=False):
-        _store(values, errors, parameter, word)
-    errors |= {each.name: "required argument is missing" for each in expected[len(words) :] if not each.optional}
-    errors |= dict.fromkeys(words[len(expected) :], "unexpected argument")
-
-
-def _store(values: Values, errors: dict[str, str], parameter: Parameter, word: str) -> None:
-    if parameter.choices and word not in parameter.choices:
-        errors[parameter.name] = f"must be one of {', '.join(parameter.choices)}"
-    elif parameter.kind == "string":
-        values[parameter.name] = word
-    elif parameter.kind == "boolean":
-        if word.lower() in BOOLEAN_WORDS:
-            values[parameter.name] = word.lower() in TRUE_WORDS
-        else:
-            errors[parameter.name] = "must be a boolean: 1 or 0, on or off, yes or no, true or false"
-    elif not (word.isascii() and word.isdigit() and len(word) <= 9):
-        errors[parameter.name] = "must be a non-negative integer of at most 9 digits"
-    elif int(word) < parameter.minimum:
-        errors[parameter.name] = f"must be at least {parameter.minimum}"
-    else:
-        values[parameter.name] = int(word)
-
-
-# --- help -------------------------------------------------------------------------------------------------------------
-
-
 def usage(command: Command) -> str:
     words = [f"[<{each.name}>]" if each.optional else f"<{each.name}>" for each in command.positional]
     return " ".join([command.program, command.name, *words, *(["[OPTIONS]"] if command.options else [])]).strip()
-
-
-def help_text(command: Command) -> str:
-    rows = [(f"<{each.name}>", each.text) for each in command.positional]
-    if command.settings:
-        rows.append(("--<setting> <value>", "Any guest setting, such as --memory 2048"))
-    for text, group in groupby((*command.options, SOCKET), key=lambda each: each.text):
-        first, *others = group  # numbered options share a line: --link0..7
-        value = "" if first.kind == "boolean" else f" <{first.kind}>"
-        up_to = f"..{others[-1].name[-1]}" if others else ""
-        rows.append((f"--{first.name}{up_to}{value}", text))
-    parameters = "".join(f"  {name:<29}  {text}\n" for name, text in rows)
-    return f"USAGE: {usage(command)}\n\n  {command.text}\n\n{parameters}\n  {exit_status(command)}\n"
-
-
-def exit_status(command: Command) -> str:
-    return f"Exit status: {'; '.join(f'{code} {meaning}' for code, meaning in exit_codes(command))}"
 
 
 def exit_codes(command: Command) -> list[tuple[int, str]]:

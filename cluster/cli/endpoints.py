@@ -1,123 +1,109 @@
-"""Commands that are calls of the REST API: the base of `pvesh`, `pvesm`, `pveum` and `pveam`."""
+"""Derive commands from the API: a command names its endpoint, arguments and output, and gets its options."""
 
 from __future__ import annotations
 
-import getpass
-import math
-import sys
-import time
-from collections.abc import Iterable, Mapping, Sequence
-from functools import lru_cache
-from typing import Any
+from collections.abc import Callable, Collection, Iterable
+from typing import Any, NamedTuple, Protocol
 
-from cluster.cli.api import OUTPUT_OPTIONS, ApiClient, table_style
-from cluster.cli.arguments import BOOLEAN_WORDS, INVALID, TRUE_WORDS, Commands, Parameter, Values, flag, pick
-from cluster.cli.output import is_text, show
-from cluster.cli.task import follow
+from cluster.cli import api_schema
+from cluster.cli.arguments import INVALID, PASSWORDS, Commands, Parameter, Values, argument
+from cluster.cli.output import present, print_result
+from cluster.cli.task import is_upid
+from cluster.cli.terminal import read_password
 from cluster.control.blocking import BlockingClient
-from cluster.errors import InvalidInput, PeerError, Unavailable
+from cluster.errors import InvalidInput
 
-NODE = "/nodes/localhost"
-OUTPUT = (*OUTPUT_OPTIONS, flag("human-readable", "Has no effect: numbers are always printed in full"))
-Pairs = Iterable[tuple[str, object]]
+NODE = "/nodes/{node}"
 
 
-class Api:
-    def __init__(self, daemon: BlockingClient) -> None:
-        self._client = ApiClient(daemon)
+class Transport(Protocol):
+    """`node` in a path defaults to this node. `wait` follows a task, and returns the exit code."""
 
-    def request(self, method: str, path: str, parameters: Pairs = ()) -> Any:
-        """Returns the data. Raises InvalidInput, PeerError."""
-        pairs = [(name, str(int(value) if isinstance(value, bool) else value)) for name, value in parameters]
-        status, body = self._client.call(method, path, pairs)
-        # The API takes only 0 and 1, and only it knows which parameters are boolean. A refused call changes nothing.
-        booleans = {name for name, reason in (body.get("errors") or {}).items() if reason == "must be 0 or 1"}
-        if booleans and all(value.lower() in BOOLEAN_WORDS for name, value in pairs if name in booleans):
-            pairs = [
-                (name, str(int(value.lower() in TRUE_WORDS)) if name in booleans else value) for name, value in pairs
-            ]
-            status, body = self._client.call(method, path, pairs)
-        if status >= 400:
-            message = str(body.get("message") or f"The request failed with status {status}.").strip()
-            raise InvalidInput(message, fields=body.get("errors") or {}) if status == 400 else PeerError(message)
-        return body.get("data")
+    def request(self, endpoint: str, parameters: Values) -> Any: ...
+
+    def wait(self, upid: str) -> int: ...
 
 
-class TasksOverApi:
-    """Answers the two calls of `task.follow` for a task on any node. A ticket expires, so it is renewed."""
+class Invocation(NamedTuple):
+    """`values` holds the whole command line, and `parameters` the part that belongs to the endpoint."""
 
-    RENEW_S = 600.0
+    values: Values
+    daemon: BlockingClient
+    api: Transport
+    endpoint: str
+    parameters: Values
 
-    def __init__(self, daemon: BlockingClient) -> None:
-        self._api = lru_cache(maxsize=1)(lambda period: Api(daemon))
+    def request(self) -> Any:
+        return self.api.request(self.endpoint, self.parameters)
 
-    def call(self, request: Mapping[str, Any]) -> Any:
-        path = f"/nodes/{request['upid'].split(':')[1]}/tasks/{request['upid']}"
-        try:
-            api = self._api(time.monotonic() // self.RENEW_S)
-            if request["method"] == "task.log":
-                return {"lines": api.request("GET", f"{path}/log", pick(dict(request), "start", "limit").items())}
-            status = api.request("GET", f"{path}/status").get("exitstatus")
-        except PeerError as error:
-            raise Unavailable(error.message) from None
-        return {"status": status, "end_time_s": None if status is None else 0}
+    def run(self) -> int:
+        """Call the endpoint, and wait for the task if it starts one."""
+        return self.api.wait(result) if is_upid(result := self.request()) else 0
 
 
-def finish_task(values: Values, daemon: BlockingClient, result: object) -> int:
-    """Wait for the task if `result` is a UPID. Its log would spoil JSON and YAML output."""
-    if not (isinstance(result, str) and result.startswith("UPID:")):
-        return 0
-    tasks = (
-        daemon
-        if result.split(":")[1] == daemon.call({"method": "status"})["cluster"]["local_node"]
-        else TasksOverApi(daemon)
-    )
-    return follow({"quiet": values.get("quiet") or not is_text(values)}, tasks, result, math.inf)
+Action = Callable[[Invocation], int | None]
 
 
-def print_result(values: Values, data: Any, columns: Sequence[str] = ()) -> None:
-    """Columns are in alphabetical order, unless `columns` selects them."""
-    if is_text(values) and isinstance(data, list) and all(isinstance(row, dict) for row in data):
-        columns = columns or sorted({key for row in data for key in row})
-        data = [{key: row.get(key) for key in columns} for row in data]
-    if data is not None and not values.get("quiet"):
-        show(data, table_style(values))
+class ApiCommands(Commands):
+    def __init__(
+        self,
+        program: str,
+        transport: Callable[[BlockingClient, Values], Transport],
+        common: tuple[Parameter, ...] = (),
+    ) -> None:
+        super().__init__(program, common)
+        self._transport = transport
+
+    def derive(
+        self,
+        synopsis: str,
+        endpoint: str,
+        action: Action = Invocation.run,
+        *own: Parameter,
+        text: str = "",
+        fixed: Values | None = None,
+        without: str = "",
+        open: bool = False,
+        bare_flags: bool = False,
+    ) -> None:
+        """Add a command such as `disk move <vmid> <disk> [<storage>]`.
+
+        The endpoint's other parameters become options, except those that are `fixed` or named in `without`. `own`
+        parameters are not sent, and replace the endpoint's of the same name."""
+        words, schema = synopsis.split(), api_schema.parameters(endpoint)
+        arguments = [_argument(schema[word.strip("[<>]")], word[0] == "[") for word in words if word[0] in "[<"]
+        taken = {each.name for each in arguments if not each.optional} | {each.name for each in own}
+        taken.update(without.split(), fixed or (), ["node"] if NODE in endpoint else ())
+        derived = [*arguments, *(each for name, each in schema.items() if name not in taken)]
+
+        def run(values: Values, daemon: BlockingClient) -> int | None:
+            parameters = _parameters(values, derived, fixed or {}, taken)
+            return action(Invocation(values, daemon, self._transport(daemon, values), endpoint, parameters))
+
+        name = " ".join(words[: len(words) - len(arguments)])
+        self.add(name, text or api_schema.summary(endpoint), *derived, *own, open=open, bare_flags=bare_flags)(run)
 
 
-def add_call(
-    commands: Commands,
-    name: str,
-    text: str,
-    endpoint: str,
-    *arguments: Parameter,
-    columns: str = "",
-    fixed: Pairs = (),
-    silent: bool = False,
-) -> None:
-    """`endpoint` is a method and a path. Arguments fill the path, and all options are passed on."""
-    method, path = endpoint.split()
-
-    def run(values: Values, daemon: BlockingClient) -> int:
-        given = [(each.name, values[each.name]) for each in arguments if each.name in values]
-        if unsafe := [key for key, value in given if f"{{{key}}}" in path and (not value or "/" in value)]:
-            raise InvalidInput(INVALID, fields={unsafe[0]: "must be a name without a slash"})
-        parameters = [*(each for each in given if f"{{{each[0]}}}" not in path), *values["given"], *fixed]
-        result = Api(daemon).request(method, path.format_map(values), map(_with_password, parameters))
-        print_result(values, None if silent else result, columns.split())
-        return finish_task(values, daemon, result)
-
-    commands.add(name, f"{text} Options: those of {endpoint}.", *arguments, *OUTPUT, bare_flags=True)(run)
+def as_lines(lines: Callable[[Any], Iterable[str]]) -> Action:
+    """Print the result with this formatter."""
+    return lambda call: present(result := call.request(), call.values, lines(result))
 
 
-def _with_password(pair: tuple[str, object]) -> tuple[str, object]:
-    """`--password` without a value prompts for it."""
-    return ("password", read_password()) if pair == ("password", "1") else pair
+def as_table(columns: str = "") -> Action:
+    return lambda call: print_result(call.values, call.request(), columns.split())
 
 
-def read_password() -> str:
-    """From the terminal, twice, or else one line of the standard input."""
-    if not sys.stdin.isatty():
-        return sys.stdin.readline(4096).rstrip("\r\n")
-    if (password := getpass.getpass("Enter new password: ")) != getpass.getpass("Retype new password: "):
-        raise InvalidInput("The passwords do not match.")
-    return password
+def _argument(parameter: Parameter, optional: bool) -> Parameter:
+    if parameter.name == "vmid":  # checked by the parser, because commands also use it outside the API
+        return argument("vmid", "", "integer", minimum=100)
+    return parameter._replace(positional=True, optional=optional)
+
+
+def _parameters(values: Values, derived: Iterable[Parameter], fixed: Values, taken: Collection[str]) -> Values:
+    """Undeclared options are sent too, so that the API reports them, but they never override the command."""
+    parameters = {each.name: values[each.name] for each in derived if each.name in values} | fixed
+    for name, value in values.get("given", ()):
+        if name in taken and str(parameters.get(name)) != value:
+            raise InvalidInput(INVALID, fields={name: "unknown option"})
+        parameters[name] = value
+    return parameters | {name: read_password() for name in PASSWORDS if parameters.get(name) is True}

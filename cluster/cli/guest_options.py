@@ -3,38 +3,51 @@
 from __future__ import annotations
 
 import math
+import os
+import re
+from functools import cache
 
-from cluster.cli.arguments import Parameter, Values, argument, flag, number, option
+from cluster.cli import api_schema
+from cluster.cli.arguments import Parameter, Values, argument, flag
+from cluster.cli.endpoints import NODE, Invocation
+from cluster.cli.input_files import read_file
 from cluster.cli.task import follow
 from cluster.control.blocking import BlockingClient
-from cluster.guests import schema
-from cluster.guests.keys import Kind
 
-VMID = argument("vmid", "ID of the VM", "integer", minimum=100)
-NEW_ID = argument("newid", "ID of the clone", "integer", minimum=100)
-SNAPSHOT = argument("snapname", "Snapshot name")
-TARGET = argument("target", "Target node")
-TIMEOUT = number("timeout", "Seconds to wait for the shutdown", minimum=1)
-SKIP_LOCK = flag("skiplock", "Ignore the VM's lock")
-PURGE = flag("purge", "Also remove the guest from backup jobs")
-POOL = option("pool", "Add the guest to this pool")
-BANDWIDTH = number("bwlimit", "Bandwidth limit in KiB/s")
-TRANSPORT = (
-    option("migration_network", "Network for this migration, such as 10.1.2.0/24"),
-    option("migration_type", "secure or insecure; the data is encrypted in both cases"),
-)
-DISK_FORMAT = option("format", "Format of the copy: raw, qcow2 or vmdk")
+VMS, CONTAINERS = f"{NODE}/qemu", f"{NODE}/lxc"
+VM, CONTAINER = f"{VMS}/{{vmid}}", f"{CONTAINERS}/{{vmid}}"
+VMID = argument("vmid", "", "integer", minimum=100)
+SCAN_S = 600.0
+DRY_SCAN = flag("dryrun", "Show the result without changing anything")
 
 
-def settings_of(kind: Kind) -> tuple[Parameter, ...]:
-    """The config keys as options. The daemon validates their values."""
-    return tuple(
-        Parameter(key, "boolean" if setting.format.type is schema.Type.BOOLEAN else "string", setting.description)
-        for key, setting in schema.public(kind).items()
-    )
+@cache
+def vm_settings() -> dict[str, Parameter]:
+    """A VM's config keys: the parameters that creating and changing it have in common."""
+    changed = api_schema.parameters(f"PUT {VM}/config").keys() - {"node", "vmid", "force", "import-working-storage"}
+    return {name: each for name, each in api_schema.parameters(f"POST {VMS}").items() if name in changed}
 
 
-SETTINGS = settings_of(Kind.MACHINE)
+def volume_or_path(text: str) -> str:
+    """The daemon has another working directory."""
+    return text if re.match(r"[\w.-]+:", text) else os.path.abspath(text)
+
+
+def read_ssh_keys(settings: Values) -> None:
+    """`--sshkeys` names a file. The keys themselves, plain or URL-encoded, are accepted too."""
+    keys = settings.get("sshkeys", "")
+    if keys and (os.path.exists(keys) or not re.search(r"\s|%20", keys)):
+        settings["sshkeys"] = read_file("sshkeys", keys)
+
+
+def create_guest(call: Invocation) -> int:
+    """The endpoint cannot enable HA, because it returns before the guest exists."""
+    given = call.parameters
+    is_managed = given.pop("ha-managed", False)
+    if (status := call.run()) == 0 and is_managed:
+        state = "started" if given.get("start") or given.get("live-restore") else "stopped"
+        call.api.request("POST /cluster/ha/resources", {"sid": str(given["vmid"]), "state": state})
+    return status
 
 
 def guest_task(values: Values, daemon: BlockingClient, method: str, /, **fields: object) -> int:

@@ -3,63 +3,100 @@
 from __future__ import annotations
 
 import sys
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator
 from functools import partial
 from typing import TYPE_CHECKING
 
-from cluster.cli import main as pvecm
-from cluster.cli.arguments import (
-    FORMAT,
-    Commands,
-    Parameter,
-    Values,
-    argument,
-    config_values,
-    flag,
-    number,
-    option,
-    pick,
-)
-from cluster.cli.output import present
+from cluster.cli.arguments import FORMAT, Values, argument, flag
+from cluster.cli.dispatch import dispatch
+from cluster.cli.endpoints import ApiCommands, Invocation
+from cluster.cli.local_api import LocalApi
+from cluster.cli.output import OUTPUT, Style, is_text, present, print_result, render
+from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict
 
 if TYPE_CHECKING:
     from cluster.control.availability_requests import ConfigFile, Failover, MoveResult
 
-COMMANDS = Commands("ha-manager")
-SID = argument("sid", "Resource ID, such as vm:100 or 100")
-RULE = argument("rule", "Rule name")
-RULE_TYPES = ("node-affinity", "resource-affinity")
-RULE_TYPE = argument("type", "Rule type: node-affinity or resource-affinity", choices=RULE_TYPES)
-STATES = ("started", "stopped", "enabled", "disabled", "ignored")
-RESOURCE_SETTINGS = (
-    option("state", f"Requested state: {', '.join(STATES)}", STATES),
-    number("max_restart", "Number of restart attempts on the same node (default: 1)"),
-    number("max_relocate", "Number of attempts on other nodes after that (default: 1)"),
-    flag("failback", "Migrate back when a preferred node returns (default: 1)"),
-    flag("auto-rebalance", "Allow automatic rebalancing to migrate the guest (default: 1)"),
-    option("after", "Guests to wait for before starting, with optional ports, such as 101:5432,102"),
-    option("comment", "Description of the resource"),
-)
-RULE_SETTINGS = (
-    option("resources", "Resources that the rule applies to, such as vm:100,ct:101"),
-    option("nodes", "Preferred nodes, with optional priorities, such as alpha:2,beta"),
-    flag("strict", "Never run the resources on other nodes"),
-    flag("disable", "Disable the rule"),
-    option("affinity", "positive keeps the resources together, negative apart", ("positive", "negative")),
-    option("comment", "Description of the rule"),
-)
-UPDATE_OPTIONS = (
-    option("delete", "Comma-separated list of settings to delete"),
-    option("digest", "Apply the change only if the configuration has this digest"),
-)
+COMMANDS = ApiCommands("ha-manager", LocalApi)
+RESOURCES, RULES, STATUS = "/cluster/ha/resources", "/cluster/ha/rules", "/cluster/ha/status"
+RESOURCE, RULE = f"{RESOURCES}/{{sid}}", f"{RULES}/{{rule}}"
+SID = argument("sid", "")
 
 
-@COMMANDS.add("status", "Show the status of the quorum, the HA manager, the nodes and the resources.", FORMAT)
-def status(values: Values, daemon: BlockingClient) -> None:
-    rows = daemon.call({"method": "ha.status-lines"})
-    present(rows, values, (f"{row['type']} {row['status']}" for row in rows))
+def show_status(call: Invocation) -> None:
+    rows = call.request()
+    lines = [f"{row['type']} {row['status']}" for row in rows]
+    if not call.values.get("verbose"):
+        present(rows, call.values, lines)
+        return
+    state = call.api.request(f"GET {STATUS}/manager_status", {})
+    present(state, call.values, [*lines, "full cluster state:", *render(state, Style("json-pretty")).splitlines()])
+
+
+def list_resources(call: Invocation) -> None:
+    rows = _complete_rows(call, "ha.resources", "sid")
+    present(rows, call.values, (line for row in sorted(rows, key=lambda each: each["sid"]) for line in _section(row)))
+
+
+def _section(row: Values) -> Iterator[str]:
+    yield row["sid"]
+    yield from (f"\t{key} {value}" for key, value in sorted(row.items()) if key not in ("sid", "type") and value != "")
+    yield ""
+
+
+def list_rules(columns: str, call: Invocation) -> None:
+    rows = _complete_rows(call, "ha.rules", "rule")
+    if is_text(call.values):
+        for row in rows:
+            row["enabled"] = int(not row.get("disable"))
+            row["state"] = "ignored (conflicts)" if row.get("errors") else "in use"
+            for error in row.get("errors", ()):
+                print_error(f"WARN: {row['rule']} is not applied: {error}")
+    print_result(call.values, rows, columns.split())
+
+
+def _complete_rows(call: Invocation, method: str, key: str) -> list[Values]:
+    """The rows that the endpoint selects, including the empty fields that it omits."""
+    selected = {row[key] for row in call.request()}
+    config: ConfigFile = call.daemon.call({"method": method})
+    return [dict(row) for row in config["rows"] if row[key] in selected]
+
+
+def move(call: Invocation) -> None:
+    node = call.parameters["node"]
+    result: MoveResult = call.request()
+    if blocking := ", ".join(f"{each['sid']} ({each['cause']})" for each in result["blocking-resources"]):
+        raise Conflict(f"Cannot move {result['sid']} to {node}. It is blocked by HA rules: {blocking}.")
+    for sid in result["comigrated-resources"]:
+        print(f"{sid} also moves to {node}.")
+
+
+COMMANDS.derive(
+    "status", f"GET {STATUS}/current", show_status, flag("verbose", "Also show the manager's state"), FORMAT
+)
+COMMANDS.derive("config", f"GET {RESOURCES}", list_resources, FORMAT, without="full")
+COMMANDS.derive("add <sid>", f"POST {RESOURCES}")
+COMMANDS.derive("set <sid>", f"PUT {RESOURCE}")
+COMMANDS.derive("remove <sid>", f"DELETE {RESOURCE}")
+COMMANDS.derive("retry <sid>", f"POST {RESOURCE}/retry")
+for _name, _columns in (
+    ("list", "rule"),
+    ("config", "enabled state rule type resources comment nodes strict affinity"),
+):
+    COMMANDS.derive(f"rules {_name}", f"GET {RULES}", partial(list_rules, _columns), *OUTPUT, without="full")
+COMMANDS.derive("rules add <type> <rule>", f"POST {RULES}")
+COMMANDS.derive("rules set <type> <rule>", f"PUT {RULE}")
+COMMANDS.derive("rules remove <rule>", f"DELETE {RULE}")
+for _name in ("migrate", "relocate"):
+    COMMANDS.derive(f"crm-command {_name} <sid> <node>", f"POST {RESOURCE}/{_name}", move)
+    COMMANDS.alias(_name, f"crm-command {_name}")
+COMMANDS.derive("crm-command arm-ha", f"POST {STATUS}/arm-ha")
+COMMANDS.derive("crm-command disarm-ha <resource-mode>", f"POST {STATUS}/disarm-ha")
+COMMANDS.unsupported(
+    "HA groups have been migrated to rules: use ha-manager rules.", "groupadd", "groupconfig", "groupremove", "groupset"
+)
 
 
 @COMMANDS.add(
@@ -78,72 +115,8 @@ def _failover_line(failover: Failover) -> str:
     return f"{failover['sid']} {placement}. {failover['reason']}"
 
 
-# --- resources and rules ----------------------------------------------------------------------------------------------
-
-
-def _list(method: str, heading: str, values: Values, daemon: BlockingClient) -> None:
-    config: ConfigFile = daemon.call({"method": method})
-    rows = [row for row in config["rows"] if values.get("type", row["type"]) == row["type"]]
-    present(rows, values, (line for row in rows for line in _section(heading, row)))
-
-
-def _section(heading: str, row: Mapping[str, object]) -> Iterator[str]:
-    yield heading.format_map(row)
-    for key, value in row.items():
-        if key not in ("sid", "rule", "type", "order", "errors") and value != "":
-            yield f"\t{key} {value}"
-    if isinstance(errors := row.get("errors"), list):
-        yield from (f"\t# not applied: {error}" for error in errors)
-    yield ""
-
-
-def _change(method: str, settings: tuple[Parameter, ...], action: str, values: Values, daemon: BlockingClient) -> None:
-    request = {"method": method, "act": action, **pick(values, "sid", "rule", "type", "digest", "purge")}
-    delete = values.get("delete", "").replace(",", " ").split()
-    daemon.call(request | {"values": config_values(values, settings), "delete": delete})
-
-
-def _move(how: str, values: Values, daemon: BlockingClient) -> None:
-    node = values["node"]
-    result: MoveResult = daemon.call({"method": "ha.move", "sid": values["sid"], "node": node, "how": how})
-    if blocking := ", ".join(f"{each['sid']} ({each['cause']})" for each in result["blocking-resources"]):
-        raise Conflict(f"Cannot move {result['sid']} to {node}. It is blocked by HA rules: {blocking}.")
-    for sid in result["comigrated-resources"]:
-        print(f"{sid} also moves to {node}.")
-
-
-_resource = partial(_change, "ha.change-resource", RESOURCE_SETTINGS)
-_TYPE = option("type", "List only resources of this type: vm or ct", ("vm", "ct"))
-_PURGE = flag("purge", "Also remove the resource from HA rules (default: 1)")
-COMMANDS.add("config", "List the HA resources.", _TYPE, FORMAT)(partial(_list, "ha.resources", "{sid}"))
-COMMANDS.add("add", "Enable HA for a guest.", SID, *RESOURCE_SETTINGS)(partial(_resource, "add"))
-COMMANDS.add("set", "Change an HA resource.", SID, *RESOURCE_SETTINGS, *UPDATE_OPTIONS)(partial(_resource, "change"))
-COMMANDS.add("remove", "Disable HA for a guest.", SID, _PURGE)(partial(_resource, "remove"))
-
-_rule = partial(_change, "ha.change-rule", RULE_SETTINGS)
-_rules = partial(_list, "ha.rules", "{type}: {rule}")
-_FILTER = option("type", "List only rules of this type: node-affinity or resource-affinity", RULE_TYPES)
-_RULE_PARAMETERS = (RULE_TYPE, RULE, *RULE_SETTINGS)
-COMMANDS.add("rules config", "List the HA rules.", _FILTER, FORMAT)(_rules)
-COMMANDS.add("rules list", "List the HA rules.", _FILTER, FORMAT)(_rules)
-COMMANDS.add("rules add", "Add an HA rule.", *_RULE_PARAMETERS)(partial(_rule, "add"))
-COMMANDS.add("rules set", "Change an HA rule.", *_RULE_PARAMETERS, *UPDATE_OPTIONS)(partial(_rule, "change"))
-COMMANDS.add("rules remove", "Remove an HA rule.", RULE)(partial(_rule, "remove"))
-
-for _how, _text in (("migrate", "Live-migrate a resource."), ("relocate", "Restart a resource on another node.")):
-    for _name in (_how, f"crm-command {_how}"):
-        COMMANDS.add(_name, _text, SID, argument("node", "Target node"))(partial(_move, _how))
-
-# --- commands for the HA manager --------------------------------------------------------------------------------------
-
-
 def _send(daemon: BlockingClient, command: str, subject: str = "", timeout_s: int = 0) -> None:
     daemon.call({"method": "ha.command", "command": command, "subject": subject, "timeout_s": timeout_s})
-
-
-@COMMANDS.add("retry", "Retry a resource that is in the error state.", SID)
-def retry(values: Values, daemon: BlockingClient) -> None:
-    _send(daemon, "retry", values["sid"])
 
 
 @COMMANDS.add(
@@ -175,22 +148,8 @@ def node_is_off(values: Values, daemon: BlockingClient) -> None:
     _send(daemon, "node-is-off", values["node"])
 
 
-@COMMANDS.add(
-    "crm-command disarm-ha",
-    "Disarm HA: release all leases and watchdogs.",
-    argument("resource-mode", "State of the resources while disarmed: freeze or ignore", choices=("freeze", "ignore")),
-)
-def disarm(values: Values, daemon: BlockingClient) -> None:
-    _send(daemon, "disarm-ha", values["resource-mode"])
-
-
-@COMMANDS.add("crm-command arm-ha", "Rearm HA.")
-def arm(_values: Values, daemon: BlockingClient) -> None:
-    _send(daemon, "arm-ha")
-
-
 def main() -> int:
-    return pvecm.main(commands=COMMANDS)
+    return dispatch(COMMANDS)
 
 
 if __name__ == "__main__":

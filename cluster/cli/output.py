@@ -7,8 +7,16 @@ import time
 from collections.abc import Iterable, Mapping, Sequence
 from typing import Any, NamedTuple
 
-from cluster.cli.arguments import Values
+from cluster.cli.arguments import FORMAT, Values, flag
 from cluster.cli.terminal import print_error, printable
+
+OUTPUT_OPTIONS = (
+    FORMAT,
+    flag("noborder", "Do not draw table borders"),
+    flag("noheader", "Do not print table headers"),
+    flag("quiet", "Do not print the result"),
+)
+OUTPUT = (*OUTPUT_OPTIONS, flag("human-readable", "Has no effect: numbers are always printed in full"))
 
 
 class Style(NamedTuple):
@@ -24,6 +32,10 @@ def style_of(values: Values) -> Style:
     return Style(values.get("output-format", "text"), border=False)
 
 
+def table_style(values: Values) -> Style:
+    return Style(style_of(values).format, border=not values.get("noborder"), header=not values.get("noheader"))
+
+
 def is_text(values: Values) -> bool:
     return style_of(values).format == "text"
 
@@ -37,6 +49,15 @@ def present(data: object, values: Values, lines: Iterable[str] = (), warnings: I
         print(printable(line))
     for warning in filter(None, warnings):
         print_error(warning)
+
+
+def print_result(values: Values, data: Any, columns: Sequence[str] = ()) -> None:
+    """Columns are in alphabetical order, unless `columns` selects them."""
+    if is_text(values) and isinstance(data, list) and all(isinstance(row, dict) for row in data):
+        columns = columns or sorted({key for row in data for key in row})
+        data = [{key: row.get(key) for key in columns} for row in data]
+    if data is not None and not values.get("quiet"):
+        show(data, table_style(values))
 
 
 def show_plan(plan: Mapping[str, Any], values: Values) -> int:
@@ -67,7 +88,7 @@ def render(data: Any, style: Style) -> str:
     if style.format == "json":
         return json.dumps(data, ensure_ascii=False, separators=(",", ":"))
     if style.format == "json-pretty":
-        return json.dumps(data, ensure_ascii=False, indent=3, sort_keys=True)
+        return json.dumps(data, ensure_ascii=False, indent=3, separators=(",", " : "), sort_keys=True)
     if style.format == "yaml":
         import yaml
 

@@ -4,52 +4,43 @@ from __future__ import annotations
 
 import sys
 import time
+from collections.abc import Iterator
 from typing import TYPE_CHECKING
 
-from cluster.cli import main as pvecm
-from cluster.cli.arguments import FORMAT, Commands, Values, argument, config_values, flag, number, option
-from cluster.cli.output import Style, present, show, table
-from cluster.cli.terminal import printable
+from cluster.cli import api_schema
+from cluster.cli.arguments import FORMAT, Values, flag, option
+from cluster.cli.dispatch import dispatch
+from cluster.cli.endpoints import NODE, ApiCommands, Invocation, as_lines
+from cluster.cli.local_api import LocalApi
+from cluster.cli.output import Style, present, show
+from cluster.cli.task import INTERVAL_S
 from cluster.control.blocking import BlockingClient
+from cluster.errors import TaskFailed
 
 if TYPE_CHECKING:
     from cluster.control.replication_requests import JobStatus
 
-COMMANDS = Commands("pvesr")
-JOB = argument("id", "Job ID: the guest's ID and a job number, such as 100-0")
-SETTINGS = (
-    option("schedule", "Schedule as a calendar event (default: */15)"),
-    option("rate", "Rate limit in MB/s"),
-    option("comment", "Description of the job"),
-    flag("disable", "Disable the job"),
-    option("source", "Node that the guest is on"),
-    option("remove_job", "Mark the job for removal: local keeps the replica, full deletes it", ("local", "full")),
-)
-CONFIG_KEYS = ("id", "type", "guest", "jobnum", "target", "digest", *(each.name for each in SETTINGS))
+COMMANDS = ApiCommands("pvesr", LocalApi, common=(FORMAT,))
+JOBS, RUNS = "/cluster/replication", f"{NODE}/replication"
+JOB, RUN = f"{JOBS}/{{id}}", f"{RUNS}/{{id}}"
+START_S = 300.0
 
 
-@COMMANDS.add("list", "List the cluster's replication jobs.", FORMAT)
-def list_(values: Values, daemon: BlockingClient) -> None:
-    jobs: list[JobStatus] = daemon.call({"method": "replication"})
-    rows = [
-        [job["id"], f"local/{job['target']}", job.get("schedule", "*/15"), str(job.get("rate", "-")), _enabled(job)]
-        for job in jobs
-    ]
-    present(list(map(_config, jobs)), values, _table("JobID Target Schedule Rate Enabled", rows))
+def job_lines(jobs: list[JobStatus]) -> Iterator[str]:
+    layout = "{:<20} {:<20} {:>10} {:>5} {:>8}"
+    yield layout.format("JobID", "Target", "Schedule", "Rate", "Enabled")
+    for job in sorted(jobs, key=lambda each: each["guest"]):
+        rate = f"{job['rate']:g}" if "rate" in job else "-"
+        yield layout.format(
+            job["id"], f"local/{job['target']}", job.get("schedule", "*/15"), rate, _enabled(job).lower()
+        )
 
 
-@COMMANDS.add(
-    "status",
-    "Show the status of the jobs of this node's guests.",
-    number("guest", "Show only the jobs of this guest", minimum=100),
-    FORMAT,
-)
-def status(values: Values, daemon: BlockingClient) -> None:
-    node = daemon.call({"method": "status"})["cluster"]["local_node"]
-    jobs: list[JobStatus] = daemon.call({"method": "replication"})
-    jobs = [job for job in jobs if job.get("node") == node and values.get("guest") in (None, job["guest"])]
-    columns = "JobID Enabled Target LastSync NextSync Duration FailCount State"
-    present(jobs, values, _table(columns, list(map(_status_row, jobs))))
+def status_lines(jobs: list[JobStatus]) -> Iterator[str]:
+    layout = "{:<10} {:<10} {:<20} {:>20} {:>20} {:>10} {:>10} {}"
+    yield layout.format("JobID", "Enabled", "Target", "LastSync", "NextSync", "Duration", "FailCount", "State")
+    for job in sorted(jobs, key=lambda each: each["guest"]):
+        yield layout.format(*_status_row(job))
 
 
 def _status_row(job: JobStatus) -> list[str]:
@@ -57,10 +48,6 @@ def _status_row(job: JobStatus) -> list[str]:
     times = [_time(job["last_sync"]), "pending" if next_s and next_s <= time.time() else _time(next_s)]
     result = [f"{job['duration']:g}", str(job["fail_count"]), "SYNCING" if "pid" in job else job.get("error", "OK")]
     return [job["id"], _enabled(job), f"local/{job['target']}", *times, *result]
-
-
-def _table(columns: str, rows: list[list[str]]) -> list[str]:
-    return table(columns.split(), [list(map(printable, row)) for row in rows], Style(border=False)).splitlines()
 
 
 def _time(time_s: int | None) -> str:
@@ -71,76 +58,72 @@ def _enabled(job: JobStatus) -> str:
     return "No" if job.get("disable") else "Yes"
 
 
-def _config(job: JobStatus) -> dict[str, object]:
-    return {key: job.get(key) for key in CONFIG_KEYS if key in job}
+def read(call: Invocation) -> None:
+    show(call.request(), Style(call.values.get("output-format", "json-pretty"), border=False))
+
+
+def log(call: Invocation) -> None:
+    lines = [row["t"] for row in call.request()]
+    present(lines, call.values, lines)
+
+
+COMMANDS.derive("list", f"GET {JOBS}", as_lines(job_lines))
+COMMANDS.derive("status", f"GET {RUNS}", as_lines(status_lines), without="type full")
+COMMANDS.derive("read <id>", f"GET {JOB}", read, text="Show the configuration of a job, by default as JSON.")
+COMMANDS.derive("log <id>", f"GET {RUN}/log", log, fixed={"start": 0, "limit": 0})
+COMMANDS.derive("create-local-job <id> <target>", f"POST {JOBS}", fixed={"type": "local"})
+COMMANDS.derive("update <id>", f"PUT {JOB}")
+COMMANDS.derive("delete <id>", f"DELETE {JOB}")
+COMMANDS.derive("schedule-now <id>", f"POST {RUN}/schedule_now")
+for _verb in ("enable", "disable"):
+    COMMANDS.derive(
+        f"{_verb} <id>",
+        f"PUT {JOB}",
+        text=f"{_verb.title()} a job.",
+        fixed={"disable": _verb == "disable"},
+        without=" ".join(api_schema.parameters(f"PUT {JOB}")),
+    )
+COMMANDS.unsupported("Only Proxmox VE's own services use it.", "prepare-local-job", "finalize-local-job", "set-state")
 
 
 @COMMANDS.add(
-    "read",
-    "Show the configuration of a job.",
-    JOB,
-    FORMAT._replace(text="Output format: text, json, json-pretty (default) or yaml"),
+    "run",
+    "Wait until this node's due jobs have run.",
+    option("id", "Run this job now instead"),
+    flag("verbose", "Print the log of each run"),
 )
-def read(values: Values, daemon: BlockingClient) -> None:
-    job: JobStatus = daemon.call({"method": "replication.job", "job": values["id"]})
-    show(_config(job), Style(values.get("output-format", "json-pretty"), border=False))
+def run(values: Values, daemon: BlockingClient) -> int:
+    api = LocalApi(daemon, values)
+    if "id" in values:
+        jobs = [api.request(f"GET {RUN}/status", {"id": values["id"]})]
+        api.request(f"POST {RUN}/schedule_now", {"id": values["id"]})
+    else:
+        jobs = [job for job in api.request(f"GET {RUNS}", {}) if "pid" in job or _is_due(job)]
+    jobs = [_after_run(api, job) for job in jobs]
+    logs = (api.request(f"GET {RUN}/log", {"id": job["id"], "limit": 0}) for job in jobs if values.get("verbose"))
+    errors = [f"{job['id']}: {job['error']}" for job in jobs if "error" in job]
+    present(jobs, values, (row["t"] for rows in logs for row in rows), errors)
+    return 1 if errors else 0
 
 
-@COMMANDS.add("log", "Show the log of a job's last run.", JOB, FORMAT)
-def log(values: Values, daemon: BlockingClient) -> None:
-    lines: list[str] = daemon.call({"method": "replication.log", "job": values["id"]})
-    present(lines, values, lines)
+def _is_due(job: JobStatus) -> bool:
+    return "next_sync" in job and job["next_sync"] <= time.time()
 
 
-@COMMANDS.add("create-local-job", "Create a replication job.", JOB, argument("target", "Target node"), *SETTINGS)
-def create(values: Values, daemon: BlockingClient) -> None:
-    settings = config_values(values, SETTINGS)
-    daemon.call({"method": "replication.add", "job": values["id"], "target": values["target"], "values": settings})
-
-
-@COMMANDS.add(
-    "update",
-    "Change a job.",
-    JOB,
-    *SETTINGS,
-    option("delete", "Comma-separated list of settings to delete"),
-    option("digest", "Apply the change only if the configuration has this digest"),
-)
-def update(values: Values, daemon: BlockingClient) -> None:
-    request = {"method": "replication.change", "job": values["id"], "values": config_values(values, SETTINGS)}
-    delete = values.get("delete", "").replace(",", " ").split()
-    daemon.call(request | {"delete": delete, "digest": values.get("digest", "")})
-
-
-@COMMANDS.add("enable", "Enable a job.", JOB)
-def enable(values: Values, daemon: BlockingClient) -> None:
-    update(values | {"disable": False}, daemon)
-
-
-@COMMANDS.add("disable", "Disable a job.", JOB)
-def disable(values: Values, daemon: BlockingClient) -> None:
-    update(values | {"disable": True}, daemon)
-
-
-@COMMANDS.add("schedule-now", "Run a job as soon as possible.", JOB)
-def schedule_now(values: Values, daemon: BlockingClient) -> None:
-    daemon.call({"method": "replication.now", "job": values["id"]})
-
-
-@COMMANDS.add(
-    "delete",
-    "Delete a job and its replica.",
-    JOB,
-    flag("keep", "Keep the replica on the target node"),
-    flag("force", "Same as --keep"),
-)
-def delete(values: Values, daemon: BlockingClient) -> None:
-    keep = bool(values.get("keep") or values.get("force"))
-    daemon.call({"method": "replication.remove", "job": values["id"], "keep": keep})
+def _after_run(api: LocalApi, before: JobStatus) -> JobStatus:
+    end_s = time.monotonic() + START_S
+    while time.monotonic() < end_s:
+        job: JobStatus = api.request(f"GET {RUN}/status", {"id": before["id"]})
+        if "pid" in job:
+            end_s = time.monotonic() + START_S
+        elif not _is_due(job) or ("pid" not in before and job["last_try"] != before["last_try"]):
+            return job
+        time.sleep(INTERVAL_S)
+    raise TaskFailed(f"Job {before['id']} has not started yet, and stays scheduled. Check whether its guest is locked.")
 
 
 def main() -> int:
-    return pvecm.main(commands=COMMANDS)
+    return dispatch(COMMANDS)
 
 
 if __name__ == "__main__":

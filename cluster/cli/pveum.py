@@ -3,16 +3,16 @@
 from __future__ import annotations
 
 import sys
-from functools import partial
+from collections.abc import Iterator
 
-from cluster.cli import main as pvecm
-from cluster.cli.arguments import Commands, Values, argument, flag, option, pick
-from cluster.cli.endpoints import OUTPUT, Api, add_call, print_result, read_password
-from cluster.cli.output import is_text
-from cluster.control.blocking import BlockingClient
+from cluster.cli.arguments import Values, argument
+from cluster.cli.dispatch import dispatch
+from cluster.cli.endpoints import Action, ApiCommands, Invocation, as_table
+from cluster.cli.output import OUTPUT, is_text, present, print_result
+from cluster.cli.terminal import prompt_password
+from cluster.cli.web_api import WebApi
 
-COMMANDS = Commands("pveum")
-USER, TOKEN = argument("userid", "User ID, such as ada@pve"), argument("tokenid", "Name of the token")
+COMMANDS = ApiCommands("pveum", WebApi)
 # The path and the columns of each kind of object. The first column is its ID.
 _OBJECTS = {
     "user": ("/access/users", "userid comment email enable expire firstname groups keys lastname realm-type"),
@@ -22,73 +22,86 @@ _OBJECTS = {
     "pool": ("/pools", "poolid comment"),
 }
 _TOKENS = "/access/users/{userid}/token"
-_add = partial(add_call, COMMANDS)
-
-for _noun, (_path, _columns) in _OBJECTS.items():
-    _id = argument(_columns.split()[0], f"ID of the {_noun}")
-    _one = _path if _noun == "pool" else f"{_path}/{{{_id.name}}}"  # a nested pool's ID contains slashes
-    _add(f"{_noun} list", f"List the {_noun}s.", f"GET {_path}", columns=_columns)
-    _add(f"{_noun} add", f"Add a {_noun}.", f"POST {_path}", _id)
-    _add(f"{_noun} modify", f"Change a {_noun}.", f"PUT {_one}", _id)
-    _add(f"{_noun} delete", f"Delete a {_noun}.", f"DELETE {_one}", _id)
-_add(
-    "realm sync",
-    "Synchronize a realm.",
-    "POST /access/domains/{realm}/sync",
-    argument("realm", "ID of the realm"),
-    silent=True,
-)
-_add("user token list", "List a user's tokens.", f"GET {_TOKENS}", USER, columns="tokenid comment expire privsep")
-_add("user token add", "Add a token, and print its secret.", f"POST {_TOKENS}/{{tokenid}}", USER, TOKEN)
-_add("user token modify", "Change a token.", f"PUT {_TOKENS}/{{tokenid}}", USER, TOKEN)
-_add("user token delete", "Delete a token.", f"DELETE {_TOKENS}/{{tokenid}}", USER, TOKEN)
-_add("user tfa list", "List a user's second factors.", "GET /access/tfa/{userid}", USER)
-_add("user tfa unlock", "Unlock a user's second factors.", "PUT /access/users/{userid}/unlock-tfa", USER, silent=True)
-_add("acl list", "List the permissions.", "GET /access/acl", columns="path roleid type ugid propagate")
+_TOKEN, _FACTORS = f"{_TOKENS}/{{tokenid}}", "/access/tfa/{userid}"
 
 
-def change_acl(values: Values, daemon: BlockingClient, *, delete: bool) -> None:
-    given = pick(values, "path", "users", "groups", "tokens", "roles", "propagate") | {"delete": delete}
-    Api(daemon).request("PUT", "/access/acl", given.items())
-
-
-for _verb, _text in (("modify", "Grant roles on a path."), ("delete", "Revoke roles on a path.")):
-    COMMANDS.add(
-        f"acl {_verb}",
-        _text,
-        argument("path", "ACL path, such as /vms/100"),
-        *(option(name, f"Comma-separated list of {name}") for name in ("roles", "users", "groups", "tokens")),
-        flag("propagate", "Also apply to the paths below (default)"),
-    )(partial(change_acl, delete=_verb == "delete"))
-
-
-@COMMANDS.add(
-    "user permissions",
-    "Show a user's privileges.",
-    USER._replace(optional=True),
-    option("path", "Only this path"),
-    *OUTPUT,
-)
-@COMMANDS.add(
-    "user token permissions", "Show a token's privileges.", USER, TOKEN, option("path", "Only this path"), *OUTPUT
-)
-def permissions(values: Values, daemon: BlockingClient) -> None:
-    given = pick(values, "userid", "path")
-    if "tokenid" in values:
-        given["userid"] += f"!{values['tokenid']}"
-    found = Api(daemon).request("GET", "/access/permissions", given.items())
+def show_permissions(call: Invocation) -> None:
+    if "tokenid" in call.values:
+        call.parameters["userid"] += f"!{call.values['tokenid']}"
+    found = call.request()
     rows = [
         {"ACL path": path, "Permissions": f"{name} (*)" if propagates else name}
         for path, privileges in sorted(found.items())
         for name, propagates in sorted(privileges.items())
     ]
-    print_result(values, rows if is_text(values) else found)
+    print_result(call.values, rows if is_text(call.values) else found)
+    if is_text(call.values) and not call.values.get("quiet"):
+        print("Permissions marked with '(*)' have the 'propagate' flag set.")
 
 
-@COMMANDS.add("passwd", "Change a user's password.", USER)
-def set_password(values: Values, daemon: BlockingClient) -> None:
-    Api(daemon).request("PUT", "/access/password", [("userid", values["userid"]), ("password", read_password())])
+def list_factors(call: Invocation) -> None:
+    if "userid" in call.parameters:
+        lines = list(_factor_lines(result := call.request(), ""))
+    else:
+        result, lines = call.api.request("GET /access/tfa", call.parameters), []
+        for user in sorted(result, key=lambda each: each["userid"]):
+            lines += [f"{user['userid']}:", *_factor_lines(user["entries"], "    ")]
+    if not call.values.get("quiet"):
+        present(result, call.values, lines[:-1])
 
+
+def _factor_lines(factors: list[Values], indent: str) -> Iterator[str]:
+    for factor in factors:
+        yield f"{indent}{factor['type'] + ':':<9} {factor['id']}"
+        yield f"{indent}    {factor.get('description', '')}"
+        yield ""
+
+
+def delete_factors(call: Invocation) -> None:
+    given = call.parameters
+    for factor in [given] if "id" in given else call.api.request(f"GET {_FACTORS}", given):
+        call.api.request(call.endpoint, given | {"id": factor["id"]})
+
+
+def show_ticket(call: Invocation) -> None:
+    call.parameters["password"] = prompt_password("Enter password: ")
+    print(call.request().get("ticket", ""))
+
+
+def _add(synopsis: str, endpoint: str, action: Action | None = None) -> None:
+    COMMANDS.derive(synopsis, endpoint, action or as_table(), *OUTPUT, bare_flags=True)
+
+
+for _noun, (_path, _columns) in _OBJECTS.items():
+    _id = _columns.split()[0]
+    _one = _path if _noun == "pool" else f"{_path}/{{{_id}}}"  # a nested pool's ID contains slashes
+    _add(f"{_noun} list", f"GET {_path}", as_table(_columns))
+    _add(f"{_noun} add <{_id}>", f"POST {_path}")
+    _add(f"{_noun} modify <{_id}>", f"PUT {_one}")
+    _add(f"{_noun} delete <{_id}>", f"DELETE {_one}")
+_add("realm sync <realm>", "POST /access/domains/{realm}/sync", Invocation.run)
+_add("user token list <userid>", f"GET {_TOKENS}", as_table("tokenid comment expire privsep"))
+_add("user token add <userid> <tokenid>", f"POST {_TOKEN}")
+_add("user token modify <userid> <tokenid>", f"PUT {_TOKEN}")
+_add("user token delete <userid> <tokenid>", f"DELETE {_TOKEN}")
+_add("user tfa list [<userid>]", f"GET {_FACTORS}", list_factors)
+_add("user tfa unlock <userid>", "PUT /access/users/{userid}/unlock-tfa", Invocation.run)
+_add("acl list", "GET /access/acl", as_table("path roleid type ugid propagate"))
+COMMANDS.derive("acl modify <path>", "PUT /access/acl", text="Grant roles on a path.", fixed={"delete": False})
+COMMANDS.derive("acl delete <path>", "PUT /access/acl", text="Revoke roles on a path.", fixed={"delete": True})
+COMMANDS.derive(
+    "user tfa delete <userid>",
+    f"DELETE {_FACTORS}/{{id}}",
+    delete_factors,
+    text="Delete one or all of a user's second factors.",
+    without="password",
+)
+COMMANDS.derive("user permissions [<userid>]", "GET /access/permissions", show_permissions, *OUTPUT)
+COMMANDS.derive(
+    "user token permissions <userid>", "GET /access/permissions", show_permissions, argument("tokenid", ""), *OUTPUT
+)
+COMMANDS.derive("passwd <userid>", "PUT /access/password", fixed={"password": True})  # True prompts for it
+COMMANDS.derive("ticket <username>", "POST /access/ticket", show_ticket, without="password")
 
 # Older names, such as useradd and aclmod, which many guides use.
 _ALIASES = {
@@ -102,7 +115,7 @@ for _alias, _name in (_ALIASES | {"user token remove": "user token delete"}).ite
 
 
 def main() -> int:
-    return pvecm.main(commands=COMMANDS)
+    return dispatch(COMMANDS)
 
 
 if __name__ == "__main__":

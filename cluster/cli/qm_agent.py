@@ -9,26 +9,25 @@ import sys
 import time
 from typing import Any
 
-from cluster.cli.arguments import FORMAT, INVALID, Commands, Values, argument, flag, number, pick
-from cluster.cli.endpoints import read_password
-from cluster.cli.guest_options import (
-    VMID,
-)
+from cluster.cli.arguments import FORMAT, INVALID, Values, argument, flag, number, pick
+from cluster.cli.endpoints import ApiCommands, Invocation
+from cluster.cli.guest_options import VM, VMID
+from cluster.cli.local_api import LocalApi
 from cluster.cli.output import present
-from cluster.cli.terminal import print_error
+from cluster.cli.terminal import print_error, read_password
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
 
-COMMANDS = Commands("qm", common=(FORMAT,))
+COMMANDS = ApiCommands("qm", LocalApi, common=(FORMAT,))
 CALL_S, WAIT_S, INPUT_BYTES_MAX = 60.0, 30, 1 << 20
 
 
-@COMMANDS.add("guest cmd", "Query the guest agent.", VMID, argument("command", "Such as ping or get-osinfo"))
-def query(values: Values, daemon: BlockingClient) -> None:
-    if (result := _call(values, daemon, "guest.agent", command=values["command"])) != {}:
-        _print(values, result)
+def query(call: Invocation) -> None:
+    if (result := call.request()["result"]) not in ({}, None):
+        _print(call.values, result)
 
 
+COMMANDS.derive("guest cmd <vmid> <command>", f"POST {VM}/agent", query)
 COMMANDS.alias("agent", "guest cmd")
 
 
@@ -82,4 +81,5 @@ def _call(values: Values, daemon: BlockingClient, method: str, **fields: object)
 
 def _print(values: Values, data: object) -> None:
     """Scripts search for text such as `"exitcode" : 0`."""
-    present(data, values, json.dumps(data, indent=3, separators=(",", " : "), sort_keys=True).splitlines())
+    text = data if isinstance(data, str) else json.dumps(data, indent=3, separators=(",", " : "), sort_keys=True)
+    present(data, values, text.splitlines())

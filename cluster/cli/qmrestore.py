@@ -3,24 +3,32 @@
 from __future__ import annotations
 
 import sys
-from functools import partial
 
-from cluster.cli.arguments import FORMAT, Command, argument, flag
-from cluster.cli.main import run_single
-from cluster.cli.restore import ARCHIVE, OPTIONS, restore
+from cluster.cli.arguments import FORMAT
+from cluster.cli.dispatch import run_single
+from cluster.cli.endpoints import ApiCommands, Invocation
+from cluster.cli.guest_options import VMS, create_guest, vm_settings, volume_or_path
+from cluster.cli.local_api import LocalApi
 
-COMMAND = Command(
-    "qmrestore",
-    "Restore a VM from a backup.",
-    partial(restore, "qemu"),
-    positional=(ARCHIVE, argument("vmid", "ID of the restored VM", "integer", minimum=100)),
-    options=(*OPTIONS, flag("live-restore", "Start the VM immediately, and restore its disks while it runs"), FORMAT),
-    program="",
+COMMANDS = ApiCommands("", LocalApi, common=(FORMAT,))
+
+
+def restore(call: Invocation) -> int:
+    call.parameters["archive"] = volume_or_path(call.parameters["archive"])
+    return create_guest(call)
+
+
+COMMANDS.derive(
+    "qmrestore <archive> <vmid>",
+    f"POST {VMS}",
+    restore,
+    text="Restore a VM from a backup.",
+    without=" ".join([*vm_settings(), "import-working-storage"]),
 )
 
 
 def main() -> int:
-    return run_single(COMMAND)
+    return run_single(COMMANDS)
 
 
 if __name__ == "__main__":

@@ -1,19 +1,33 @@
-"""Connect this terminal to a guest's serial port or console, until Ctrl+O is pressed or either side closes."""
+"""Connect this terminal to a guest's console, until the escape keys are pressed or either side closes."""
 
 from __future__ import annotations
 
 import contextlib
 import os
+import re
 import select
 import socket
 import termios
 import tty
 
-ESCAPE = b"\x0f"
+from cluster.cli.arguments import INVALID
+from cluster.errors import InvalidInput
+
 STDIN, STDOUT = 0, 1
 
 
-def attach(serial: socket.socket) -> None:
+def control_key(text: str) -> tuple[bytes, str]:
+    """The byte and the name of an --escape value, such as ^O, 0x0f or 15."""
+    if re.fullmatch(r"\^?[@-_a-z]", text):
+        code = ord(text[-1]) % 32
+    elif not re.fullmatch(r"0x[0-9a-fA-F]{1,2}|[1-9]?[0-9]", text) or (code := int(text, 0)) >= 32:
+        raise InvalidInput(INVALID, fields={"escape": "must be a control character, such as ^O"})
+    return bytes([code]), f"Ctrl+{chr(code + 64)}"
+
+
+def attach(serial: socket.socket, escape: bytes) -> None:
+    """`escape` is one key, or a prefix and a key."""
+    held = b""
     with contextlib.ExitStack() as cleanup, contextlib.suppress(ConnectionError):
         if os.isatty(STDIN):
             cleanup.callback(termios.tcsetattr, STDIN, termios.TCSADRAIN, termios.tcgetattr(STDIN))
@@ -25,7 +39,9 @@ def attach(serial: socket.socket) -> None:
                     return
                 os.write(STDOUT, output)
             if STDIN in ready:
-                typed, escape, _ = os.read(STDIN, 4096).partition(ESCAPE)
-                serial.sendall(typed)
-                if escape or not typed:
+                keys = os.read(STDIN, 4096)
+                typed, escaped, _ = (held + keys).partition(escape)
+                held = escape[:1] if typed.endswith(escape[:1]) else b""
+                serial.sendall(typed.removesuffix(held))
+                if escaped or not keys:
                     return

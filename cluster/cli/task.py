@@ -30,6 +30,10 @@ class TaskSource(Protocol):
     def call(self, request: Mapping[str, Any], /) -> Any: ...
 
 
+def is_upid(result: object) -> bool:
+    return isinstance(result, str) and result.startswith("UPID:")
+
+
 def run_task(
     values: Values, daemon: BlockingClient, request: Mapping[str, object], timeout_s: float = CALL_TIMEOUT_S
 ) -> int:

@@ -4,9 +4,13 @@ from __future__ import annotations
 
 import sys
 
+from cluster.errors import InvalidInput
+
 
 def printable(text: str) -> str:
     """Escape control characters, so that text from other nodes or users cannot control the terminal."""
+    if text.isprintable():
+        return text
     return "".join(
         each if each.isprintable() or each == "\t" else each.encode("unicode_escape").decode() for each in text
     )
@@ -22,6 +26,14 @@ def prompt_password(text: str) -> str:
 
         return getpass.getpass(text)
     return prompt(text)
+
+
+def read_password() -> str:
+    """A new password: from the terminal, twice, or else one line of the standard input."""
+    password = prompt_password("Enter new password: ")
+    if sys.stdin.isatty() and password != prompt_password("Retype new password: "):
+        raise InvalidInput("The passwords do not match.")
+    return password
 
 
 def prompt(text: str) -> str:

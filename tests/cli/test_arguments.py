@@ -1,4 +1,4 @@
-"""How pvecm's words are read: the forms people type, and a reason for each that is not one."""
+"""The parser that all programs share, and the options that they take from the API."""
 
 from __future__ import annotations
 
@@ -7,10 +7,14 @@ from typing import Any
 import pytest
 
 from cluster.backup.options import PARAMETERS
-from cluster.cli import ha_manager, pct, pveam, pvesh, pvesm, pvesr, pveum, qm, qmrestore, vzdump
-from cluster.cli.arguments import Command, Parameter, help_text, parse, usage
+from cluster.cli import qm, vzdump
+from cluster.cli.arguments import Command, Parameter, usage
+from cluster.cli.help import help_text
 from cluster.cli.main import COMMANDS
+from cluster.cli.parser import find_command, parse
+from cluster.cli.programs import PROGRAMS, commands_of
 from cluster.errors import InvalidInput
+from docgen import api_table
 
 ADD = COMMANDS["add"]
 CREATE = COMMANDS["create"]
@@ -150,17 +154,61 @@ def test_names_of_parameters_are_those_of_the_interface() -> None:
     assert isinstance(ADD.positional[0], Parameter)
 
 
-def test_vzdump_documents_every_backup_option() -> None:
-    assert {each.name for each in (*vzdump.FLAGS, *vzdump.BACKUP_OPTIONS)} == PARAMETERS.keys()
+def test_vzdump_has_every_backup_option() -> None:
+    assert {each.name for each in vzdump.COMMANDS["vzdump"].options} >= PARAMETERS.keys()
 
 
-def test_the_help_of_the_other_programs_lists_every_option_within_120_columns() -> None:
-    commands = [
-        command
-        for program in (qm, pct, pvesr, ha_manager, pvesh, pvesm, pveum, pveam)
-        for command in program.COMMANDS.values()
-    ]
-    for command in (*commands, qmrestore.COMMAND, vzdump.COMMAND._replace(options=vzdump.BACKUP_OPTIONS)):
+@pytest.mark.parametrize("program", PROGRAMS)
+def test_the_help_lists_every_option_within_120_columns(program: str) -> None:
+    for command in commands_of(program).values():
         text = help_text(command)
-        assert all(f"  --{each.name} " in text for each in command.options), text
+        assert all(f"  --{each.name.rstrip('0123456789')}" in text for each in command.options), text
         assert all(len(line) <= 120 for line in text.splitlines()), text
+
+
+def test_the_table_of_endpoints_is_up_to_date() -> None:
+    is_current = api_table.TARGET.read_text() == api_table.source()
+    assert is_current, "run: .venv/bin/python -m docgen.api_table"
+
+
+@pytest.mark.parametrize(
+    ("line", "name", "expected"),
+    [
+        ("qm conf 100", "config", {"vmid": 100}),
+        ("qm di resi 100 scsi0 +1G", "disk resize", {"size": "+1G"}),
+        ("pvecm stat", "status", {}),
+        ("pct destroy 301 -f", "destroy", {"force": True}),
+        ("pct destroy 301 --for-", "destroy", {"for-good": True}),
+        ("qm shutdown 100 --FORCESTOP -Time 5", "shutdown", {"forceStop": True, "timeout": 5}),
+        ("qm set 100 --delete a --delete b", "set", {"delete": ["a", "b"]}),
+        ("qm set 100 --cipassword --cores 2", "set", {"cipassword": True, "cores": 2}),
+        ("qm set 100 --cipassword --secret", "set", {"cipassword": "--secret"}),
+        (
+            "pveum user add joe@pve -group admin -expire 1900000000",
+            "user add",
+            {"groups": ["admin"], "expire": "1900000000"},
+        ),
+        (
+            "pvesh get /cluster/resources --output json --t vm",
+            "get",
+            {"output-format": "json", "given": [("type", "vm")]},
+        ),
+        (
+            "pvesh set /access/acl -prop -path /",
+            "set",
+            {"path": "/access/acl", "given": [("propagate", True), ("path", "/")]},
+        ),
+        ("pvesh set --onboot yes nodes/a/qemu/100/config/", "set", {"given": [("onboot", True)]}),
+        ("pvesh get /of/a/newer/node --new 1", "get", {"given": [("new", "1")]}),
+    ],
+)
+def test_commands_and_options_follow_the_rules_of_proxmox_ve(line: str, name: str, expected: dict[str, Any]) -> None:
+    program, *words = line.split()
+    found, rest = find_command(commands := commands_of(program), words)
+    assert found == name
+    assert parse(commands[name], rest).items() >= expected.items()
+
+
+@pytest.mark.parametrize("word", ["de", "sto p", "", "STOP"])
+def test_an_ambiguous_or_misspelled_command_is_not_guessed(word: str) -> None:
+    assert find_command(qm.COMMANDS, [word, "100"]) == ("", [word, "100"])

@@ -16,6 +16,7 @@ import pytest
 from cluster.control.job_requests import AddBackupJob, BackupJobs
 from cluster.control.storage_requests import StorageAdd
 from cluster.storage import images
+from datacenter.api.local_call import local_call
 from tests.cli.node import ROOT, Ran, environment
 from tests.guests.test_cloud_init import KEY
 from tests.node.alone import Alone, alone
@@ -26,7 +27,7 @@ pytestmark = pytest.mark.slow
 
 @pytest.fixture
 async def node(tmp_path: Path) -> AsyncIterator[Alone]:
-    async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
+    async with alone(tmp_path / "alpha", hypervisor="simulated", api=local_call) as started:
         given = {"path": str(tmp_path / "vm"), "content": "images"}
         await started.ask(StorageAdd("root@pam", "vm", "dir", given))
         yield started
@@ -34,7 +35,7 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
 
 @pytest.fixture
 async def simulated(tmp_path: Path) -> AsyncIterator[Alone]:
-    async with simulated_node(tmp_path / "alpha") as office:
+    async with simulated_node(tmp_path / "alpha", local_call) as office:
         yield office.node
 
 

@@ -29,6 +29,8 @@ def of_command(command: Any) -> dict[str, Any]:
     from cluster.cli.arguments import EVERYWHERE, exit_codes
 
     def schema(parameter: Any) -> dict[str, Any]:
+        if getattr(parameter, "derived", False):  # the API validates the value, and is compared separately
+            return {"type": "boolean" if parameter.kind == "boolean" else "string"}
         limits = {"minimum": parameter.minimum} if parameter.kind == "integer" else {}
         return {"type": parameter.kind, **limits, **({"enum": parameter.choices} if parameter.choices else {})}
 
@@ -63,8 +65,9 @@ def commands_of(tool: str, main: Callable[[], object]) -> dict[str, Any]:
         found[tool] = of_parser(parser)
         raise Captured
 
+    module = "dispatch" if Path("cluster/cli/dispatch.py").exists() else "main"  # until 0.3.0
     with (
-        patch("cluster.cli.main._dispatch", dispatch),
+        patch(f"cluster.cli.{module}._dispatch", dispatch),
         patch("argparse.ArgumentParser.parse_args", parse_args),
         patch("sys.argv", [tool, "--help"]),
         contextlib.redirect_stderr(None),

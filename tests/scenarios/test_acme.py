@@ -3,6 +3,7 @@
 import base64
 import socket
 import ssl
+import subprocess
 import sys
 from datetime import UTC, datetime, timedelta
 from urllib.parse import urlsplit
@@ -15,7 +16,7 @@ from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
 from cluster.control.pinned import probe_fingerprint
-from demo.visitor import Refused, eventually
+from demo.visitor import ROOT, Refused, eventually
 from lab import pebble
 from tests.scenarios.conftest import demo_of
 
@@ -93,6 +94,18 @@ def test_a_join_with_information_from_before_a_renewal_and_calls_between_nodes_s
     assert alpha.task_end(upid) == "OK" and verified(alpha, trusted)["serialNumber"] != first["serialNumber"]
     cluster.join("gamma", fingerprint=pinned)
     assert cluster["gamma"].get("/nodes/alpha/time")
+
+
+def test_pvenode_registers_an_account_only_if_the_terms_are_accepted(cluster):
+    def account(*words, answer=""):
+        command = [sys.executable, "-m", "cluster.cli.pvenode", "--socket", cluster.first.socket, "acme", "account"]
+        return subprocess.run([*command, *words], input=answer, cwd=ROOT, capture_output=True, text=True, timeout=120)
+
+    registration = ("register", "second", "b@example.com", "--directory", pebble.DIRECTORY)
+    assert "not accepted" in account(*registration, answer="n\n").stderr
+    assert account(*registration, answer="y\n").returncode == 0
+    assert "second" in account("list").stdout.split() and "a@example.com" in account("info").stdout
+    assert account("deactivate", "second").returncode == 0
 
 
 def test_rfc_2136_validates_a_wildcard_and_an_alias_and_removes_its_records(cluster, trusted, tmp_path):

@@ -16,7 +16,7 @@ import psutil
 import pytest
 
 from cluster.control.blocking import BlockingClient
-from demo.containers import TEMPLATE, Container, add_bridges
+from demo.containers import PCT, TEMPLATE, Container, add_bridges
 from demo.machines import LOCAL, lab_of
 from demo.visitor import Refused, Visit, eventually
 from lab import containers
@@ -145,6 +145,17 @@ def test_one_made_as_terraform_asks_is_unprivileged_named_connected_and_limited(
         web.node.post(f"/nodes/alpha/qemu/{web.vmid}/status/stop")
     web.pct("shutdown")
     assert web.node.get(f"{web.path}/interfaces") is None and not runs_on(hosts, web.vmid)
+
+
+def test_pct_passes_the_environment_and_sets_the_owner_of_a_pulled_file(web: Container, tmp_path: Path) -> None:
+    web.make()
+    pct = ("env", "X=1", PCT, "--socket", web.node.socket, "exec", str(web.vmid))
+    for options, expected in (((), "1\n"), (("--keep-env", "0"), "\n")):
+        assert web.node.command(*pct, *options, "--", "sh", "-c", "echo $X").stdout == expected
+    web.pct("pull", "/etc/hostname", str(tmp_path / "name"), "--user", "daemon", "--group", "7", "--perms", "0640")
+    status = (tmp_path / "name").stat()
+    assert (status.st_uid, status.st_gid, status.st_mode & 0o777) == (1, 7, 0o640)
+    eventually("its CPUs are listed", lambda: f"{web.vmid}: " in web.node.tool("pct", "cpusets"), SOON_S)
 
 
 def test_closing_the_console_during_a_paste_does_not_stop_the_container(hosts: Visit, web: Container) -> None:

@@ -8,7 +8,7 @@ import subprocess
 
 import pytest
 
-from demo.visitor import Refused, Visited, eventually
+from demo.visitor import ROOT, Refused, Visited, eventually
 from lab.appliances import BACKUP, pack_vma
 from tests.scenarios.conftest import demo_of
 
@@ -40,7 +40,7 @@ def test_pvesh_waits_for_a_task_on_another_node(sh):
 def test_volumes_are_allocated_rescanned_moved_and_freed(sh, cluster, tmp_path):
     sh(f"pvesm add dir extra --path {tmp_path} --content images --nodes alpha")
     eventually(
-        "it is active", lambda: sh("pvesm status --storage extra").split()[7:10] == ["extra", "dir", "active"], 60
+        "it is active", lambda: sh("pvesm status --storage extra").split()[10:13] == ["extra", "dir", "active"], 60
     )
     sh("qm create 200 --scsi0 extra:0.0078125,format=raw --ide2 local:cloudinit --ciuser ada")
     volume = sh("pvesm alloc extra 200 '' 4M --format raw").split("'")[1]
@@ -127,9 +127,48 @@ def test_pvesm_prunes_only_the_chosen_guests_old_backups(sh, tmp_path):
     sh(f"pvesm add dir old --path {tmp_path} --content backup --nodes alpha")
     eventually("it is active", lambda: "active" in sh("pvesm status --storage old").split(), 60)
     prune = "pvesm prune-backups old --keep-last 1 --vmid 500"
-    assert re.search(rf"{files[0].name} +500 +remove", sh(f"{prune} --dry-run"))
+    assert re.search(rf"{files[0].name} +qemu/500 +remove", sh(f"{prune} --dry-run"))
     sh("pvesm prune-backups old")  # the storage has no retention
     assert files[0].exists()
     sh(prune)
     assert [file.exists() for file in files] == [False, True, True, True]
     sh("pvesm remove old")
+
+
+def test_pvesh_and_pveum_accept_prefixes_of_api_parameters(sh, cluster):
+    sh("pveum group add admin")
+    sh("pveum user add joe@pve -group admin -enable yes --password long-enough")
+    assert json.loads(sh("pvesh get /access/users/joe@pve --output json"))["groups"] == ["admin"]
+    assert {row["type"] for row in json.loads(sh("pvesh get /cluster/resources -T node --output json"))} == {"node"}
+    sh("pvesh create /access/tfa/joe@pve --type recovery")
+    assert sh("pveum user tfa list").split()[:2] == ["joe@pve:", "recovery:"]
+    sh("pveum user tfa delete joe@pve")
+    assert sh("pveum user tfa list joe@pve") == ""
+    pveum = [ROOT / ".venv/bin/pveum", "--socket", cluster.first.socket]
+    subprocess.run([*pveum, "passwd", "joe@pve"], input=b"another-one\n", check=True)
+    assert subprocess.check_output([*pveum, "ticket", "joe@pve"], input=b"another-one\n").startswith(b"PVE:joe@pve:")
+    usage = sh("pvesh usage /access/users --command get --returns")
+    assert usage.count("USAGE") == 1 and '"userid"' in usage.partition("RETURNS")[2]
+    with pytest.raises(Refused):
+        sh("pvesh get /nodes/beta/tasks --noproxy")
+
+
+def test_replication_jobs_and_ha_rules_are_listed_as_in_proxmox_ve(sh):
+    sh("qm create 600 --scsi0 local:0.0078125")
+    sh("pvesr create-local-job 600-0 beta --schedule 2099-01-01 --rate 10 --disable")
+    assert sh("pvesr list").splitlines()[1].split() == ["600-0", "local/beta", "2099-01-01", "10", "no"]
+    sh("pvesr update 600-0 --delete rate --comment nightly")
+    sh("pvesr enable 600-0")
+    assert '"comment" : "nightly"' in sh("pvesr read 600-0")
+    assert sh("pvesr status --guest 600").splitlines()[1].split()[:3] == ["600-0", "Yes", "local/beta"]
+    assert sh("pvesr run --id 600-0 --verbose") == sh("pvesr log 600-0") != ""
+    assert json.loads(sh("pvesr status --output json"))[0]["last_sync"] and sh("pvesr run") == ""
+    sh("ha-manager add 600 --type vm --state ignored")
+    sh("ha-manager set vm:600 --max_restart 3")
+    assert {"vm:600", "\tmax_restart 3", "\tstate ignored"} <= set(sh("ha-manager config").splitlines())
+    sh("ha-manager rules add node-affinity home --resources vm:600 --nodes alpha")
+    assert sh("ha-manager rules config --resource 600 --noborder --noheader").split()[:4] == ["1", "in", "use", "home"]
+    assert sh("ha-manager rules list --resource 601") == ""
+    assert "full cluster state:" in sh("ha-manager status --verbose")
+    sh("ha-manager remove 600")
+    sh("pvesr delete 600-0")

@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from cluster.appliances import plan
-from cluster.cli.qm_disks import import_appliance
+from cluster.cli.qm_import import import_appliance
 from cluster.errors import InvalidInput
 from cluster.storage import untrusted
 from cluster.storage.appliances import import_metadata

@@ -1,0 +1,27 @@
+"""Options that the API accepts for existing scripts but does not apply. The commands warn about them."""
+
+from __future__ import annotations
+
+from cluster.cli.arguments import Command
+
+_BY_COMMAND = {
+    "destroy": "destroy-unreferenced-disks skiplock",
+    "disk resize": "skiplock",
+    "qm migrate": "force with-conntrack-state",
+    "pct migrate": "online",
+    "reset": "skiplock",
+    "resume": "nocheck skiplock",
+    "sendkey": "skiplock",
+    "set": "skiplock",
+    "shutdown": "keepActive",
+    "start": "debug skiplock",
+    "startall": "max-workers",
+    "stop": "keepActive overrule-shutdown",
+    "stopall": "max-workers",
+    "suspend": "skiplock",
+}
+
+
+def ineffective_options(command: Command) -> list[str]:
+    name = command.alias_of or command.name
+    return (_BY_COMMAND.get(f"{command.program} {name}") or _BY_COMMAND.get(name, "")).split()

@@ -1,0 +1,108 @@
+"""The commands and options in Proxmox VE's manual: each one is accepted, or the reference lists it as unsupported."""
+
+import json
+import re
+from functools import cache
+
+from cluster.cli.option_help import describe
+from cluster.cli.parser import find_command, parse
+from cluster.cli.programs import commands_of
+from cluster.errors import InvalidInput
+from tests.peers import CHECKOUT, peer_data
+
+COMMANDS = {
+    name: entry
+    for name, entry in json.loads(peer_data("api/commands.json").read_text()).items()
+    if not name.startswith("pveceph")
+}
+# These prefixes keep the meaning that they had in 0.3.0, as `pvecm api` does.
+RELEASED = {"s": "socket", "o": "output-format", "h": "help", "share": "share"}
+commands_of = cache(commands_of)
+
+
+def resolve(name):
+    """The command, and the words of the name that are arguments in Quire."""
+    program, *words = name.split()
+    found, rest = find_command(commands_of(program), words or [program])
+    return commands_of(program).get(found), rest
+
+
+def options(name):
+    return [each.replace("[n]", "0") for each in COMMANDS[name].get("options", ())]
+
+
+def usable(name):
+    command = resolve(name)[0]
+    return {each.name: each for each in command.options if not describe(command, each).startswith("Not supported")}
+
+
+def refused():
+    """Pairs of a command and one of its options, or "" for the command itself."""
+    commands = {(name, "") for name in COMMANDS if not resolve(name)[0].supported}
+    return commands | {(name, option) for name in COMMANDS for option in options(name) - usable(name).keys()}
+
+
+def documented():
+    page = (CHECKOUT / "docs/reference/command-line.md").read_text()
+    section = page.partition("## Unsupported commands and options")[2].partition("\n## ")[0]
+    for cell in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE):
+        for text in re.findall(r"`(.+?)`", cell):
+            name, *named = text.split(" --")
+            yield from ((name, option) for option in named or ["", *options(name)])
+
+
+def test_the_reference_lists_exactly_the_unsupported_commands_and_options():
+    assert refused() == set(documented())
+
+
+def test_at_least_95_percent_are_accepted():
+    """Proxmox VE 9 refuses HA groups too, unless a cluster still has some from an upgrade."""
+    total = sum(1 + len(options(name)) for name in COMMANDS)
+    differences = [pair for pair in refused() if not re.match(r"ha-manager.* group", " ".join(pair))]
+    assert len(differences) / total <= 0.05
+
+
+def test_commands_take_the_same_arguments():
+    for name, entry in COMMANDS.items():
+        command, rest = resolve(name)
+        if command.supported and command.name != "help":
+            # `<string>` is the value of a required option.
+            arguments = [each for each in COMMANDS[entry.get("alias_of", name)]["arguments"] if each != "<string>"]
+            assert len(command.positional) == len(rest) + len(arguments), name
+            required = [each for each in command.positional if not each.optional and each.kind != "words"]
+            assert len(required) <= len(rest) + sum(each.startswith("<") for each in arguments), name
+
+
+def unique_prefixes(word, words):
+    prefixes = (word[:length].lower() for length in range(1, len(word)))
+    return [each for each in prefixes if sum(other.lower().startswith(each) for other in words) == 1]
+
+
+def test_an_added_command_makes_no_prefix_ambiguous():
+    names = [name.split() for name, entry in COMMANDS.items() if "alias_of" not in entry]
+    for words in names:
+        command, rest = resolve(" ".join(words))
+        for index in range(1, len(words) - len(rest)):
+            siblings = {each[index] for each in names if each[:index] == words[:index]}
+            for prefix in unique_prefixes(words[index], siblings):
+                line = " ".join([*words[:index], prefix, *words[index + 1 :]])
+                assert resolve(line)[0] is command or line == "pvecm api", line
+
+
+def test_an_added_option_makes_no_prefix_ambiguous():
+    wrong = []
+    for name, entry in COMMANDS.items():
+        command, known = resolve(name)[0]._replace(positional=()), usable(name)
+        for option in known.keys() & entry.get("options", ()):
+            for prefix in unique_prefixes(option, entry["options"]):
+                try:
+                    found = set(parse(command, [f"-{prefix}={example(known[option])}"])) - {"given"}
+                except InvalidInput as error:
+                    found = set(error.fields)
+                if found not in ({option}, {RELEASED.get(prefix)}):
+                    wrong.append(f"{name} -{prefix}")
+    assert wrong == []
+
+
+def example(option):
+    return option.choices[0] if option.choices else "1" if option.kind == "boolean" else "100"
