@@ -32,7 +32,7 @@ ELSEWHERE = {
     "pip install": "tests/packages/test_wheel.py",
     "quire demo": "tests/packages/test_wheel.py",
 }
-TYPED = re.compile(r"(pvecm|curl) (?!.*://(?!192\.0\.2\.))")  # and no other host is asked for anything
+TYPED = re.compile(r"(pvecm|pvesh|pvesm|pveum|qm|curl) (?!.*://(?!192\.0\.2\.))")  # never against another host
 TYPED_ON = {"pvecm add": "beta", "pvecm check join": "gamma", "pvecm join": "gamma"}  # else on alpha
 SSH_KEY = "ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAIJ5mSnGp0Jt3sQxWc4hQH4Xk4n8m5c7V2l0yZr1bTq9d alice"
 
@@ -83,13 +83,11 @@ class Typist:
         name = next((node for start, node in TYPED_ON.items() if line.startswith(start)), "alpha")
         ran = self.run(self.visit[name], shlex.split(line, comments=True))
         assert ran.returncode == 0, f"{line}\n{ran.stdout}{ran.stderr}"
-        if task := re.match(r'"?(UPID:alpha:[^"\s]+)', ran.stdout):  # a person takes longer to type the next line
-            self.visit.first.task_end(task[1])
 
     def run(self, node: Visited, words: list[str]) -> subprocess.CompletedProcess[str]:
-        if words[0] == "pvecm":
-            words = [str(ROOT / ".venv/bin/pvecm"), "--socket", node.socket, *words[1:]]
-        elif words[0] == "curl":
+        if words[0] != "curl":
+            words = [str(ROOT / ".venv/bin" / words[0]), "--socket", node.socket, *words[1:]]
+        else:
             words = ["curl", "--fail-with-body", "--silent", "--show-error", *words[1:]]
         answers = f"{self.visit.password}\nyes\n"
         return subprocess.run(words, input=answers, cwd=self.folder, capture_output=True, text=True, timeout=90)
