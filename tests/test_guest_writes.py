@@ -41,7 +41,8 @@ EXEMPT = {
     """,
     "only for root@pam": """
         containers/file_system_handlers.mount containers/file_system_handlers.unmount guests/adoption.convert
-        guests/inspection_handlers.rescan backup/missing_disk_handlers.recover replication/receiver.answer
+        guests/inspection_handlers.rescan_containers guests/inspection_handlers.rescan_vms
+        backup/missing_disk_handlers.recover replication/receiver.answer
     """,
     "failover, which no user requests": "availability/actions.do replication/receiver.take_over",
 }

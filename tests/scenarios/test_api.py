@@ -107,8 +107,8 @@ def test_pvecm_changes_and_is_refused_like_anybody(cluster: Visit) -> None:
     assert alpha.get("/cluster/options")["language"] == "de"
     refused = pvecm(alpha, "set", "/cluster/options", "--language", "klingon")
     assert refused.returncode == 255 and "language: must be" in refused.stderr
-    missing = pvecm(alpha, "create", "/nodes/alpha/suspendall")
-    assert missing.returncode == 255 and "501 Method 'POST /nodes/alpha/suspendall' not implemented" in missing.stderr
+    missing = pvecm(alpha, "create", "/nodes/alpha/execute")
+    assert missing.returncode == 255 and "501 Method 'POST /nodes/alpha/execute' not implemented" in missing.stderr
 
 
 def test_no_ticket_is_left_lying_about(cluster: Visit) -> None:

@@ -14,6 +14,7 @@ from typing import Any
 
 import msgspec
 
+from cluster import codec
 from cluster.control.metrics_requests import CurrentMetrics, EarlierMetrics, Reading
 from cluster.guests.keys import Kind
 from cluster.model import ClusterState, NodeState, Sample
@@ -59,7 +60,7 @@ class MetricsExport(NodeService):
             self.record(time.time())
 
     def record(self, now_s: float) -> None:
-        self._history.appendleft((int(now_s), zlib.compress(msgspec.msgpack.encode(self._read(now_s)), 1)))
+        self._history.appendleft((int(now_s), zlib.compress(codec.pack_msgpack(self._read(now_s)), 1)))
 
     @handles(CurrentMetrics, require.audit)
     async def current(self, request: CurrentMetrics) -> Reading:

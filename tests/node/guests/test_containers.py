@@ -23,7 +23,7 @@ async def do(node: Node, what: str) -> str:
         await own.settings.change(100, Wanted({"mp0": "local:0.01,mp=/srv"}), ROOT, print)
         return "OK"
     if what == "create":
-        upid, _ = await own.provisioning.create({"rootfs": "local:0.01"}, Seed("/template.tar"), ROOT)
+        upid, _ = await own.provisioning.create({"rootfs": "local:0.01"}, Seed(__file__), ROOT)
     elif what == "clone":
         upid, _ = await own.provisioning.clone(100, ROOT, None, {})
     elif what == "move":
@@ -109,7 +109,7 @@ async def test_a_deleted_one_comes_back_as_a_container_or_goes_with_its_snapshot
 
 
 async def test_machines_and_containers_start_in_one_order(office: Office) -> None:
-    await office.containers.provisioning.create({"rootfs": "local:1", "startup": "order=1"}, Seed("/t"), ROOT, 101)
+    await office.containers.provisioning.create({"rootfs": "local:1", "startup": "order=1"}, Seed(__file__), ROOT, 101)
     await office.tasks.outcome()
     office.together.start([], ROOT, force=True)
     await office.tasks.outcome()

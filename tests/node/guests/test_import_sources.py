@@ -11,7 +11,7 @@ ROOT = "root@pam"
 
 
 async def test_the_volume_of_a_running_container_is_refused(office):
-    await office.containers.provisioning.create({"rootfs": "local:1"}, Seed("/t"), ROOT, 101)
+    await office.containers.provisioning.create({"rootfs": "local:1"}, Seed(__file__), ROOT, 101)
     assert await office.tasks.outcome() == "OK"
     values = {"scsi5": "local:0,import-from=local:101/vm-101-disk-0.raw"}
     await office.provisioning.create(values, ROOT, 102)
