@@ -13,7 +13,13 @@ from packaging.utils import canonicalize_name
 ROOT = Path(__file__).resolve().parents[2]
 LOCKS = {
     f"{name}.txt": f"{name}.lock"
-    for name in ("requirements", "requirements-dev", "requirements-ansible", "requirements-docs")
+    for name in (
+        "requirements",
+        "requirements-dev",
+        "requirements-ansible",
+        "requirements-aioproxmox",
+        "requirements-docs",
+    )
 }
 HASH = re.compile(r"--hash=sha256:[0-9a-f]{64}")
 

@@ -53,7 +53,7 @@ def test_t65_set_up_installs_from_locks_alone() -> None:
     assert re.findall(r"\bpip\b.*\binstall\b.*", SET_UP) == [
         'pip --disable-pip-version-check --quiet install --require-hashes --only-binary :all: -r "$1" >&2'
     ]
-    assert set(re.findall(r"install_locked (\S+)", SET_UP)) == set(LOCKS.values()) - {"requirements-ansible.lock"}
+    assert set(re.findall(r"_locked (\S+\.lock)", SET_UP)) == set(LOCKS.values())
 
 
 @pytest.mark.parametrize("name", (*LOCKS, *LOCKS.values()))
