@@ -1,4 +1,4 @@
-"""Chooses the HTTP status of a failed call. Some of Proxmox VE's clients take a status that it never sends for success."""
+"""Chooses the HTTP status of a failed call. Some clients take a status that Proxmox VE never sends for success."""
 
 from __future__ import annotations
 

@@ -131,7 +131,7 @@ class Option:
 OPTIONS = {
     "keyboard": Option(_("a keyboard layout"), OneOf(_KEYBOARDS)),
     "language": Option(_("a language code"), OneOf(_LANGUAGES)),
-    "http_proxy": Option(_("a URL like http://proxy:3128"), URL),
+    "http_proxy": Option(_("a URL like http://proxy:3128"), _fits(r"http://[^\s,]{1,500}")),
     "template-server": Option(_("a URL like https://images.linuxcontainers.org"), URL),
     "console": Option(_("applet, vv, html5 or xtermjs"), OneOf("applet vv html5 xtermjs")),
     "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}")),

@@ -58,8 +58,8 @@ def test_proxmoxer_shows_its_user_the_reason(proxmox: ProxmoxAPI) -> None:
     assert set(refused.value.errors) == {"clustername"}
     with pytest.raises(ResourceException, match="404.*Path '/pigs' does not exist"):
         proxmox.pigs.get()
-    with pytest.raises(ResourceException, match="501.*POST /nodes/alpha/suspendall' not implemented: Quire does not"):
-        proxmox.nodes("alpha").suspendall.post()
+    with pytest.raises(ResourceException, match="501.*POST /nodes/alpha/subscription' not implemented"):
+        proxmox.nodes("alpha").subscription.post()
     with pytest.raises(ResourceException, match="595.*node .beta. is offline"):
         proxmox.nodes("beta").network.get()
 

@@ -26,7 +26,7 @@ KEY = "-----BEGIN PRIVATE KEY-----\nAA+/=\n-----END PRIVATE KEY-----\n"
         ("services/corosync/state", SERVICE),
         ("certificates/info", [CERTIFICATE]),
         ("config", {"digest": ""}),
-        ("apt", [{"id": "update"}, {"id": "upgrade"}, {"id": "versions"}]),
+        ("apt", [{"id": "repositories"}, {"id": "update"}, {"id": "upgrade"}, {"id": "versions"}]),
         ("apt/update", [PACKAGE]),
         ("apt/versions", [{**PACKAGE, "CurrentState": "Installed"}]),
         ("subscription", {"status": "notfound", "message": "Quire needs no subscription."}),
