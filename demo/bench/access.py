@@ -27,6 +27,7 @@ from cluster.control.blocking import BlockingClient
 from cluster.control.session_requests import Login
 from cluster.errors import Unauthenticated
 from cluster.secret import Secret
+from demo.bench.commands import commands
 from demo.bench.goals import Line
 from demo.noise import noise
 from demo.visitor import TRUSTING, Visit, Visited, visit
@@ -59,6 +60,7 @@ def run_access(quick: bool, first_address: str) -> tuple[list[Line], dict[str, o
                 measured(here, "resources", lambda: resources(here.first, size)),
                 measured(here, "sign-ins", lambda: sign_ins(here.first, size)),
                 measured(here, "tagged requests", lambda: tagged(here.first, size)),
+                measured(here, "commands", lambda: commands(here.first)),
             ]
     finally:
         shutil.rmtree(state, ignore_errors=True)
