@@ -140,6 +140,7 @@ APPLIED: dict[str, Input | Structured] = {
         _("Guests that cannot run on another node then start without quorum. Enter forever to disable that."),
         _("Enter a number of seconds, or forever."),
     ),
+    "http_proxy": Input(_("HTTP proxy")),
     "detailed-status-codes": Input(
         _("Detailed API status codes"),
         _("No"),
@@ -158,7 +159,6 @@ APPLIED: dict[str, Input | Structured] = {
 STORED_ONLY: dict[str, Input | Structured] = {
     "keyboard": Input(_("Keyboard layout")),
     "language": Input(_("Language")),
-    "http_proxy": Input(_("HTTP proxy"), expected=_URL),
     "console": Input(
         _("Console viewer"), words={"applet": "Java", "vv": "SPICE", "html5": "noVNC", "xtermjs": "xterm.js"}
     ),
