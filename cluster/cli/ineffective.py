@@ -5,20 +5,16 @@ from __future__ import annotations
 from cluster.cli.arguments import Command
 
 _BY_COMMAND = {
-    "destroy": "destroy-unreferenced-disks skiplock",
-    "disk resize": "skiplock",
+    "destroy": "destroy-unreferenced-disks",
     "qm migrate": "force with-conntrack-state",
+    "pct destroy": "skiplock",
     "pct migrate": "online",
-    "reset": "skiplock",
-    "resume": "nocheck skiplock",
-    "sendkey": "skiplock",
-    "set": "skiplock",
+    "resume": "nocheck",
     "shutdown": "keepActive",
-    "start": "debug skiplock",
+    "start": "debug",
     "startall": "max-workers",
     "stop": "keepActive overrule-shutdown",
     "stopall": "max-workers",
-    "suspend": "skiplock",
 }
 
 

@@ -205,6 +205,7 @@ class ChangeGuest(Request[ConfigChanged], tag="guest.change"):
     force: bool = False
     background: bool = False
     user: str = "root@pam"
+    skip_lock: bool = False
 
 
 class DestroyGuest(Request[TaskStarted], tag="guest.destroy"):
@@ -215,6 +216,7 @@ class DestroyGuest(Request[TaskStarted], tag="guest.destroy"):
     force: bool = False
     user: str = "root@pam"
     purge: bool = False  # also remove it from backup jobs
+    skip_lock: bool = False
 
 
 class DeletedGuests(Request[list[DeletedGuest]], tag="guest.deleted"):
@@ -276,6 +278,7 @@ class ResizeDisk(Request[TaskStarted], tag="guest.resize"):
     size: str
     digest: str = ""
     user: str = "root@pam"
+    skip_lock: bool = False
 
 
 class MoveDisk(Request[TaskStarted], tag="guest.move-disk"):
@@ -372,6 +375,7 @@ class StartGuest(Request[TaskStarted], tag="guest.start"):
     vmid: int
     timeout_s: int | None = None
     user: str = "root@pam"
+    skip_lock: bool = False
 
 
 class EndGuest(Request[TaskStarted], tag="guest.end"):
@@ -384,11 +388,6 @@ class EndGuest(Request[TaskStarted], tag="guest.end"):
     user: str = "root@pam"
     skip_lock: bool = False
 
-    @property
-    def ignores_lock(self) -> bool:
-        """Only root@pam may stop a locked guest."""
-        return self.skip_lock and self.user == "root@pam"
-
 
 class SuspendGuest(Request[TaskStarted], tag="guest.suspend"):
     """Pause the guest, or with `to_disk` hibernate it to `storage` (default: that of its first disk)."""
@@ -397,11 +396,13 @@ class SuspendGuest(Request[TaskStarted], tag="guest.suspend"):
     to_disk: bool = False
     storage: str = ""
     user: str = "root@pam"
+    skip_lock: bool = False
 
 
 class ResumeGuest(Request[TaskStarted], tag="guest.resume"):
     vmid: int
     user: str = "root@pam"
+    skip_lock: bool = False
 
 
 class AskAgent(Request[object], tag="guest.agent"):

@@ -34,6 +34,8 @@ _ONLY_IN_SNAPSHOTS = (
 
 def check_unlocked(config: GuestConfig, *but: str) -> None:
     """Raises Conflict with the text that API clients match."""
+    if unfinished.IDLE_LOCK in but and unfinished.has_idle_lock(config):
+        return
     lock = config.main.get("lock")
     if lock is not None and lock not in but:
         raise Conflict(Message("{kind} is locked ({lock})", kind=config.kind.title, lock=lock))

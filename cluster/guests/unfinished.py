@@ -22,6 +22,14 @@ ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHO
 KEPT = "unfinished-kept"  # the keys that a rollback leaves as they are
 USES = "unfinished-uses"  # existing volumes that the operation copies or attaches
 FOR_GUEST = "unfinished-for"  # this guest is only locked on behalf of an operation on that one
+SKIPPED = "unfinished-skipped"  # the lock that `skiplock` has set aside, and that returns at the end
+IDLE_LOCK = "any idle lock"  # among the locks to ignore, stands for each one that `has_idle_lock` accepts
+_STATE_LOCKS = ("suspended", "mounted")  # they protect saved RAM and mounted volumes
+
+
+def has_idle_lock(config: GuestConfig) -> bool:
+    """Whether the lock was set by hand or imported. That of a running or interrupted operation has a record."""
+    return config.main.get("lock") not in (None, *_STATE_LOCKS) and read(config) is None
 
 
 def begin(config: GuestConfig, lock: str, images: Iterable[str] = (), task: str = "", snapshot: str = "") -> None:
@@ -85,4 +93,5 @@ def close(config: GuestConfig) -> list[str]:
 
 def end(config: GuestConfig) -> None:
     config.main.pop("lock", None)
-    config.special.pop(SECTION, None)
+    if skipped := config.special.pop(SECTION, {}).get(SKIPPED):
+        config.main["lock"] = skipped

@@ -33,7 +33,7 @@ _COMMANDS = {
 
 
 class KeyParameters(OfGuest, kw_only=True):
-    """`skiplock` is known from Proxmox VE and asks for nothing here."""
+    """As in Proxmox VE, a lock never blocks a key, with or without `skiplock`."""
 
     key: Annotated[str, Meta(max_length=64, description="QEMU key names, like ret or ctrl-alt-delete")]
     skiplock: bool = False

@@ -57,7 +57,11 @@ class Feature(Row, kw_only=True):
 
 
 async def resize(call: Call, params: ResizeParameters) -> str:
-    return await begun(requests.ResizeDisk(params.vmid, params.disk, params.size, params.digest or "", user=call.user))
+    return await begun(
+        requests.ResizeDisk(
+            params.vmid, params.disk, params.size, params.digest or "", user=call.user, skip_lock=params.skiplock
+        )
+    )
 
 
 async def unlink(call: Call, params: UnlinkParameters) -> None:

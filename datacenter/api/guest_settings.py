@@ -213,7 +213,15 @@ def _change_request(call: Call, params: Any, background: bool) -> requests.Chang
     if not values and not delete and not revert:
         raise InvalidInput(HEADLINE, fields={"delete": "there is nothing to change"})
     return requests.ChangeGuest(
-        params.vmid, values, delete, revert, params.digest or "", params.force, background, user=call.user
+        params.vmid,
+        values,
+        delete,
+        revert,
+        params.digest or "",
+        params.force,
+        background,
+        user=call.user,
+        skip_lock=params.skiplock,
     )
 
 
@@ -233,7 +241,11 @@ async def template(call: Call, params: TemplateParameters) -> str | None:
 
 
 async def destroy(call: Call, params: DestroyParameters) -> str:
-    return await begun(requests.DestroyGuest(params.vmid, params.for_good, user=call.user, purge=params.purge))
+    return await begun(
+        requests.DestroyGuest(
+            params.vmid, params.for_good, user=call.user, purge=params.purge, skip_lock=params.skiplock
+        )
+    )
 
 
 def given(params: Any) -> dict[str, str]:

@@ -39,7 +39,7 @@ class OfGuest(OfNode, kw_only=True):
 
 
 class Timed(OfGuest, kw_only=True):
-    """With `skiplock`, root@pam can stop or shut down a locked guest. Other calls ignore it."""
+    """With `skiplock`, root@pam can stop any locked guest, and start or reset one whose lock no task holds."""
 
     timeout: Count | None = None
     skiplock: bool = False
@@ -105,7 +105,7 @@ async def start_vm(call: Call, params: StartParameters) -> str:
 
 
 async def start(call: Call, params: Timed) -> str:
-    return await begun(requests.StartGuest(params.vmid, params.timeout, user=call.user))
+    return await begun(requests.StartGuest(params.vmid, params.timeout, user=call.user, skip_lock=params.skiplock))
 
 
 async def stop(call: Call, params: StopParameters) -> str:
@@ -126,15 +126,19 @@ async def reboot(call: Call, params: Timed) -> str:
 
 
 async def reset(call: Call, params: Timed) -> str:
-    return await begun(requests.EndGuest(params.vmid, "reset", user=call.user))
+    return await begun(requests.EndGuest(params.vmid, "reset", user=call.user, skip_lock=params.skiplock))
 
 
 async def suspend(call: Call, params: SuspendParameters) -> str:
-    return await begun(requests.SuspendGuest(params.vmid, params.todisk, params.statestorage or "", user=call.user))
+    return await begun(
+        requests.SuspendGuest(
+            params.vmid, params.todisk, params.statestorage or "", user=call.user, skip_lock=params.skiplock
+        )
+    )
 
 
 async def resume(call: Call, params: ResumeParameters) -> str:
-    return await begun(requests.ResumeGuest(params.vmid, user=call.user))
+    return await begun(requests.ResumeGuest(params.vmid, user=call.user, skip_lock=params.skiplock))
 
 
 async def begun(request: Request[TaskStarted]) -> str:

@@ -39,11 +39,13 @@ class ContainerPower:
         self._rule, self._guard, self._vlans, self.hooks = rule, guard, vlans, hooks
         self._starting: set[int] = set()
 
-    async def start(self, guest_id: int, user: str) -> str:
+    async def start(self, guest_id: int, user: str, despite: str = "") -> str:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
             raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
-        return self._operations.tasks.start("vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id))
+        return self._operations.tasks.start(
+            "vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id, despite=despite)
+        )
 
     async def end(
         self,
@@ -85,18 +87,20 @@ class ContainerPower:
     async def is_up(self, guest_id: int) -> bool:
         return guest_id in self._starting or guest_id in await self.host.running()
 
-    async def power_on(self, task: Task, guest_id: int) -> None:
+    async def power_on(self, task: Task, guest_id: int, *, despite: str = "") -> None:
         def begin(config: GuestConfig) -> None:
-            snapshots.check_unlocked(config)
+            snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a CT if it's a template"))
             before = config.copy()
             changes.apply_pending(config)
             removal.release(self._disks.ownership, guest_id, before, config)
 
-        await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin))
+        await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin), despite=despite)
 
-    async def launch(self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None) -> None:
+    async def launch(
+        self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None, *, despite: str = ""
+    ) -> None:
         """Start a container from its current config, even if it is locked."""
         if guest_id in await self.host.running() or guest_id in self._starting:
             raise TaskFailed(Message("CT {guest_id} already running", guest_id=guest_id))
@@ -108,7 +112,7 @@ class ContainerPower:
                     await before()
             async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
                 if before is not None:
-                    snapshots.check_unlocked(self._files.here(guest_id).config)
+                    snapshots.check_unlocked(self._files.here(guest_id).config, despite)
                 await self._guard(guest_id)  # after the hook script, which may take minutes
                 config = self._files.here(guest_id).config
                 await self._vlans.prepare(config, task.warn)

@@ -50,7 +50,14 @@ class ConfigHandlers:
         guest_id, user = request.vmid, request.user
         if not {*request.set, *request.delete} <= CHANGEABLE:
             self.files.check_native(guest_id)
-        wanted = Wanted(request.set, tuple(request.delete), tuple(request.revert), request.digest, request.force)
+        wanted = Wanted(
+            request.set,
+            tuple(request.delete),
+            tuple(request.revert),
+            request.digest,
+            request.force,
+            permissions.skipped_lock(request),
+        )
         if self.files.is_container(guest_id):
             warnings: list[str] = []
             pending = await self.containers.change(guest_id, wanted, user, warnings.append)

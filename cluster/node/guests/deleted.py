@@ -72,32 +72,43 @@ class DeletedGuests:
         self._entries, self._purging = files.cached(self._scan), files.cached(self._scan_purging)
         self._may_manage = operations.admission.foreign_ids.is_own
 
-    def check_deletable(self, found: Found, *, for_good: bool) -> None:
+    def check_deletable(self, found: Found, *, for_good: bool, despite: str = "") -> None:
         """Raises Conflict."""
-        snapshots.check_unlocked(found.config)
+        snapshots.check_unlocked(found.config, despite)
         check_removable(found.config, f"{found.kind.title} {found.guest_id}")
         self._check_unneeded(found.guest_id, found.config, for_good=for_good)
 
-    async def delete(self, guest_id: int, user: str, *, for_good: bool = False, purge: bool = False) -> Deleted:
+    async def delete(
+        self, guest_id: int, user: str, *, for_good: bool = False, purge: bool = False, despite: str = ""
+    ) -> Deleted:
         """For a stopped guest. `for_good` marks the entry for `_free`. `purge` removes the ID from backup jobs."""
         kind, now_s = self._files.here(guest_id).kind, int(self._now_s())
         while self._store.tree.find(path := trash.path_of(self._files.node, kind, guest_id, now_s)):
             now_s += 1  # a guest with this ID was deleted in the same second
 
         def plan(tree: Tree) -> Change:
-            self.check_deletable(found := self._files.here(guest_id), for_good=for_good)
-            marked = [_marking(path, found.config)] if for_good else []
+            self.check_deletable(found := self._files.here(guest_id), for_good=for_good, despite=despite)
+            # A skipped lock must not reach the trash, where a lock marks an entry for permanent deletion.
+            edited = [Write(path, render(found.config))] if found.config.main.pop("lock", None) else []
+            marked = [_marking(path, found.config)] if for_good else edited
             return Change([*guest_lifecycle.deleted(tree, guest_id, trash=path, purge=purge), *marked])
 
         await self._files.commit(guest_id, None, plan, user)
         return self._load(trash.Entry(guest_id, kind, now_s, path))
 
     async def discard(
-        self, task: Task, guest_id: int, ensure_stopped: Callable[[], Awaitable[None]], *, for_good: bool, purge: bool
+        self,
+        task: Task,
+        guest_id: int,
+        ensure_stopped: Callable[[], Awaitable[None]],
+        *,
+        for_good: bool,
+        purge: bool,
+        despite: str = "",
     ) -> None:
         async with self._operations.mutex(guest_id):
             await ensure_stopped()
-            gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge)
+            gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge, despite=despite)
         await log_deletion(task, self._disks, gone.config, own_volumes(gone.config, guest_id))
         if for_good:
             await self._free(task, gone)

@@ -37,10 +37,11 @@ class DiskHandlers:
     @handles(requests.ResizeDisk, require.on_guest("VM.Config.Disk"))
     async def resize(self, request: requests.ResizeDisk) -> TaskStarted:
         self.files.check_native(request.vmid)
+        resize = request.vmid, request.disk, request.size, request.user, request.digest
         if self.files.is_container(request.vmid):
             self._check_resizable(request.vmid, request.disk)
-        service = self.container_volumes if self.files.is_container(request.vmid) else self.settings
-        return {"upid": service.resize(request.vmid, request.disk, request.size, request.user, request.digest)}
+            return {"upid": self.container_volumes.resize(*resize)}
+        return {"upid": self.settings.resize(*resize, permissions.skipped_lock(request))}
 
     @handles(requests.MoveDisk, permissions.move_disk)
     async def move(self, request: requests.MoveDisk) -> TaskStarted:

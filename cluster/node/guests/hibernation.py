@@ -32,21 +32,23 @@ class Hibernation:
     def holds(self, guest_id: int) -> bool:
         return self._files.here(guest_id).config.main.get("lock") == SUSPENDED
 
-    def start(self, guest_id: int, user: str, storage: str) -> str:
+    def start(self, guest_id: int, user: str, storage: str, despite: str = "") -> str:
         """Returns the UPID."""
-        found = self._operations.find(guest_id)
+        found = self._operations.find(guest_id, despite=despite)
         check_savable(found.config.main)
         storage = storage_for_memory(self._disks, found.config, found.node, storage)
         self._operations.admission.admit(disk_work(user, found, [storage]))
-        return self._operations.start("qmsuspend", guest_id, user, lambda task: self._enter(task, guest_id, storage))
+        return self._operations.start(
+            "qmsuspend", guest_id, user, lambda task: self._enter(task, guest_id, storage, despite)
+        )
 
-    async def _enter(self, task: Task, guest_id: int, storage: str) -> None:
+    async def _enter(self, task: Task, guest_id: int, storage: str, despite: str) -> None:
         if guest_id not in await self._hypervisor.running():
             raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
         volume = self._disks.state_volume(storage, guest_id, "suspend")
         await self._disks.free(guest_id, [volume], lambda line: None)  # also detects a missing storage before locking
         await self._operations.lock(
-            task, guest_id, SUSPENDING, prepare=lambda config: config.main.update(vmstate=volume)
+            task, guest_id, SUSPENDING, despite=[despite], prepare=lambda config: config.main.update(vmstate=volume)
         )
         await self._disks.empty(guest_id, volume, 0)
         await self.finish(task, guest_id)

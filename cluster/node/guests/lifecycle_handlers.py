@@ -97,7 +97,9 @@ class ProvisioningHandlers:
                 guest_id, user, for_good=request.for_good, force=request.force, purge=request.purge
             )
         else:
-            upid = self.vms.destroy(guest_id, user, request.for_good, request.purge)
+            upid = self.vms.destroy(
+                guest_id, user, request.for_good, request.purge, despite=permissions.skipped_lock(request)
+            )
         return {"upid": upid}
 
     async def _clone_container(self, request: requests.CloneGuest) -> requests.GuestCreated:

@@ -44,7 +44,7 @@ class Operations:
         self._mutexes: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._mutex_owners: dict[int, object] = {}
 
-    def find(self, guest_id: int, *, behind_copy: bool = True) -> Found:
+    def find(self, guest_id: int, *, behind_copy: bool = True, despite: str = "") -> Found:
         """The guest for planning an operation, which may queue behind a short change, or behind a copy of the guest.
 
         Raises Conflict for any other lock."""
@@ -52,7 +52,7 @@ class Operations:
         is_short = guest_id in self._mutex_owners and found.config.main.get("lock") in (DISK_LOCK, "cleanup")
         if is_short or (behind_copy and unfinished.get(found.config, unfinished.FOR_GUEST)):
             unfinished.end(found.config)
-        snapshots.check_unlocked(found.config)
+        snapshots.check_unlocked(found.config, despite)
         return found
 
     def sources(self, wishes: Iterable[DriveWish], but: int | None = None) -> set[int]:
@@ -146,10 +146,12 @@ class Operations:
 
         def begin(config: GuestConfig) -> GuestConfig:
             snapshots.check_unlocked(config, *despite)
+            is_skipped = unfinished.IDLE_LOCK in despite and unfinished.has_idle_lock(config)
+            note = {**(record or {}), unfinished.SKIPPED: config.main["lock"] if is_skipped else ""}
             if prepare is not None:
                 prepare(config)
             unfinished.begin(config, name, images, task.upid, snapshot)
-            config.special[unfinished.SECTION] |= {key: value for key, value in (record or {}).items() if value}
+            config.special[unfinished.SECTION] |= {key: value for key, value in note.items() if value}
             return config.copy()
 
         async with self.mutex(guest_id):
@@ -168,12 +170,21 @@ class Operations:
         digest: str = "",
         prepare: Callable[[GuestConfig], object] | None = None,
         settle: Settle | None = None,
+        despite: Collection[str] = (),
     ) -> AsyncIterator[GuestConfig]:
         """Like `lock`, and settles the guest afterwards in the same way as after a crash."""
         settle = settle or self.settle
         with self.tasks.expect(guest_id):
             config = await self.lock(
-                task, guest_id, name, images, snapshot=snapshot, record=record, digest=digest, prepare=prepare
+                task,
+                guest_id,
+                name,
+                images,
+                snapshot=snapshot,
+                record=record,
+                digest=digest,
+                despite=despite,
+                prepare=prepare,
             )
             try:
                 yield config

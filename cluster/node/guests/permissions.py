@@ -4,8 +4,10 @@ from __future__ import annotations
 
 from typing import Protocol
 
+from cluster.access.names import ROOT
 from cluster.control import guest_requests as requests
 from cluster.guests import privileges
+from cluster.guests.unfinished import IDLE_LOCK
 from cluster.node.access.rights import Rights
 
 
@@ -39,3 +41,16 @@ def move_disk(rights: Rights, request: requests.MoveDisk) -> None:
     for guest_id in (request.vmid, request.other):
         if guest_id is not None:
             rights.demand(request.user, f"/vms/{guest_id}", "VM.Config.Disk")
+
+
+class SkipsLock(Protocol):
+    @property
+    def user(self) -> str: ...
+
+    @property
+    def skip_lock(self) -> bool: ...
+
+
+def skipped_lock(request: SkipsLock) -> str:
+    """The lock that the operation runs `despite`. Clients send `skiplock` for any user, so it is never refused."""
+    return IDLE_LOCK if request.skip_lock and request.user == ROOT else ""

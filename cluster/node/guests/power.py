@@ -80,9 +80,11 @@ class PowerControl:
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
         hypervisor.subscribe(self._on_event)
 
-    def start(self, guest_id: int, user: str) -> str:
+    def start(self, guest_id: int, user: str, despite: str = "") -> str:
         self._files.here(guest_id)
-        return self._begin("qmstart", guest_id, user, lambda task: self.power_on(task, guest_id))
+        return self._begin(
+            "qmstart", guest_id, user, lambda task: self.power_on(task, guest_id, despite=despite), despite
+        )
 
     def stop(self, guest_id: int, user: str, skip_lock: bool = False) -> str:
         self._files.here(guest_id)
@@ -94,7 +96,7 @@ class PowerControl:
             if self.hibernation.holds(guest_id):
                 await self.hibernation.discard(task, guest_id)
 
-        return self._begin("qmstop", guest_id, user, work, skip_lock)
+        return self._begin("qmstop", guest_id, user, work, "migrate" if skip_lock else "")
 
     def stop_stray(self, guest_id: int, user: str) -> str:
         return self._operations.tasks.start("qmstop", str(guest_id), user, lambda _task: self.power_off(guest_id))
@@ -105,7 +107,11 @@ class PowerControl:
         found = self._files.here(guest_id)
         wait_s = timeout_s or down_s(found.config)
         return self._begin(
-            "qmshutdown", guest_id, user, lambda task: self.soft_off(task, guest_id, wait_s, force), skip_lock
+            "qmshutdown",
+            guest_id,
+            user,
+            lambda task: self.soft_off(task, guest_id, wait_s, force),
+            "migrate" if skip_lock else "",
         )
 
     def reboot(self, guest_id: int, user: str, timeout_s: int | None = None) -> str:
@@ -121,23 +127,23 @@ class PowerControl:
 
         return self._begin("qmreboot", guest_id, user, work)
 
-    def reset(self, guest_id: int, user: str) -> str:
-        return self._simple("qmreset", guest_id, user, self._reset)
+    def reset(self, guest_id: int, user: str, despite: str = "") -> str:
+        return self._simple("qmreset", guest_id, user, self._reset, despite)
 
     async def _reset(self, guest_id: int) -> None:
         await self._rule.check_resume(guest_id)
         await self._hypervisor.reset(guest_id)
 
-    def pause(self, guest_id: int, user: str) -> str:
-        return self._simple("qmpause", guest_id, user, self._hypervisor.pause)
+    def pause(self, guest_id: int, user: str, despite: str = "") -> str:
+        return self._simple("qmpause", guest_id, user, self._hypervisor.pause, despite)
 
-    def hibernate(self, guest_id: int, user: str, storage: str = "") -> str:
-        return self.hibernation.start(guest_id, user, storage)
+    def hibernate(self, guest_id: int, user: str, storage: str = "", despite: str = "") -> str:
+        return self.hibernation.start(guest_id, user, storage, despite)
 
-    def resume(self, guest_id: int, user: str) -> str:
+    def resume(self, guest_id: int, user: str, despite: str = "") -> str:
         if self.hibernation.holds(guest_id):
             return self._begin("qmresume", guest_id, user, lambda task: self.power_on(task, guest_id))
-        return self._simple("qmresume", guest_id, user, self._resume)
+        return self._simple("qmresume", guest_id, user, self._resume, despite)
 
     async def _resume(self, guest_id: int) -> None:
         await self._rule.check_resume(guest_id)
@@ -146,7 +152,7 @@ class PowerControl:
     async def power_on(
         self, task: Task, guest_id: int, *, memory: str = "", paused: bool = False, despite: str = ""
     ) -> None:
-        """Start a VM, from the saved RAM in the volume `memory` if given. `despite` is the caller's own lock."""
+        """Start a VM, from the saved RAM in the volume `memory` if given. `despite` is a lock to ignore."""
         if guest_id in self._starting:
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
@@ -295,13 +301,13 @@ class PowerControl:
                 raise TaskFailed("VM quit/powerdown failed - got timeout") from None
 
     def _begin(
-        self, type_: str, guest_id: int, user: str, work: Callable[[Task], Awaitable[None]], skip_lock: bool = False
+        self, type_: str, guest_id: int, user: str, work: Callable[[Task], Awaitable[None]], despite: str = ""
     ) -> str:
-        if not skip_lock and self._files.settings(guest_id).get("lock") == "migrate":
-            raise Conflict(Message("VM is locked (migrate)"))
+        if self._files.settings(guest_id).get("lock") == "migrate":
+            snapshots.check_unlocked(self._files.find(guest_id).config, despite)
         return self._operations.tasks.start(type_, str(guest_id), user, work)
 
-    def _simple(self, type_: str, guest_id: int, user: str, act: Callable[[int], Awaitable[None]]) -> str:
+    def _simple(self, type_: str, guest_id: int, user: str, act: Callable[[int], Awaitable[None]], despite: str) -> str:
         self._files.here(guest_id)
 
         async def work(_task: Task) -> None:
@@ -310,7 +316,7 @@ class PowerControl:
             except NotFound:
                 raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id)) from None
 
-        return self._begin(type_, guest_id, user, work)
+        return self._begin(type_, guest_id, user, work, despite)
 
     def _on_event(self, happening: RunEvent) -> None:
         if happening.run is Run.STOPPED:
@@ -349,4 +355,5 @@ def release(config: GuestConfig) -> str:
     if lock == SUSPENDED:
         raise Conflict(Message("The VM is hibernated. Start it, or stop it to discard its saved RAM."))
     unfinished.end(config)  # otherwise recovery would resume the operation on a guest that is in use
+    config.main.pop("lock", None)  # also one that the operation had skipped
     return lock

@@ -32,19 +32,19 @@ class PowerHandlers:
     @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
     async def start(self, request: requests.StartGuest) -> TaskStarted:
         if self.files.is_container(request.vmid):
-            return {"upid": await self.containers.start(request.vmid, request.user)}
-        return {"upid": self.vms.start(request.vmid, request.user)}
+            return {"upid": await self.containers.start(request.vmid, request.user, permissions.skipped_lock(request))}
+        return {"upid": self.vms.start(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.EndGuest, require.on_guest("VM.PowerMgmt"))
     async def end(self, request: requests.EndGuest) -> TaskStarted:
-        guest_id, user, skip_lock = request.vmid, request.user, request.ignores_lock
+        guest_id, user, skip_lock = request.vmid, request.user, bool(permissions.skipped_lock(request))
         if request.how in ("stop", "shutdown"):
             self.boot.skip(guest_id)  # also if the request fails because the guest is still waiting to start
         if request.how == "stop" and (kind := self.strays.kind_of(guest_id)):
             upid = (self.containers if kind is Kind.CONTAINER else self.vms).stop_stray(guest_id, user)
         elif request.how == "reset":
             self.files.check_vm(guest_id)
-            upid = self.vms.reset(guest_id, user)
+            upid = self.vms.reset(guest_id, user, permissions.skipped_lock(request))
         elif self.files.is_container(guest_id):
             upid = await self.containers.end(guest_id, user, request.how, request.timeout_s, request.force, skip_lock)
         elif request.how == "stop":
@@ -60,16 +60,20 @@ class PowerHandlers:
         if request.to_disk:
             self.files.check_native(request.vmid)
             self.files.check_vm(request.vmid)
-            return {"upid": self.vms.hibernate(request.vmid, request.user, request.storage)}
+            return {
+                "upid": self.vms.hibernate(
+                    request.vmid, request.user, request.storage, permissions.skipped_lock(request)
+                )
+            }
         if self.files.is_container(request.vmid):
             return {"upid": await self.containers.pause(request.vmid, request.user)}
-        return {"upid": self.vms.pause(request.vmid, request.user)}
+        return {"upid": self.vms.pause(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.ResumeGuest, require.on_guest("VM.PowerMgmt"))
     async def resume(self, request: requests.ResumeGuest) -> TaskStarted:
         if self.files.is_container(request.vmid):
             return {"upid": await self.containers.resume(request.vmid, request.user)}
-        return {"upid": self.vms.resume(request.vmid, request.user)}
+        return {"upid": self.vms.resume(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.StartGuests, require.on_guests("VM.PowerMgmt"))
     async def start_all(self, request: requests.StartGuests) -> TaskStarted:

@@ -377,9 +377,13 @@ class Provisioning:
 
         await self._files.change(guest_id, finish, task.user)
 
-    def destroy(self, guest_id: int, user: str, for_good: bool = False, purge: bool = False) -> str:
+    def destroy(
+        self, guest_id: int, user: str, for_good: bool = False, purge: bool = False, *, despite: str = ""
+    ) -> str:
         """`purge` also removes the guest from backup jobs."""
-        self._deleted.check_deletable(self._operations.find(guest_id, behind_copy=False), for_good=for_good)
+        self._deleted.check_deletable(
+            self._operations.find(guest_id, behind_copy=False, despite=despite), for_good=for_good, despite=despite
+        )
 
         async def stopped() -> None:
             if await self._machines.is_up(guest_id):
@@ -387,7 +391,7 @@ class Provisioning:
             await self._machines.firmware.save(guest_id)
 
         async def work(task: Task) -> None:
-            await self._deleted.discard(task, guest_id, stopped, for_good=for_good, purge=purge)
+            await self._deleted.discard(task, guest_id, stopped, for_good=for_good, purge=purge, despite=despite)
 
         return self._operations.start("qmdestroy", guest_id, user, work)
 

@@ -40,6 +40,7 @@ class Wanted:
     revert: tuple[str, ...] = ()
     digest: str = ""
     force: bool = False
+    despite: str = ""  # a lock to ignore
 
     def proposal(self, user: str, found: Found, values: Values, wishes: Iterable[DriveWish]) -> Proposal:
         """`values` are the given ones, normalized."""
@@ -49,7 +50,7 @@ class Wanted:
 
     def check_lockable(self) -> None:
         """A change of volumes needs the lock for itself, and removes it at the end."""
-        if "lock" in self.given:
+        if "lock" in self.given or (self.despite and "lock" in self.delete):
             raise wrong_field("lock", Message("cannot be set together with a change of disks"))
 
 
@@ -103,7 +104,9 @@ class Settings:
                 if is_locked := bool(images or record):
                     wanted.check_lockable()
                     await held.enter_async_context(
-                        operations.locked(task, guest_id, images=images, record=record, digest=wanted.digest)
+                        operations.locked(
+                            task, guest_id, images=images, record=record, digest=wanted.digest, despite=[wanted.despite]
+                        )
                     )
             self._disks.ownership.check_attachable(guest_id, changed_values(values, found.config.main))
             async with operations.reading(task, guest_id, sources):
@@ -138,7 +141,7 @@ class Settings:
         return values, wishes
 
     async def _check(self, task: Task, found: Found, values: Values, wanted: Wanted) -> None:
-        snapshots.check_unlocked(found.config)
+        snapshots.check_unlocked(found.config, wanted.despite)
         removal.check(self._disks.ownership, found.guest_id, found.config, values, wanted.delete)
         await self._devices.resolver.check_settings(changed_values(values, found.config.main))
         for warning in schema.warnings(found.kind, values):
@@ -157,7 +160,7 @@ class Settings:
 
         def edit(config: GuestConfig) -> tuple[Plan, GuestConfig]:
             if not is_locked:
-                snapshots.check_unlocked(config)
+                snapshots.check_unlocked(config, wanted.despite)
             removal.check(self._disks.ownership, guest_id, config, values, wanted.delete)
             before = config.copy()
             plan = changes.change(config, values, wanted.delete, wanted.revert, is_running)
@@ -180,7 +183,7 @@ class Settings:
             await self._files.change(guest_id, drop, user)
         return sorted([*plan.pending, *refused])
 
-    def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> str:
+    def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "", despite: str = "") -> str:
         """`size` is the new size, or an increment with `+`. Returns the UPID."""
 
         def admitted() -> str:
@@ -195,7 +198,10 @@ class Settings:
             return volume
 
         async def work(task: Task) -> None:
-            async with self._operations.mutex(guest_id), self._operations.locked(task, guest_id, digest=digest):
+            async with (
+                self._operations.mutex(guest_id),
+                self._operations.locked(task, guest_id, digest=digest, despite=[despite]),
+            ):
                 await self._grow(task, guest_id, disk, admitted(), size)
 
         admitted()

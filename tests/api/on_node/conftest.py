@@ -15,6 +15,10 @@ class RealNode(Site):
         """A task must succeed."""
         return await self.as_root(method, path, values)
 
+    async def add_vm_admin(self, user: str) -> None:
+        await self.api("POST", "/access/users", userid=user)
+        await self.api("PUT", "/access/acl", path="/vms", roles="PVEVMAdmin", users=user)
+
     async def failure(self, method, path, /, user=ROOT, **values):
         """The refusal, or the status of the task."""
         response = await self.call(user, method, path, values)
