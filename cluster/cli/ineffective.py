@@ -5,7 +5,6 @@ from __future__ import annotations
 from cluster.cli.arguments import Command
 
 _BY_COMMAND = {
-    "destroy": "destroy-unreferenced-disks",
     "qm migrate": "force with-conntrack-state",
     "pct destroy": "skiplock",
     "pct migrate": "online",

@@ -217,6 +217,7 @@ class DestroyGuest(Request[TaskStarted], tag="guest.destroy"):
     user: str = "root@pam"
     purge: bool = False  # also remove it from backup jobs
     skip_lock: bool = False
+    unreferenced: bool = False  # include the disks with its ID that nothing refers to
 
 
 class DeletedGuests(Request[list[DeletedGuest]], tag="guest.deleted"):

@@ -179,7 +179,10 @@ def finish_deletion(config: GuestConfig, name: str) -> None:
 
 
 def free_unused(values: Values) -> str:
-    return next(key for number in range(256) if (key := f"unused{number}") not in values)
+    for number in range(256):
+        if (key := f"unused{number}") not in values:
+            return key
+    raise Conflict(Message("The guest has too many unused disks. Delete some of them first."))
 
 
 def begin_rollback(config: GuestConfig, name: str) -> None:

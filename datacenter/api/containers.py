@@ -130,7 +130,16 @@ async def template(call: Call, params: OfGuest) -> None:
 
 
 async def destroy(call: Call, params: ContainerDestruction) -> str:
-    return await begun(requests.DestroyGuest(params.vmid, params.for_good, params.force, call.user, params.purge))
+    return await begun(
+        requests.DestroyGuest(
+            params.vmid,
+            params.for_good,
+            params.force,
+            call.user,
+            params.purge,
+            unreferenced=params.destroy_unreferenced_disks,
+        )
+    )
 
 
 async def move(call: Call, params: VolumeMove) -> str:

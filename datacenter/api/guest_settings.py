@@ -243,7 +243,12 @@ async def template(call: Call, params: TemplateParameters) -> str | None:
 async def destroy(call: Call, params: DestroyParameters) -> str:
     return await begun(
         requests.DestroyGuest(
-            params.vmid, params.for_good, user=call.user, purge=params.purge, skip_lock=params.skiplock
+            params.vmid,
+            params.for_good,
+            user=call.user,
+            purge=params.purge,
+            unreferenced=params.destroy_unreferenced_disks,
+            skip_lock=params.skiplock,
         )
     )
 

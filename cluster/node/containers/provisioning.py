@@ -204,7 +204,14 @@ class ContainerProvisioning:
             await self.files.change(guest_id, edit, user)
 
     async def destroy(
-        self, guest_id: int, user: str, *, for_good: bool = False, force: bool = False, purge: bool = False
+        self,
+        guest_id: int,
+        user: str,
+        *,
+        for_good: bool = False,
+        force: bool = False,
+        purge: bool = False,
+        unreferenced: bool = False,
     ) -> str:
         """`force` stops a running container. `purge` also removes it from backup jobs."""
 
@@ -218,7 +225,9 @@ class ContainerProvisioning:
             await self.power.power_off(guest_id)
 
         async def work(task: Task) -> None:
-            await self.deleted.discard(task, guest_id, stopped, for_good=for_good, purge=purge)
+            await self.deleted.discard(
+                task, guest_id, stopped, for_good=for_good, purge=purge, unreferenced=unreferenced
+            )
 
         await check()
         return self.operations.start("vzdestroy", guest_id, user, work)

@@ -10,7 +10,7 @@ import asyncio
 import errno
 import logging
 import time
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass
 
 from cluster.access.names import ROOT
@@ -19,7 +19,7 @@ from cluster.errors import Conflict, Forbidden, NotFound, QuireError, StoreRefus
 from cluster.guests import snapshots
 from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig, parse, render
-from cluster.guests.drives import is_base
+from cluster.guests.drives import is_base, owner_of
 from cluster.guests.ownership import named_images, own_volumes
 from cluster.guests.restrictions import Origin
 from cluster.message import Message
@@ -32,6 +32,7 @@ from cluster.node.guests.files import Found, GuestFiles, Store, path_of
 from cluster.node.guests.foreign_data import log_deletion
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
+from cluster.node.guests.unreferenced import unreferenced_disks, volume_sizes
 from cluster.replica.operations import Write
 from cluster.replica.tree import Tree
 from cluster.store_files import guest_lifecycle
@@ -79,9 +80,18 @@ class DeletedGuests:
         self._check_unneeded(found.guest_id, found.config, for_good=for_good)
 
     async def delete(
-        self, guest_id: int, user: str, *, for_good: bool = False, purge: bool = False, despite: str = ""
+        self,
+        guest_id: int,
+        user: str,
+        *,
+        for_good: bool = False,
+        purge: bool = False,
+        despite: str = "",
+        also: Collection[str] = (),
     ) -> Deleted:
-        """For a stopped guest. `for_good` marks the entry for `_free`. `purge` removes the ID from backup jobs."""
+        """For a stopped guest. `for_good` marks the entry for `_free`. `purge` removes the ID from backup jobs.
+
+        Those volumes in `also` that nothing refers to become unused disks of the trash entry."""
         kind, now_s = self._files.here(guest_id).kind, int(self._now_s())
         while self._store.tree.find(path := trash.path_of(self._files.node, kind, guest_id, now_s)):
             now_s += 1  # a guest with this ID was deleted in the same second
@@ -89,7 +99,10 @@ class DeletedGuests:
         def plan(tree: Tree) -> Change:
             self.check_deletable(found := self._files.here(guest_id), for_good=for_good, despite=despite)
             # A skipped lock must not reach the trash, where a lock marks an entry for permanent deletion.
-            edited = [Write(path, render(found.config))] if found.config.main.pop("lock", None) else []
+            lock = found.config.main.pop("lock", None)
+            for volume in (added := unreferenced_disks(self._disks.ownership, also)):
+                found.config.main[snapshots.free_unused(found.config.main)] = volume
+            edited = [Write(path, render(found.config))] if lock or added else []
             marked = [_marking(path, found.config)] if for_good else edited
             return Change([*guest_lifecycle.deleted(tree, guest_id, trash=path, purge=purge), *marked])
 
@@ -105,16 +118,27 @@ class DeletedGuests:
         for_good: bool,
         purge: bool,
         despite: str = "",
+        unreferenced: bool = False,
     ) -> None:
+        also = await self._unlisted_volumes(task, guest_id) if unreferenced else set()
         async with self._operations.mutex(guest_id):
             await ensure_stopped()
-            gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge, despite=despite)
+            gone = await self.delete(guest_id, task.user, for_good=for_good, purge=purge, despite=despite, also=also)
+        for volume in sorted(also & own_volumes(gone.config, guest_id)):
+            task.log(f"The unreferenced disk {volume} is deleted with the guest.")
         await log_deletion(task, self._disks, gone.config, own_volumes(gone.config, guest_id))
         if for_good:
             await self._free(task, gone)
         else:
             title = gone.config.kind.title
             task.log(f"{title} {guest_id} stays in the trash for seven days. Its disks use storage space until then.")
+
+    async def _unlisted_volumes(self, task: Task, guest_id: int) -> set[str]:
+        """The volumes with the guest's ID that its config does not name."""
+        found = self._files.here(guest_id)
+        enabled = [each for each in self._disks.ownership.storages() if not each.disabled and each.is_for(found.node)]
+        stored = await volume_sizes(self._disks, enabled, found.kind, guest_id, task.log)
+        return {each for each in stored if owner_of(each) == guest_id} - named_images(found.config)
 
     def all(self) -> list[Deleted]:
         """Newest first."""

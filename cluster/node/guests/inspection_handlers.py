@@ -10,13 +10,12 @@ from functools import partial
 
 from cluster.control import guest_requests as requests
 from cluster.control.command_requests import MonitorCommand, RescanVolumes, VolumePath
-from cluster.errors import Changed, Conflict, NotFound, NotRunning, QuireError
+from cluster.errors import Changed, Conflict, NotFound, NotRunning
 from cluster.guests import changes, snapshots
 from cluster.guests.adoption import is_adopted
-from cluster.guests.cloud_init import is_disc
 from cluster.guests.config import GuestConfig
 from cluster.guests.domain import domain_xml
-from cluster.guests.drives import is_memory, owner_of
+from cluster.guests.drives import owner_of
 from cluster.guests.firmware import choose_ovmf
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.machine import describe
@@ -29,11 +28,11 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.host import this_node
 from cluster.node.guests.power import PowerControl, opened_volumes
 from cluster.node.guests.tasks import GuestTasks
+from cluster.node.guests.unreferenced import unreferenced_disks, volume_sizes
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import names
 
 _LABELS = {Kind.MACHINE: "VM", Kind.CONTAINER: "CT"}
-_FORMATS = {Kind.MACHINE: ("raw", "qcow2", "vmdk"), Kind.CONTAINER: ("raw", "subvol")}
 
 
 @dataclass(frozen=True)
@@ -85,27 +84,20 @@ class InspectionHandlers:
 
     @handles(RescanVolumes, require.root)
     async def rescan_containers(self, request: RescanVolumes) -> list[str]:
-        return await self._rescan(Kind.CONTAINER, "rootdir", request)
+        return await self._rescan(Kind.CONTAINER, request)
 
     @handles(requests.RescanDisks, require.root)
     async def rescan_vms(self, request: requests.RescanDisks) -> list[str]:
-        return await self._rescan(Kind.MACHINE, "images", request)
+        return await self._rescan(Kind.MACHINE, request)
 
-    async def _rescan(self, kind: Kind, content: str, request: requests.RescanDisks | RescanVolumes) -> list[str]:
+    async def _rescan(self, kind: Kind, request: requests.RescanDisks | RescanVolumes) -> list[str]:
         """A guest whose config changes during the scan is skipped, because its volumes may have changed too."""
         guests = [self.files.here(each) for each in ([request.vmid] if request.vmid else self.files.own_ids())]
-        sizes, lines = dict[str, int](), []
-        for storage in (each.name for each in self.storages.enabled() if content in each.content and each.is_used):
-            try:
-                listed = await self.disks.on_storage(storage, "list", content="images", guest=request.vmid)
-                usable = (each for each in listed if each["format"] in _FORMATS[kind])
-                sizes |= {f"{storage}:{each['name']}": each["size"] for each in usable}
-            except QuireError as error:
-                lines.append(f"WARN: storage {storage} is skipped: {error.message}")
+        lines: list[str] = []
+        sizes = await volume_sizes(self.disks, self.storages.enabled(), kind, request.vmid, lines.append)
         loose = defaultdict(list)
-        for volume in self.disks.ownership.distinct(sorted(self.disks.ownership.unreferenced(sizes))):
-            if not is_memory(volume) and not is_disc(volume):
-                loose[owner_of(volume)].append(volume)
+        for volume in unreferenced_disks(self.disks.ownership, sizes):
+            loose[owner_of(volume)].append(volume)
         for found in (each for each in guests if each.kind is kind and not is_adopted(each.config)):
             edit = partial(_rescanned, found.guest_id, sizes, loose[found.guest_id])
             try:

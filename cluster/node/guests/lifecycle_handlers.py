@@ -94,11 +94,21 @@ class ProvisioningHandlers:
         self.files.check_native(guest_id)
         if self.files.is_container(guest_id):
             upid = await self.containers.destroy(
-                guest_id, user, for_good=request.for_good, force=request.force, purge=request.purge
+                guest_id,
+                user,
+                for_good=request.for_good,
+                force=request.force,
+                purge=request.purge,
+                unreferenced=request.unreferenced,
             )
         else:
             upid = self.vms.destroy(
-                guest_id, user, request.for_good, request.purge, despite=permissions.skipped_lock(request)
+                guest_id,
+                user,
+                request.for_good,
+                request.purge,
+                despite=permissions.skipped_lock(request),
+                unreferenced=request.unreferenced,
             )
         return {"upid": upid}
 

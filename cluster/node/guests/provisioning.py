@@ -378,7 +378,14 @@ class Provisioning:
         await self._files.change(guest_id, finish, task.user)
 
     def destroy(
-        self, guest_id: int, user: str, for_good: bool = False, purge: bool = False, *, despite: str = ""
+        self,
+        guest_id: int,
+        user: str,
+        for_good: bool = False,
+        purge: bool = False,
+        *,
+        despite: str = "",
+        unreferenced: bool = False,
     ) -> str:
         """`purge` also removes the guest from backup jobs."""
         self._deleted.check_deletable(
@@ -391,7 +398,9 @@ class Provisioning:
             await self._machines.firmware.save(guest_id)
 
         async def work(task: Task) -> None:
-            await self._deleted.discard(task, guest_id, stopped, for_good=for_good, purge=purge, despite=despite)
+            await self._deleted.discard(
+                task, guest_id, stopped, for_good=for_good, purge=purge, despite=despite, unreferenced=unreferenced
+            )
 
         return self._operations.start("qmdestroy", guest_id, user, work)
 
