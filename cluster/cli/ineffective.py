@@ -12,7 +12,7 @@ _BY_COMMAND = {
     "shutdown": "keepActive",
     "start": "debug",
     "startall": "max-workers",
-    "stop": "keepActive overrule-shutdown",
+    "stop": "keepActive",
     "stopall": "max-workers",
 }
 

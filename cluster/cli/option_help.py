@@ -60,6 +60,7 @@ _GUESTS = {
     "newid": "ID of the clone",
     "online": "Live-migrate a running VM",
     "ostemplate": "Template or backup, such as local:vztmpl/debian.tar.zst",
+    "overrule-shutdown": "Abort the guest's running shutdown tasks",
     "pool": "Add the guest to this pool",
     "purge": "Also remove the guest from backup jobs",
     "restart": "Shut down a running container, and start it again on the target node",

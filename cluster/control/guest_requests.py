@@ -388,6 +388,7 @@ class EndGuest(Request[TaskStarted], tag="guest.end"):
     force: bool = False
     user: str = "root@pam"
     skip_lock: bool = False
+    overrule_shutdown: bool = False  # abort the shutdown tasks that the user may stop
 
 
 class SuspendGuest(Request[TaskStarted], tag="guest.suspend"):

@@ -110,7 +110,14 @@ async def start(call: Call, params: Timed) -> str:
 
 async def stop(call: Call, params: StopParameters) -> str:
     return await begun(
-        requests.EndGuest(params.vmid, "stop", params.timeout, user=call.user, skip_lock=params.skiplock)
+        requests.EndGuest(
+            params.vmid,
+            "stop",
+            params.timeout,
+            user=call.user,
+            overrule_shutdown=params.overrule_shutdown,
+            skip_lock=params.skiplock,
+        )
     )
 
 

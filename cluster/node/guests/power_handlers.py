@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
+from cluster.access.names import is_self_or_token
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.guests.keys import Kind
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.containers.power import ContainerPower
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
@@ -17,6 +19,7 @@ from cluster.node.guests.bulk_actions import BulkActions
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.power import PowerControl
 from cluster.node.guests.strays import Strays
+from cluster.node.tasks.task_runner import RUNNING_MAX, TaskRunner
 
 
 @dataclass(frozen=True)
@@ -28,6 +31,8 @@ class PowerHandlers:
     boot: BootStart
     agent: GuestAgent
     strays: Strays
+    tasks: TaskRunner
+    rights: Rights
 
     @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
     async def start(self, request: requests.StartGuest) -> TaskStarted:
@@ -53,7 +58,16 @@ class PowerHandlers:
             upid = self.vms.shut_down(guest_id, user, request.timeout_s, request.force, skip_lock)
         else:
             upid = self.vms.reboot(guest_id, user, request.timeout_s)
+        if request.overrule_shutdown:
+            self._abort_shutdowns(guest_id, user)
         return {"upid": upid}
+
+    def _abort_shutdowns(self, guest_id: int, user: str) -> None:
+        may_abort_all = self.rights.may(user, f"/nodes/{self.files.node}", "Sys.Modify")
+        for task in self.tasks.list(RUNNING_MAX):
+            is_shutdown = task.type in ("qmshutdown", "vzshutdown") and task.id == str(guest_id)
+            if is_shutdown and (may_abort_all or is_self_or_token(user, task.user)):
+                self.tasks.stop(task.upid)
 
     @handles(requests.SuspendGuest, permissions.suspend)
     async def suspend(self, request: requests.SuspendGuest) -> TaskStarted:

@@ -1,0 +1,31 @@
+"""The options of starting and stopping guests."""
+
+from __future__ import annotations
+
+import asyncio
+
+import pytest
+
+from cluster.hypervisor.simulated import SimulatedHypervisor
+from tests.api.on_node.conftest import NODE, RealNode
+
+pytestmark = pytest.mark.slow
+
+
+@pytest.mark.parametrize(("kind", "folder"), [("qemu", "qemu-server"), ("lxc", "lxc")])
+async def test_a_stop_overrules_the_shutdowns_that_the_user_may_abort(
+    site: RealNode, monkeypatch: pytest.MonkeyPatch, kind: str, folder: str
+) -> None:
+    status, tasks = f"{NODE}/{kind}/100/status", site.daemon.tasks
+    monkeypatch.setattr(SimulatedHypervisor, "shut_down", lambda *_: asyncio.Event().wait())
+    await site.add_vm_admin("bob@pve")
+    await site.node.write(f"nodes/alpha/{folder}/100.conf", "memory: 64\n")
+    await site.api("POST", f"{status}/start")
+    own, other = [
+        (await site.call(user, "POST", f"{status}/shutdown", {})).json()["data"] for user in ("bob@pve", "root@pam")
+    ]
+    await site.api("POST", f"{status}/stop")
+    await site.api("POST", f"{status}/start")
+    assert tasks.status(own).end_time_s is None
+    assert await site.failure("POST", f"{status}/stop", user="bob@pve", **{"overrule-shutdown": 1}) == "OK"
+    assert (await tasks.wait(own, 30)).status == "stopped" and tasks.status(other).end_time_s is None
