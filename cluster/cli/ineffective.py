@@ -11,9 +11,7 @@ _BY_COMMAND = {
     "resume": "nocheck",
     "shutdown": "keepActive",
     "start": "debug",
-    "startall": "max-workers",
     "stop": "keepActive",
-    "stopall": "max-workers",
 }
 
 

@@ -445,6 +445,7 @@ class StartGuests(Request[TaskStarted], tag="guest.start-all"):
     vmids: list[int] = []
     force: bool = False
     user: str = "root@pam"
+    workers: int = 1
 
 
 class EndGuests(Request[TaskStarted], tag="guest.end-all"):
@@ -454,6 +455,7 @@ class EndGuests(Request[TaskStarted], tag="guest.end-all"):
     timeout_s: int = 180
     force: bool = True
     user: str = "root@pam"
+    workers: int = 1
 
 
 class ForeignGuests(Request[list[UnmanagedGuest]], tag="guest.foreign"):

@@ -25,7 +25,7 @@ AtOnce = Annotated[int, Meta(ge=1, le=64, description="a number from 1 to 64")]
 
 
 class StartAllParameters(OfNode, kw_only=True):
-    """`max-workers` is known from Proxmox VE; here they start one after the other."""
+    """`max-workers` guests of the same startup order start at once; by default one."""
 
     vms: NameList | None = None
     force: bool = False
@@ -40,11 +40,17 @@ class StopAllParameters(OfNode, kw_only=True):
 
 
 async def start_all(call: Call, params: StartAllParameters) -> str:
-    return await begun(requests.StartGuests(guest_ids(params.vms), params.force, user=call.user))
+    return await begun(
+        requests.StartGuests(guest_ids(params.vms), params.force, user=call.user, workers=params.max_workers or 1)
+    )
 
 
 async def stop_all(call: Call, params: StopAllParameters) -> str:
-    return await begun(requests.EndGuests(guest_ids(params.vms), params.timeout, params.force_stop, user=call.user))
+    return await begun(
+        requests.EndGuests(
+            guest_ids(params.vms), params.timeout, params.force_stop, user=call.user, workers=params.max_workers or 1
+        )
+    )
 
 
 def guest_ids(text: str | None) -> list[int]:

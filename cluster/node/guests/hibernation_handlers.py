@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
@@ -14,7 +13,7 @@ from cluster.formats.key_values import before_comment, read_key_values
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.bulk_actions import start_order
+from cluster.node.guests.bulk_actions import run_groups, start_order
 from cluster.node.guests.files import OPTIONS, GuestFiles
 from cluster.node.guests.listing import whole
 from cluster.node.guests.power import PowerControl
@@ -38,19 +37,17 @@ class BulkHibernation:
 
     async def _run(self, request: HibernateGuests, task: Task) -> None:
         option = read_key_values(self.files.read(OPTIONS) or b"").values.get("max_workers", "")
-        slots = asyncio.Semaphore(request.workers or whole(before_comment(option), 0) or WORKERS)
+        workers = request.workers or whole(before_comment(option), 0) or WORKERS
         failed: list[int] = []
 
         async def attempt(guest_id: int) -> None:
             try:
-                async with slots:
-                    await self._hibernate(task, guest_id)
+                await self._hibernate(task, guest_id)
             except QuireError as error:
                 task.log(f"VM {guest_id}: {error.message}")
                 failed.append(guest_id)
 
-        for group in self._groups(task, set(request.vmids)):
-            await asyncio.gather(*map(attempt, group))
+        await run_groups(self._groups(task, set(request.vmids)), attempt, workers)
         if failed:
             raise TaskFailed(f"Not hibernated: VM {', '.join(map(str, sorted(failed)))}. See the task log.")
 

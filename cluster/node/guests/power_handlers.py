@@ -91,11 +91,11 @@ class PowerHandlers:
 
     @handles(requests.StartGuests, require.on_guests("VM.PowerMgmt"))
     async def start_all(self, request: requests.StartGuests) -> TaskStarted:
-        return {"upid": self.bulk.start(request.vmids, request.user, request.force)}
+        return {"upid": self.bulk.start(request.vmids, request.user, request.force, request.workers)}
 
     @handles(requests.EndGuests, require.on_guests("VM.PowerMgmt"))
     async def end_all(self, request: requests.EndGuests) -> TaskStarted:
-        return {"upid": self.bulk.end(request.vmids, request.user, request.timeout_s, request.force)}
+        return {"upid": self.bulk.end(request.vmids, request.user, request.timeout_s, request.force, request.workers)}
 
     @handles(requests.AskAgent, require.on_guest("VM.GuestAgent.Audit", "VM.GuestAgent.Unrestricted"))
     async def query_agent(self, request: requests.AskAgent) -> object:

@@ -29,3 +29,33 @@ async def test_a_stop_overrules_the_shutdowns_that_the_user_may_abort(
     assert tasks.status(own).end_time_s is None
     assert await site.failure("POST", f"{status}/stop", user="bob@pve", **{"overrule-shutdown": 1}) == "OK"
     assert (await tasks.wait(own, 30)).status == "stopped" and tasks.status(other).end_time_s is None
+
+
+@pytest.mark.parametrize(
+    ("action", "method", "overlaps"), [("startall", "power_on", [1, 1, 2, 2]), ("stopall", "soft_off", [1, 2, 2, 1])]
+)
+async def test_max_workers_overlaps_guests_of_the_same_order(
+    site: RealNode, monkeypatch: pytest.MonkeyPatch, action: str, method: str, overlaps: list[int]
+) -> None:
+    active, seen = set[int](), []
+
+    async def work(_task: object, guest_id: int, *_more: object) -> None:
+        active.add(guest_id)
+        seen.append(len(active))
+        await asyncio.sleep(0)  # lets the other workers run
+        active.remove(guest_id)
+
+    for guest_id, order in enumerate((1, 2, 2, 2), 100):
+        await site.api(
+            "POST",
+            f"{NODE}/qemu",
+            vmid=guest_id,
+            memory=64,
+            onboot=1,
+            startup=f"order={order}",
+            start=int(action == "stopall"),
+        )
+    monkeypatch.setattr(site.daemon.guests.power, method, work)
+    await site.api("POST", f"{NODE}/{action}", **{"max-workers": 2})
+    await site.api("POST", f"{NODE}/{action}")
+    assert seen == [*overlaps, 1, 1, 1, 1]
