@@ -10,7 +10,6 @@ _BY_COMMAND = {
     "pct migrate": "online",
     "resume": "nocheck",
     "shutdown": "keepActive",
-    "start": "debug",
     "stop": "keepActive",
 }
 

@@ -31,6 +31,7 @@ _COMMON = {
 _GUESTS = {
     "archive": "Volume ID or path of the backup to restore",
     "current": "Show the current values instead of the pending ones",
+    "debug": "Print LXC's debug log of this start",
     "destroy-unreferenced-disks": "Also delete the disks with the guest's ID that no guest uses",
     "disk": "Disk, such as scsi0 or rootfs",
     "disk move delete": "Delete the source volume after copying it",

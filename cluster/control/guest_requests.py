@@ -377,6 +377,7 @@ class StartGuest(Request[TaskStarted], tag="guest.start"):
     timeout_s: int | None = None
     user: str = "root@pam"
     skip_lock: bool = False
+    debug: bool | None = None  # overrides a container's setting
 
 
 class EndGuest(Request[TaskStarted], tag="guest.end"):

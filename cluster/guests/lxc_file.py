@@ -12,6 +12,7 @@ from cluster.guests.keys import Kind
 from cluster.guests.properties import Properties, is_true, parse_properties
 from cluster.guests.vlans import bridge_of
 
+START_LOG = "quire-start.log"  # beside the LXC config
 MARK = "# Written by Quire at every start. Change the guest's settings, not this file."
 PERIOD_US, PROCESSES_MAX = 100_000, 32_768
 LXCFS = "/var/lib/lxcfs"

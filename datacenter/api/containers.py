@@ -52,7 +52,7 @@ class ContainerCreation(guest_settings.Creation, kw_only=True):
 
 
 class ContainerStart(guests.Timed, kw_only=True):
-    debug: bool = False
+    debug: bool | None = None
 
 
 class ContainerClone(guest_settings.CloneParameters, kw_only=True):
@@ -142,6 +142,10 @@ async def destroy(call: Call, params: ContainerDestruction) -> str:
     )
 
 
+async def start(call: Call, params: ContainerStart) -> str:
+    return await guests.start(call, params, params.debug)
+
+
 async def move(call: Call, params: VolumeMove) -> str:
     same = {name: value for name, value in msgspec.structs.asdict(params).items() if not name.endswith("volume")}
     moved = guest_disks.MoveParameters(disk=params.volume, target_disk=params.target_volume, **same)
@@ -206,7 +210,7 @@ ENDPOINTS = (
     *(_of_one(method, below) for method, paths in _SAME.items() for below in paths.split()),
     _of_one("PUT", "/config", parameters=with_keys("ChangedContainer", guest_settings.Change, CONTAINER_KEYS)),
     _of_one("GET", "/status/current", handler=current),
-    _of_one("POST", "/status/start", handler=guests.start, parameters=ContainerStart),
+    _of_one("POST", "/status/start", handler=start, parameters=ContainerStart),
     _of_one("POST", "/clone", handler=clone, parameters=ContainerClone),
     _of_one("POST", "/template", handler=template, parameters=OfGuest, returns=None),
     _of_one("DELETE", "", handler=destroy, parameters=ContainerDestruction),

@@ -156,7 +156,7 @@ SETTINGS = {
     "cores": Setting(Integer(0, 8192), "CPU time limit in host CPUs; by default unlimited."),
     "cpulimit": Setting(Number(0, 8192), "Fractional CPU time limit; 0 is unlimited.", "0"),
     "cpuunits": Setting(Integer(0, 500_000), "CPU weight relative to other guests.", "100"),
-    "debug": unsupported(flag("Log details at start.")),
+    "debug": flag("Log details at start."),
     "features": Setting(Options(_FEATURES), "Additional capabilities."),
     "memory": Setting(Integer(16, MIB_MAX), "Memory limit in MiB.", "512"),
     "nameserver": Setting(

@@ -45,6 +45,9 @@ class ContainerHost(Protocol):
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
         """→ warnings."""
 
+    async def start_log(self, guest_id: int) -> list[str]:
+        """LXC's log of the last start, which is detailed if the config had `debug`."""
+
     async def shut_down(self, guest_id: int) -> None:
         """Ask its first process to end."""
 

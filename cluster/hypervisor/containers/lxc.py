@@ -26,7 +26,8 @@ from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed
 from cluster.guests.config import GuestConfig, Values, render
 from cluster.guests.keys import Kind
-from cluster.guests.lxc_file import MARK, NIC_HOOK, limits
+from cluster.guests.lxc_file import MARK, NIC_HOOK, START_LOG, limits
+from cluster.guests.properties import is_true
 from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
 from cluster.hypervisor.containers import cgroups, nics
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
@@ -38,6 +39,7 @@ from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import ROOT
 
 FOLDER = Path("/var/lib/lxc")
+START_LOG_MAX = 256 * 1024
 MISSING = Message("LXC is missing on this node: install the package lxc.")
 CALL_S, START_S, WORK_S, LOOK_S = 30.0, 300.0, 3600.0, 0.02
 CALLS_AT_ONCE, WORKS_AT_ONCE = 16, 8
@@ -101,13 +103,25 @@ class LxcContainers:
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
         folder = str(FOLDER / self._name(guest_id))
         if guest_id in self._adopted():
-            warnings = await self._work("launch", START_S, folder=folder, command=[])
+            warnings = await self._work(
+                "launch", START_S, folder=folder, command=[], debug=is_true(config.main.get("debug"))
+            )
         else:
             warnings = await self._work("start", START_S, config=config, paths=paths, folder=folder)
         if guest_id not in await self._all():
             return [*warnings, "The container exited immediately after it started."]
         self._tell(guest_id, Run.RUNNING)
         return list(warnings)
+
+    async def start_log(self, guest_id: int) -> list[str]:
+        path = FOLDER / self._name(guest_id) / START_LOG
+
+        def read() -> list[str]:
+            with contextlib.suppress(OSError), path.open(errors="replace") as file:
+                return file.read(START_LOG_MAX).splitlines()
+            return []
+
+        return await asyncio.to_thread(read)
 
     async def shut_down(self, guest_id: int) -> None:
         await self._ask("lxc-stop", guest_id, "--nowait", "--nokill")

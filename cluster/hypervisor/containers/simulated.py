@@ -39,6 +39,9 @@ class SimulatedContainers:
         await self.simulated.start(guest_id, f"<domain><memory>{memory}</memory><vcpu>{cores}</vcpu></domain>")
         return []
 
+    async def start_log(self, guest_id: int) -> list[str]:
+        return [f"DEBUG CT {guest_id} is simulated."]
+
     async def shut_down(self, guest_id: int) -> None:
         await self.simulated.shut_down(guest_id)
 

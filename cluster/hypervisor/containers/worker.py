@@ -22,7 +22,7 @@ from cluster.guests.config import GuestConfig, Values, parse
 from cluster.guests.container import mount_point_of, series, volume_of
 from cluster.guests.id_maps import IdRange, id_map, on_host
 from cluster.guests.keys import Kind
-from cluster.guests.lxc_file import LXCFS, MARK, Surroundings, lxc_file, restricts_mounts
+from cluster.guests.lxc_file import LXCFS, MARK, START_LOG, Surroundings, lxc_file, restricts_mounts
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers import cgroups, inside, maintenance, nics, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
@@ -42,6 +42,7 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     place, ranges, warnings = Path(folder), id_map(config), []
     if not _text(f"{folder}/config").startswith(MARK) and _text(f"{folder}/config"):
         raise TaskFailed(Message("The LXC container {folder} was not created by Quire. Rename it.", folder=folder))
+    (place / START_LOG).unlink(missing_ok=True)  # a start that fails early must not report the previous log
     _check_bridges(config.main)
     _allow(ranges)
     place.mkdir(parents=True, exist_ok=True)
@@ -67,18 +68,19 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     nics.install(place, int(place.name), config.main)
     (place / "config").touch(0o600)
     (place / "config").write_text(lxc_file(int(place.name), config, host))
-    launch(folder, shlex.split(config.main.get("entrypoint", "")))
+    launch(folder, shlex.split(config.main.get("entrypoint", "")), is_true(config.main.get("debug")))
     return warnings + unset
 
 
-def launch(folder: str, command: list[str]) -> list[str]:
+def launch(folder: str, command: list[str], debug: bool) -> list[str]:
     """From the file that is there."""
-    place, log = Path(folder), Path(folder, "quire-start.log")
+    place, log = Path(folder), Path(folder, START_LOG)
+    level = "DEBUG" if debug else "ERROR"
     log.unlink(missing_ok=True)
     if int(_text("/proc/self/oom_score_adj")) < 0:
         Path("/proc/self/oom_score_adj").write_text("0")  # the daemon's protection is not for guests
     try:
-        run("lxc-start", "-P", str(place.parent), "-n", place.name, "-l", "ERROR", "-o", str(log), "--", *command)
+        run("lxc-start", "-P", str(place.parent), "-n", place.name, "-l", level, "-o", str(log), "--", *command)
     except TaskFailed as error:
         reasons = re.findall(r" ERROR .*?:[0-9]+ - (.*)", _text(str(log)))
         reason = nics.failure(place) or (reasons[0] if reasons else error.message)

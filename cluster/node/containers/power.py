@@ -10,7 +10,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Run
-from cluster.hypervisor.containers.base import ContainerHost
+from cluster.hypervisor.containers.base import ContainerHost, Paths
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests import removal
@@ -39,12 +39,12 @@ class ContainerPower:
         self._rule, self._guard, self._vlans, self.hooks = rule, guard, vlans, hooks
         self._starting: set[int] = set()
 
-    async def start(self, guest_id: int, user: str, despite: str = "") -> str:
+    async def start(self, guest_id: int, user: str, despite: str = "", debug: bool | None = None) -> str:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
             raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
         return self._operations.tasks.start(
-            "vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id, despite=despite)
+            "vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id, despite=despite, debug=debug)
         )
 
     async def end(
@@ -87,7 +87,7 @@ class ContainerPower:
     async def is_up(self, guest_id: int) -> bool:
         return guest_id in self._starting or guest_id in await self.host.running()
 
-    async def power_on(self, task: Task, guest_id: int, *, despite: str = "") -> None:
+    async def power_on(self, task: Task, guest_id: int, *, despite: str = "", debug: bool | None = None) -> None:
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
@@ -96,10 +96,16 @@ class ContainerPower:
             changes.apply_pending(config)
             removal.release(self._disks.ownership, guest_id, before, config)
 
-        await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin), despite=despite)
+        await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin), despite=despite, debug=debug)
 
     async def launch(
-        self, task: Task, guest_id: int, before: Callable[[], Awaitable[None]] | None = None, *, despite: str = ""
+        self,
+        task: Task,
+        guest_id: int,
+        before: Callable[[], Awaitable[None]] | None = None,
+        *,
+        despite: str = "",
+        debug: bool | None = None,
     ) -> None:
         """Start a container from its current config, even if it is locked."""
         if guest_id in await self.host.running() or guest_id in self._starting:
@@ -123,10 +129,20 @@ class ContainerPower:
                 for warning in await self.protect(config):
                     task.warn(warning)
                 paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
-                for warning in await self.host.start(guest_id, config, paths):
-                    task.warn(warning)
+                if debug is not None:
+                    config.main["debug"] = f"{debug:d}"  # for this start only
+                await self._start_on_host(task, guest_id, config, paths)
         finally:
             self._starting.remove(guest_id)
+
+    async def _start_on_host(self, task: Task, guest_id: int, config: GuestConfig, paths: Paths) -> None:
+        try:
+            for warning in await self.host.start(guest_id, config, paths):
+                task.warn(warning)
+        finally:
+            if is_true(config.main.get("debug")):
+                for line in await self.host.start_log(guest_id):
+                    task.log(line)
 
     async def protect(self, config: GuestConfig) -> list[str]:
         """Enable multi-mount protection on the writable volumes that other nodes can reach. Returns warnings."""

@@ -37,7 +37,11 @@ class PowerHandlers:
     @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
     async def start(self, request: requests.StartGuest) -> TaskStarted:
         if self.files.is_container(request.vmid):
-            return {"upid": await self.containers.start(request.vmid, request.user, permissions.skipped_lock(request))}
+            return {
+                "upid": await self.containers.start(
+                    request.vmid, request.user, permissions.skipped_lock(request), request.debug
+                )
+            }
         return {"upid": self.vms.start(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.EndGuest, require.on_guest("VM.PowerMgmt"))

@@ -59,3 +59,12 @@ async def test_max_workers_overlaps_guests_of_the_same_order(
     await site.api("POST", f"{NODE}/{action}", **{"max-workers": 2})
     await site.api("POST", f"{NODE}/{action}")
     assert seen == [*overlaps, 1, 1, 1, 1]
+
+
+async def test_the_debug_option_overrides_the_setting_for_one_start(site: RealNode) -> None:
+    for stored, given, is_logged in ((0, {}, False), (0, {"debug": 1}, True), (1, {}, True), (1, {"debug": 0}, False)):
+        await site.node.write("nodes/alpha/lxc/100.conf", f"debug: {stored}\n")
+        assert await site.failure("POST", f"{NODE}/lxc/100/status/start", **given) == "OK"
+        assert ("DEBUG" in str(site.daemon.tasks.log(site.upid))) == is_logged
+        assert site.daemon.guests.files.settings(100)["debug"] == str(stored)
+        await site.api("POST", f"{NODE}/lxc/100/status/stop")
