@@ -226,6 +226,7 @@ _BY_PROGRAM = {
         "append": "Add to the current list instead of replacing it",
         "base_dn": "Base DN of the LDAP users",
         "bind_dn": "DN of the user for LDAP searches",
+        "check-connection": "Save the realm only if its directory server accepts the bind",
         "expire": "Unix time of the expiry, or 0 for never",
         "groups": "Group IDs",
         "id": "Only this second factor",

@@ -36,6 +36,7 @@ class RealmAdd(Request[None], tag="access.domain-add"):
     type: str
     settings: dict[str, str] = {}
     password: Secret | None = None
+    check_connection: bool = False
 
 
 class RealmChange(Request[None], tag="access.domain-change"):
@@ -45,6 +46,7 @@ class RealmChange(Request[None], tag="access.domain-change"):
     delete: list[str] = []
     digest: str | None = None
     password: Secret | None = None
+    check_connection: bool = False
 
 
 class RealmRemove(Request[None], tag="access.domain-remove"):

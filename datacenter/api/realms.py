@@ -26,6 +26,7 @@ _TRUTHS = (
     "autocreate", "case-sensitive", "default", "groups-autocreate", "groups-overwrite", "query-userinfo", "secure",
     "verify",
 )  # fmt: skip
+CHECK_S = 45.0  # both directory servers may time out
 SYNC_OPTIONS = ("scope", "remove-vanished", "enable-new", "full", "purge")
 _PORT = Annotated[int, Meta(ge=1, le=65535, description="a port number from 1 to 65535")]
 _SETTINGS: dict[str, Any] = {**dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), "port": _PORT}
@@ -40,7 +41,7 @@ class RealmUpdate(OneRealm, kw_only=True):
     digest: Digest | None = None
 
 
-_FIELDS = {"password": TicketOrPassword, **_SETTINGS}
+_FIELDS = {"password": TicketOrPassword, "check-connection": bool, **_SETTINGS}
 NewRealm = parameters("NewRealm", OneRealm, {"type*": Literal["ldap", "ad", "openid"], **_FIELDS})
 ChangedRealm = parameters("ChangedRealm", RealmUpdate, _FIELDS)
 
@@ -52,15 +53,24 @@ class RealmShown(OpenRow, kw_only=True):
 
 async def add(call: Call, asked: Any) -> None:
     await gateway.call(
-        realm_requests.RealmAdd(call.user, asked.realm, asked.type, texts(asked, _SETTINGS), asked.password)
+        realm_requests.RealmAdd(
+            call.user, asked.realm, asked.type, texts(asked, _SETTINGS), asked.password, bool(asked.check_connection)
+        ),
+        timeout_s=CHECK_S,
     )
 
 
 async def change(call: Call, asked: Any) -> None:
     wanted = realm_requests.RealmChange(
-        call.user, asked.realm, texts(asked, _SETTINGS), listed(asked.delete), asked.digest, asked.password
+        call.user,
+        asked.realm,
+        texts(asked, _SETTINGS),
+        listed(asked.delete),
+        asked.digest,
+        asked.password,
+        bool(asked.check_connection),
     )
-    await gateway.call(wanted)
+    await gateway.call(wanted, timeout_s=CHECK_S)
 
 
 class SyncParameters(OneRealm, kw_only=True, rename="kebab"):

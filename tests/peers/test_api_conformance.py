@@ -22,7 +22,6 @@ REFUSED = {
     r".*/termproxy (cmd-opts|cmd=ceph_install|cmd=upgrade)": "the shell is a login shell",
     r".*/tfa/\S+ type=(u2f|yubico)": "WebAuthn replaces both",
     r".*/ha/resources\S* group|POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
-    r".*/domains\S* check-connection": "a dry run of the sync tests the connection",
     r".* bwlimit=1\.5": "whole KiB/s only",
 }
 FIELDS = {

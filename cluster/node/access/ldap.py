@@ -69,6 +69,25 @@ def _is_right(server: ldap3.Server, settings: Settings, kind: str, secret: bytes
         return False
 
 
+def check_connection(settings: Settings, secret: bytes, authorities: bytes | None) -> None:
+    """Raises Unavailable unless a server accepts the realm's bind DN, or an anonymous bind if it has none."""
+    from ldap3.core.exceptions import LDAPException
+
+    failures = []
+    for server in servers(settings, authorities):
+        try:
+            with reading(server, settings, secret):
+                return
+        except LDAPException as error:
+            failures.append(f"{server.host}: {why(error)}")
+    raise Unavailable(
+        Message(
+            "The connection check failed ({reason}). Check the server, the bind DN and its password.",
+            reason="; ".join(failures),
+        )
+    )
+
+
 def principal(name: str, domain: str) -> str:
     return name if "@" in name else f"{name}@{domain}"
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from cluster.access import domains, realm_sync
@@ -15,7 +16,7 @@ from cluster.message import Message
 from cluster.node.access import ldap, require
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.ldap_reader import Reader
-from cluster.node.access.realms import credentials
+from cluster.node.access.realms import RealmPasswords, credentials
 from cluster.node.access.rights import Rights
 from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.user_checks import GROUPS
@@ -45,6 +46,7 @@ class RealmHandlers:
     sessions: SessionRegistry
     tasks: TaskRunner
     rights: Rights
+    passwords: RealmPasswords
 
     @handles(requests.RealmList, require.no_user)
     async def list_realms(self, request: requests.RealmList) -> list[requests.RealmRow]:
@@ -70,18 +72,23 @@ class RealmHandlers:
             if request.password is not None:
                 draft.put(ldap.secret_path(request.realm), request.password.reveal().encode())
 
-        await self.directory.change(edit, user=request.user)
+        await self._save(request, edit)
 
     @handles(requests.RealmChange, _may_allocate)
     async def change(self, request: requests.RealmChange) -> None:
-        if request.digest is not None and request.digest != self.directory.digest(domains.PATH):
-            raise Conflict(Message("The realms were changed by someone else. Reload them and try again."))
-
         def edit(draft: Draft) -> None:
+            if request.digest is not None and request.digest != self.directory.digest(domains.PATH):
+                raise Conflict(Message("The realms were changed by someone else. Reload them and try again."))
             domains.change(draft.realms, request.realm, request.settings, tuple(request.delete))
             if request.password is not None:
                 draft.put(ldap.secret_path(request.realm), request.password.reveal().encode() or None)
 
+        await self._save(request, edit)
+
+    async def _save(self, request: requests.RealmAdd | requests.RealmChange, edit: Callable[[Draft], None]) -> None:
+        if request.check_connection:
+            edit(draft := self.directory.draft())
+            await self.passwords.check_connection(draft.realms[request.realm], request.password)
         await self.directory.change(edit, user=request.user)
 
     @handles(requests.RealmRemove, _may_allocate)

@@ -10,12 +10,13 @@ import secrets
 from unicodedata import normalize
 
 from cluster.access.names import is_user, realm_of
-from cluster.errors import InvalidInput, QuireError
+from cluster.errors import InvalidInput, QuireError, wrong_field
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.access import ldap, secret_hashes
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.passwords import HASHES_AT_ONCE, BoundedPool, Passwords, is_acceptable
+from cluster.secret import Secret
 
 LDAP_AT_ONCE = 4
 PASSWORD_LENGTH_MIN = 8
@@ -43,6 +44,14 @@ class RealmPasswords:
             if await check:
                 return True
         return False
+
+    async def check_connection(self, realm: Section, password: Secret | None) -> None:
+        """`password` replaces the stored bind password. Raises InvalidInput, Busy, Unavailable."""
+        if realm.kind not in ("ldap", "ad"):
+            raise wrong_field("check-connection", Message("applies only to LDAP and Active Directory realms"))
+        stored, authorities = credentials(self._directory, realm)
+        secret = stored if password is None else password.reveal().encode()
+        await self._binding.run(ldap.check_connection, dict(realm.properties), secret, authorities)
 
     async def hashed(self, user: str, password: str) -> str:
         """The hash to store for a new password. Raises InvalidInput, Busy."""

@@ -147,7 +147,7 @@ def _access(node: Services) -> list[object]:
         TokenHandlers(access.directory, access.tokens, access.confirmation),
         FactorHandlers(access.directory, access.rights, access.enrolment, access.confirmation),
         AclHandlers(access.directory, access.rights),
-        RealmHandlers(access.directory, access.sessions, node.tasks, access.rights),
+        RealmHandlers(access.directory, access.sessions, node.tasks, access.rights, access.realms),
         CertificateHandlers(name, node.local_store, node.served),
     ]
 

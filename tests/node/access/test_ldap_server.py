@@ -11,6 +11,7 @@ import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
+from functools import partial
 from pathlib import Path
 
 import pytest
@@ -22,7 +23,7 @@ from cryptography.x509.oid import NameOID
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from cluster.control.session_requests import Login
-from cluster.errors import Unauthenticated, Unavailable
+from cluster.errors import InvalidInput, Unauthenticated, Unavailable
 from cluster.node.access import ldap
 from tests.node.alone import Alone, alone
 from tests.places import own_port
@@ -331,3 +332,17 @@ async def test_an_active_directory_s_realm_begins_where_the_server_says(server: 
         del settings["base_dn"]
         await node.ask(realm_requests.RealmAdd(ROOT, "office", "ad", settings, "reading"))
         assert "add user bob@office" in (await sync(node, scope="users"))[1]
+
+
+async def test_a_realm_is_saved_only_if_the_connection_check_passes(server: Server, tmp_path: Path) -> None:
+    add = partial(realm_requests.RealmAdd, ROOT, "office", "ldap", server.settings(), check_connection=True)
+    change = partial(realm_requests.RealmChange, ROOT, check_connection=True)
+    async with alone(tmp_path / "alpha") as node:
+        with pytest.raises(Unavailable, match="connection check"):
+            await node.ask(add("wrong"))
+        await node.ask(add("reading"))
+        with pytest.raises(Unavailable, match="connection check"):
+            await node.ask(change("office", {"bind_dn": f"cn=nobody,{BASE}"}))
+        await node.ask(change("office", {"comment": "uses the stored bind DN and password"}))
+        with pytest.raises(InvalidInput):
+            await node.ask(change("pve", {"comment": "has no server"}))
