@@ -88,7 +88,7 @@ CONSUMERS = {
     "guests/snapshots.py": "lock",
     "firewall/nics.py": "net0.firewall",
     "hypervisor/containers/worker.py": "ostype rootfs.volume rootfs.acl rootfs.ro rootfs.mountoptions mp0.volume "
-    "mp0.acl mp0.ro mp0.mountoptions dev0.uid dev0.gid dev0.mode dev0.deny-write timezone",
+    "mp0.acl mp0.ro mp0.mountoptions dev0.uid dev0.gid dev0.mode dev0.deny-write timezone debug",
     "guests/host_resources.py": "hostpci0.host hostpci0.mapping",
     "node/devices/assignment.py": "hugepages keephugepages hostpci0.mdev",
     "node/guests/hooks.py": "hookscript",

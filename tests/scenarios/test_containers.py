@@ -448,3 +448,7 @@ def test_its_firewall_holds_on_every_node_logs_and_is_cloned_with_it(hosts: Visi
     finally:
         alpha.put("/cluster/firewall/options", enable=0)
     eventually("nothing is filtered", lambda: tried(22) == "refused", SOON_S)
+
+
+def test_a_debug_start_prints_the_log_of_lxc(web: Container) -> None:
+    assert " DEBUG " in web.make(start=0).pct("start", "--debug")

@@ -99,7 +99,7 @@ VALUES_BY_ENDPOINT = {
 
 def api_url(path: str, values: Mapping[str, str]) -> str:
     query = urlencode({name: value for name, value in values.items() if f"{{{name}}}" not in path})
-    return f"/api2/json{path.format_map({name: quote(value, safe='') for name, value in values.items()})}?{query}"
+    return f"/api2/json{path.format_map({name: quote(str(value), safe='') for name, value in values.items()})}?{query}"
 
 
 class Site(Office):

@@ -31,17 +31,15 @@ async def test_a_stop_overrules_the_shutdowns_that_the_user_may_abort(
     assert (await tasks.wait(own, 30)).status == "stopped" and tasks.status(other).end_time_s is None
 
 
-@pytest.mark.parametrize(
-    ("action", "method", "overlaps"), [("startall", "power_on", [1, 1, 2, 2]), ("stopall", "soft_off", [1, 2, 2, 1])]
-)
+@pytest.mark.parametrize(("action", "method"), [("startall", "power_on"), ("stopall", "soft_off")])
 async def test_max_workers_overlaps_guests_of_the_same_order(
-    site: RealNode, monkeypatch: pytest.MonkeyPatch, action: str, method: str, overlaps: list[int]
+    site: RealNode, monkeypatch: pytest.MonkeyPatch, action: str, method: str
 ) -> None:
     active, seen = set[int](), []
 
     async def work(_task: object, guest_id: int, *_more: object) -> None:
         active.add(guest_id)
-        seen.append(len(active))
+        seen.append(set(active))
         await asyncio.sleep(0)  # lets the other workers run
         active.remove(guest_id)
 
@@ -58,7 +56,8 @@ async def test_max_workers_overlaps_guests_of_the_same_order(
     monkeypatch.setattr(site.daemon.guests.power, method, work)
     await site.api("POST", f"{NODE}/{action}", **{"max-workers": 2})
     await site.api("POST", f"{NODE}/{action}")
-    assert seen == [*overlaps, 1, 1, 1, 1]
+    assert max(map(len, seen[:4])) == 2 and list(map(len, seen[4:])) == [1] * 4
+    assert all(each == {100} for each in seen if 100 in each)
 
 
 async def test_the_debug_option_overrides_the_setting_for_one_start(site: RealNode) -> None:
