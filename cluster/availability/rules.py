@@ -16,6 +16,7 @@ from cluster.message import Message
 
 PATH, GROUPS_PATH = "ha/rules.cfg", "ha/groups.cfg"
 OF_NODES, OF_GUESTS = "node-affinity", "resource-affinity"
+GROUP_PREFIX = "ha-group-"
 REQUIRED = {OF_NODES: ("nodes", "resources"), OF_GUESTS: ("affinity", "resources")}
 _NODE = re.compile(r"([a-zA-Z0-9][a-zA-Z0-9.-]*)(?::([0-9]{1,9}))?")
 _PLAIN = "".join(chr(code) for code in range(0x20, 0x7F) if chr(code) not in "%:")
@@ -39,6 +40,8 @@ def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
     read = sections.parse(data)
     found, notes = [], [str(note) for note in read.notes]
     for section in read.sections:
+        if is_group(section) and not section.listed("resources"):
+            continue
         if lacking := _lacking(section):
             notes.append(
                 Message("Rule {name} is ignored: {key} is missing or invalid.", name=section.name[:64], key=lacking[0])
@@ -46,6 +49,15 @@ def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
         else:
             found.append(_rule(section))
     return tuple(found), notes
+
+
+def is_group(section: Section) -> bool:
+    """Whether the rule stores an HA group (`groups.py`). Such a rule may have no resources."""
+    return (
+        section.kind == OF_NODES
+        and "group" in section.properties
+        and section.name == GROUP_PREFIX + section.properties["group"]
+    )
 
 
 def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None] | None) -> bytes:
@@ -71,12 +83,13 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
 
 
 def without_resource(data: bytes, sid: str) -> bytes:
-    """A rule that has nobody left to speak of goes as well."""
+    """A rule with too few resources left is deleted, unless it stores a group."""
+    groups = {each.name for each in sections.parse(data).sections if is_group(each)}
     for rule in parse(data)[0]:
         if sid in rule.resources:
             left = [each for each in rule.resources if each != sid]
-            is_empty = len(left) < (1 if rule.type == OF_NODES else 2)
-            data = changed(data, rule.name, rule.type, None if is_empty else {"resources": ",".join(left)})
+            is_empty = len(left) < (1 if rule.type == OF_NODES else 2) and rule.name not in groups
+            data = changed(data, rule.name, rule.type, None if is_empty else {"resources": ",".join(left) or None})
     return data
 
 
@@ -93,7 +106,7 @@ def from_groups(groups: bytes, of_resources: bytes, of_rules: bytes) -> tuple[by
                 "resources": ",".join(sids), "nodes": ",".join(nodes), "comment": group.properties.get("comment"),
                 "strict": "1" if group.is_on("restricted") else None,
             }  # fmt: skip
-            of_rules = changed(of_rules, f"ha-group-{group.name}", OF_NODES, values)
+            of_rules = changed(of_rules, GROUP_PREFIX + group.name, OF_NODES, values)
         stays = {"failback": "0"} if group.is_on("nofailback") else {}
         for sid in sids:
             of_resources = resources.changed(of_resources, sid, {"group": None, **stays})
@@ -108,7 +121,7 @@ def _lacking(section: Section) -> tuple[str, str] | None:
     """The key that is not as it must be, and why."""
     if section.kind not in REQUIRED:
         return "type", Message("Must be {of_nodes} or {of_guests}.", of_nodes=OF_NODES, of_guests=OF_GUESTS)
-    if not section.listed("resources"):
+    if not section.listed("resources") and not is_group(section):
         return "resources", Message("Name at least one guest.")
     if section.kind == OF_GUESTS:
         is_known = section.properties.get("affinity", "").lower() in ("positive", "negative")

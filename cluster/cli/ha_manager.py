@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING
 
 from cluster.cli.arguments import FORMAT, Values, argument, flag
 from cluster.cli.dispatch import dispatch
-from cluster.cli.endpoints import ApiCommands, Invocation
+from cluster.cli.endpoints import ApiCommands, Invocation, as_lines
 from cluster.cli.local_api import LocalApi
 from cluster.cli.output import OUTPUT, Style, is_text, present, print_result, render
 from cluster.cli.terminal import print_error
@@ -22,6 +22,7 @@ if TYPE_CHECKING:
 COMMANDS = ApiCommands("ha-manager", LocalApi)
 RESOURCES, RULES, STATUS = "/cluster/ha/resources", "/cluster/ha/rules", "/cluster/ha/status"
 RESOURCE, RULE = f"{RESOURCES}/{{sid}}", f"{RULES}/{{rule}}"
+GROUPS = "/cluster/ha/groups"
 SID = argument("sid", "")
 
 
@@ -44,6 +45,13 @@ def _section(row: Values) -> Iterator[str]:
     yield row["sid"]
     yield from (f"\t{key} {value}" for key, value in sorted(row.items()) if key not in ("sid", "type") and value != "")
     yield ""
+
+
+def _group_lines(rows: list[Values]) -> Iterator[str]:
+    for row in rows:
+        yield f"group: {row['group']}"
+        yield from (f"\t{key} {value}" for key, value in sorted(row.items()) if key not in ("digest", "group", "type"))
+        yield ""
 
 
 def list_rules(columns: str, call: Invocation) -> None:
@@ -94,9 +102,10 @@ for _name in ("migrate", "relocate"):
     COMMANDS.alias(_name, f"crm-command {_name}")
 COMMANDS.derive("crm-command arm-ha", f"POST {STATUS}/arm-ha")
 COMMANDS.derive("crm-command disarm-ha <resource-mode>", f"POST {STATUS}/disarm-ha")
-COMMANDS.unsupported(
-    "HA groups have been migrated to rules: use ha-manager rules.", "groupadd", "groupconfig", "groupremove", "groupset"
-)
+COMMANDS.derive("groupconfig", f"GET {GROUPS}", as_lines(_group_lines), FORMAT)
+COMMANDS.derive("groupadd <group>", f"POST {GROUPS}")
+COMMANDS.derive("groupset <group>", f"PUT {GROUPS}/{{group}}")
+COMMANDS.derive("groupremove <group>", f"DELETE {GROUPS}/{{group}}")
 
 
 @COMMANDS.add(

@@ -50,6 +50,21 @@ class ChangeRule(Request[None], tag="ha.change-rule"):
     user: str = "root@pam"
 
 
+class HaGroups(Request[ConfigFile], tag="ha.groups"):
+    user: str = "root@pam"
+
+
+class ChangeHaGroup(Request[None], tag="ha.change-group"):
+    """A group with members cannot be removed."""
+
+    group: str
+    act: Act
+    values: dict[str, str] = {}
+    delete: list[str] = []
+    digest: str = ""
+    user: str = "root@pam"
+
+
 MoveResult = TypedDict(
     "MoveResult",
     {"sid": str, "requested-node": str, "comigrated-resources": list[str], "blocking-resources": list[dict[str, str]]},

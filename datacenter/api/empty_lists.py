@@ -21,7 +21,6 @@ NOTIFICATIONS = perm("/mapping/notifications", "Mapping.Audit", "Mapping.Use", "
 CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/bulk-action": (SIGNED_IN, "BulkAction", {"name": str}),
     "/cluster/qemu": (SIGNED_IN, "GuestSetting", {"name": str}),
-    "/cluster/ha/groups": (AUDIT, "HaGroup", {"group": str}),
     "/cluster/jobs/realm-sync": (AUDIT, "RealmSyncJob", {"id": str, "realm": str}),
     "/cluster/metrics/server": (AUDIT, "MetricServer", {"id": str, "type": str, "server": str}),
     "/cluster/notifications/endpoints/gotify": (NOTIFICATIONS, "GotifyTarget", {"name": str}),

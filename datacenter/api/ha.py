@@ -1,4 +1,4 @@
-"""/cluster/ha: resources and rules. How it stands is `ha_status.py`."""
+"""/cluster/ha: resources, rules and groups. How it stands is `ha_status.py`."""
 
 from __future__ import annotations
 
@@ -25,6 +25,9 @@ Sid = Annotated[
 RuleName = Annotated[
     str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_.-]+\Z", max_length=128, description="a name (letters, digits, . - _)")
 ]
+GroupName = Annotated[
+    str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_-]+\Z", max_length=100, description="a name (letters, digits, - _)")
+]
 Tries = Annotated[int, Meta(ge=0, le=100, description="a whole number from 0 to 100")]
 Comment = Annotated[str, Meta(max_length=4096, description="text of at most 4096 characters")]
 Listing = Annotated[str, Meta(max_length=65536, description="a comma-separated list of names", extra={"list": True})]
@@ -34,11 +37,13 @@ RuleType = Literal["node-affinity", "resource-affinity"]
 RESOURCE: Fields = {
     "sid*": Sid, "state": Literal["started", "stopped", "enabled", "disabled", "ignored"], "max_restart": Tries,
     "max_relocate": Tries, "failback": bool, "auto-rebalance": bool, "after": Text, "comment": Comment,
+    "group": GroupName,
 }  # fmt: skip
 RULE: Fields = {
     "rule*": RuleName, "resources": Listing, "nodes": Listing, "strict": bool,
     "affinity": Literal["positive", "negative"], "disable": bool, "comment": Comment,
 }  # fmt: skip
+GROUP: Fields = {"group*": GroupName, "nodes": Listing, "restricted": bool, "nofailback": bool, "comment": Comment}
 CHANGED: Fields = {"delete": WordList, "digest": Digest}
 LISTED: Fields = {"type": Filter, "full": bool}  # `full` was published by 0.1.0, and is ignored
 
@@ -53,6 +58,10 @@ class RuleRow(OpenRow, kw_only=True):
     rule: str
     type: str
     resources: str
+
+
+class HaGroup(OpenRow, kw_only=True):
+    group: str
 
 
 def endpoint(
@@ -156,6 +165,29 @@ async def remove_rule(call: Call, asked: Any) -> None:
     await gateway.call(ask.ChangeRule(asked.rule, "remove", user=call.user))
 
 
+async def groups(call: Call, _params: Any) -> list[dict[str, Any]]:
+    return _rows(await gateway.call(ask.HaGroups(call.user)))
+
+
+async def group(call: Call, params: Any) -> dict[str, Any]:
+    for row in await groups(call, params):
+        if row["group"] == params.group:
+            return row
+    raise NotFound(f"no such ha group '{params.group}'")
+
+
+async def add_group(call: Call, params: Any) -> None:
+    await gateway.call(ask.ChangeHaGroup(params.group, "add", user=call.user, **_changed(params, "group", "type")))
+
+
+async def change_group(call: Call, params: Any) -> None:
+    await gateway.call(ask.ChangeHaGroup(params.group, "change", user=call.user, **_changed(params, "group")))
+
+
+async def remove_group(call: Call, params: Any) -> None:
+    await gateway.call(ask.ChangeHaGroup(params.group, "remove", user=call.user))
+
+
 async def notes(call: Call, _asked: Any) -> list[str]:
     return [note for asked in (ask.Resources, ask.Rules) for note in (await gateway.call(asked(call.user)))["notes"]]
 
@@ -182,5 +214,10 @@ ENDPOINTS = (
     endpoint("GET", "/rules/{rule}", "Get an HA rule.", rule, {"rule*": RuleName}, RuleRow),
     endpoint("PUT", "/rules/{rule}", "Update an HA rule.", change_rule, RULE | CHANGED | {"type": RuleType}),
     endpoint("DELETE", "/rules/{rule}", "Delete an HA rule.", remove_rule, {"rule*": RuleName}),
+    endpoint("GET", "/groups", "List the HA groups.", groups, {}, list[HaGroup]),
+    endpoint("POST", "/groups", "Create an HA group.", add_group, GROUP | {"type": Literal["group"]}),
+    endpoint("GET", "/groups/{group}", "Get an HA group.", group, {"group*": GroupName}, HaGroup),
+    endpoint("PUT", "/groups/{group}", "Update an HA group.", change_group, GROUP | CHANGED),
+    endpoint("DELETE", "/groups/{group}", "Delete an HA group without members.", remove_group, {"group*": GroupName}),
     endpoint("GET", "/notes", "List the ignored entries in the HA configuration files.", notes, {}, list[str]),
 )  # fmt: skip

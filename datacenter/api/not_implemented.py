@@ -39,7 +39,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
     "/cluster/bulk-action": GUESTS,
     "/cluster/ceph": CEPH,
-    "/cluster/ha/groups": "Quire uses HA rules instead of HA groups: see /cluster/ha/rules",
     "/cluster/jobs": "Quire does not support scheduled realm synchronization",
     "/cluster/metrics": METRICS,
     "/cluster/notifications": NOTIFICATIONS,

@@ -15,6 +15,8 @@ def answers(node, upid):
     return {
         ask.Resources: lambda request: {"rows": [RESOURCE], "digest": "d" * 40, "notes": []},
         ask.Rules: lambda request: {"rows": [RULE], "digest": "d" * 40, "notes": []},
+        ask.HaGroups: lambda request: {"rows": [{"group": "web"}], "digest": "d" * 40, "notes": []},
+        ask.ChangeHaGroup: lambda request: None,
         ask.GetHaStatus: lambda request: STANDING, ask.StatusLines: lambda request: [QUORUM],
         ask.MoveResource: lambda request: {"sid": request.sid, "requested-node": request.node},
         ask.Replay: lambda request: {"serial": request.serial, "moves": [], "again": []},

@@ -106,7 +106,10 @@ TEXT = """
 /cluster/firewall/rules POST action type comment dest digest dport enable icmp-type iface log macro pos proto source sport
 /cluster/ha GET
 /cluster/ha/groups GET
-/cluster/ha/groups -POST
+/cluster/ha/groups POST group type nodes restricted nofailback comment
+/cluster/ha/groups/{group} GET
+/cluster/ha/groups/{group} PUT nodes restricted nofailback comment delete digest
+/cluster/ha/groups/{group} DELETE
 /cluster/ha/resources GET type
 /cluster/ha/resources POST sid type state max_restart max_relocate failback comment
 /cluster/ha/resources/{sid} GET

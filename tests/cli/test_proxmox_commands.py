@@ -167,7 +167,13 @@ async def test_a_path_is_printed_before_its_file_exists(on_files, tmp_path):
 
 async def test_an_unsupported_command_says_so(sh):
     assert "is not supported" in await sh("qm remote-migrate 100 200 host=x --online", fails=True)
-    assert "migrated to rules" in await sh("ha-manager groupadd fast --nodes alpha", fails=True)
+
+
+async def test_ha_groups_are_listed_as_sections(sh):
+    await sh("ha-manager groupadd fast --nodes alpha:2 --type group")
+    await sh("ha-manager groupset fast --restricted")
+    assert await sh("ha-manager groupconfig") == "group: fast\n\tnodes alpha:2\n\tnofailback 0\n\trestricted 1\n\n"
+    await sh("ha-manager groupremove fast")
 
 
 async def test_the_monitor_and_the_console_exit_without_stopping_the_guest(sh):

@@ -145,7 +145,7 @@ async def test_deleting_the_group_of_a_resource_is_accepted(node) -> None:
     await node.ask(ask.ChangeResource("100", "add", {"state": "disabled", "comment": "web"}))
     await node.ask(ask.ChangeResource("100", "change", delete=["comment", "group"]))
     assert (await node.ask(StoreRead("ha/resources.cfg")))["data"] == b"vm: 100\n\tstate disabled\n"
-    with pytest.raises(InvalidInput):
+    with pytest.raises(NotFound, match="no such ha group"):
         await node.ask(ask.ChangeResource("100", "change", {"group": "web"}))
 
 

@@ -21,7 +21,7 @@ REFUSED = {
     r".*/disks/(zfs draid-config|zfs raidlevel=draid.?|list type=journal_disks)": "no dRAID and no OSD creation",
     r".*/termproxy (cmd-opts|cmd=ceph_install|cmd=upgrade)": "the shell is a login shell",
     r".*/tfa/\S+ type=(u2f|yubico)": "WebAuthn replaces both",
-    r".*/ha/resources\S* group|POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
+    r"POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
     r".* bwlimit=1\.5": "whole KiB/s only",
 }
 FIELDS = {
@@ -121,6 +121,7 @@ async def add_objects(site):
     await site.as_root("PUT", "/pools/lab", {"vms": "100,101", "storage": "local"})
     await site.as_root("PUT", "/nodes/alpha/config", {"ballooning-target": "70", "startall-onboot-delay": "5"})
     await site.append("ha/resources.cfg", "vm: 100\n\tstate ignored\n")
+    await site.as_root("POST", "/cluster/ha/groups", {"group": "item", "nodes": "alpha"})
     await site.append("ha/rules.cfg", "node-affinity: item\n\tnodes alpha\n\tresources vm:100\n")
     await site.append("storage.cfg", "".join(f"\n{kind}: {kind}\n\t{text}\n" for kind, text in STORAGES.items()))
 

@@ -2,9 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 
-from cluster.availability import master, resources, rules
+from cluster.availability import groups, master, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.placing import Blocking
@@ -55,7 +55,7 @@ class Changes:
                 raise Conflict(f"resource ID '{sid}' already defined")
             if self._guests.settings(resources.guest_of(sid)).get("template") == "1":
                 raise Conflict(Message("A template cannot be managed by HA."))
-            return self._with_resource(sid, {"state": "started", **values})
+            return self._with_settings(sid, {"state": "started", **values})
 
         await self._change(edit, user)
 
@@ -67,16 +67,16 @@ class Changes:
                 queue = [each for each in queue if each.split()[:2] != ["stop", sid]]
             queue += [command] if command else []
             is_same = tuple(queue) == self._files.commands
-            return [*self._with_resource(sid, values), *(() if is_same else self._queueing(queue))]
+            return [*self._with_settings(sid, values), *(() if is_same else self._queueing(queue))]
 
         await self._change(edit, user)
 
     async def remove_resource(self, text: str, user: str, *, purge: bool = True) -> None:
-        """With `purge` it leaves its rules as well."""
+        """It always leaves its group, and with `purge` its other rules too."""
 
         def edit() -> list[AnyOperation]:
             sid, of_rules = self.resource(text), self._read(rules.PATH)
-            left = rules.without_resource(of_rules, sid) if purge else of_rules
+            left = rules.without_resource(of_rules, sid) if purge else groups.with_member(of_rules, sid, None)
             return [
                 *self._with_resource(sid, None),
                 *(self._files.writing(rules.PATH, left) if left != of_rules else ()),
@@ -87,13 +87,56 @@ class Changes:
     def _with_resource(self, sid: str, values: Values | None) -> list[AnyOperation]:
         return self._files.writing(resources.PATH, resources.changed(self._read(resources.PATH), sid, values))
 
+    def _with_settings(self, sid: str, values: Values) -> list[AnyOperation]:
+        """A new `group` also changes the rules, and `failback` if either group has `nofailback`."""
+        if "group" not in values:
+            return self._with_resource(sid, values)
+        data, name, values = self._read(rules.PATH), values["group"], {**values, "group": None}
+        if (old := groups.memberships(data).get(sid)) == name:
+            return self._with_resource(sid, values)
+        data = groups.with_member(data, sid, name)
+        if name:
+            self._check_conflicts(rules.parse(data)[0], rules.GROUP_PREFIX + name, "group")
+        for each, failback in ((name, "0"), (old, None)):
+            if each and groups.find(data, each).nofailback and values.get("failback") is None:
+                values["failback"] = failback
+        return [*self._with_resource(sid, values), *self._files.writing(rules.PATH, data)]
+
+    async def change_group(self, name: str, act: str, values: Values, user: str, digest: str = "") -> None:
+        def edit() -> list[AnyOperation]:
+            check_digest(data := self._read(rules.PATH), digest)
+            old = None if act == "add" else groups.find(data, name)
+            if old is None and self._is_defined(rules.GROUP_PREFIX + name):
+                raise Conflict(f"ha group ID '{name}' already defined")
+            if old and act == "remove":
+                if old.members:
+                    raise Conflict(f"ha group is used by service '{old.members[0]}'")
+                return self._files.writing(rules.PATH, groups.changed(data, name, None))
+            new = groups.find(data := groups.changed(data, name, values), name)
+            self._check_nodes(new.node_names, old.node_names if old else ())
+            self._check_conflicts(rules.parse(data)[0], rules.GROUP_PREFIX + name, "nodes")
+            failback = self._with_failback(new) if old and old.nofailback != new.nofailback else []
+            return [*self._files.writing(rules.PATH, data), *failback]
+
+        await self._change(edit, user)
+
+    def _with_failback(self, group: groups.Group) -> list[AnyOperation]:
+        data = self._read(resources.PATH)
+        for sid in self._files.resources.keys() & group.members:
+            data = resources.changed(data, sid, {"failback": "0" if group.nofailback else None})
+        return self._files.writing(resources.PATH, data)
+
+    def _is_defined(self, rule: str) -> bool:
+        of_groups = (rules.GROUP_PREFIX + each for each in groups.parse(self._read(rules.PATH)))
+        return rule in {*of_groups, *(each.name for each in self._files.rules)}
+
     async def change_rule(self, name: str, act: str, type_: str, values: Values, user: str, digest: str = "") -> None:
         """Refuses a rule that contradicts others."""
 
         def edit() -> list[AnyOperation]:
             check_digest(self._read(rules.PATH), digest)
             old = next((each for each in self._files.rules if each.name == name), None)
-            if old is not None and act == "add":
+            if act == "add" and self._is_defined(name):
                 raise Conflict(f"HA rule '{name}' already defined")
             if old is None and act != "add":
                 raise NotFound(f"no such ha rule '{name}'")
@@ -119,16 +162,22 @@ class Changes:
 
     def _check_rule(self, every: tuple[rules.Rule, ...], name: str, old: rules.Rule | None) -> None:
         """A problem that the rule already had does not block the change."""
-        rule = next(each for each in every if each.name == name)
-        if strangers := sorted(rule.nodes.keys() - {*self._nodes(), *(old.nodes if old else ())}):
+        nodes = (node for each in every if each.name == name for node in each.nodes)
+        self._check_nodes(nodes, old.nodes if old else ())
+        self._check_conflicts(every, name, "resources")
+
+    def _check_nodes(self, nodes: Iterable[str], stored: Iterable[str]) -> None:
+        if strangers := sorted(set(nodes) - {*self._nodes(), *stored}):
             raise wrong_field("nodes", Message("There is no node {name}.", name=strangers[0]))
+
+    def _check_conflicts(self, every: tuple[rules.Rule, ...], name: str, field: str) -> None:
         before, after = (affinities(each, self._nodes()).dropped for each in (self._files.rules, every))
         if name in after and after != before:
             others = sorted(each for each in after if each != name and after[each] != before.get(each))
             reason = after[name][0]
             if others:
                 reason = Message("{reason} Conflicting rules: {rules}.", reason=reason, rules=", ".join(others))
-            raise wrong_field("resources", reason)
+            raise wrong_field(field, reason)
 
     def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocking]]:
         """For a move: the resources that would move along, and those that block it."""

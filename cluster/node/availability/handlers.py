@@ -21,8 +21,8 @@ from cluster.node.availability.assembly import Availability
 from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
 
-RESOURCE_KEYS = ("state", "max_restart", "max_relocate", "failback", "auto-rebalance", "after", "comment")
-OBSOLETE_KEYS = ("group",)  # rules replaced groups, but clients delete every setting that they do not set
+RESOURCE_KEYS = ("state", "max_restart", "max_relocate", "failback", "auto-rebalance", "after", "comment", "group")
+GROUP_KEYS = ("nodes", "restricted", "nofailback", "comment")
 RULE_KEYS = ("resources", "nodes", "strict", "affinity", "disable", "comment")
 _CHANGE = require.privilege("Sys.Console", "/")
 
@@ -39,7 +39,7 @@ class AvailabilityHandlers:
 
     @handles(requests.ChangeResource, _CHANGE)
     async def change_resource(self, request: requests.ChangeResource) -> None:
-        changes, values = self.ha.changes, _values(request, RESOURCE_KEYS, OBSOLETE_KEYS)
+        changes, values = self.ha.changes, _values(request, RESOURCE_KEYS)
         if request.act == "add":
             await changes.add_resource(request.sid, values, request.user)
         elif request.act == "change":
@@ -55,6 +55,15 @@ class AvailabilityHandlers:
     async def change_rule(self, request: requests.ChangeRule) -> None:
         values = _values(request, RULE_KEYS)
         await self.ha.changes.change_rule(request.rule, request.act, request.type, values, request.user, request.digest)
+
+    @handles(requests.HaGroups, require.audit)
+    async def groups(self, request: requests.HaGroups) -> requests.ConfigFile:
+        return self.ha.report.groups()
+
+    @handles(requests.ChangeHaGroup, _CHANGE)
+    async def change_group(self, request: requests.ChangeHaGroup) -> None:
+        values = _values(request, GROUP_KEYS)
+        await self.ha.changes.change_group(request.group, request.act, values, request.user, request.digest)
 
     @handles(requests.MoveResource, _CHANGE)
     async def move(self, request: requests.MoveResource) -> requests.MoveResult:
@@ -152,8 +161,8 @@ def _public_options(device: Section) -> str:
 
 
 def _values(
-    request: requests.ChangeResource | requests.ChangeRule, keys: tuple[str, ...], obsolete: tuple[str, ...] = ()
+    request: requests.ChangeResource | requests.ChangeRule | requests.ChangeHaGroup, keys: tuple[str, ...]
 ) -> dict[str, str | None]:
-    if unknown := sorted({*request.values, *(key for key in request.delete if key not in obsolete)} - set(keys)):
+    if unknown := sorted({*request.values, *request.delete} - set(keys)):
         raise wrong_field(unknown[0][:64] if unknown[0] in request.values else "delete", "There is no such setting.")
     return {**request.values, **dict.fromkeys(request.delete)}

@@ -7,7 +7,7 @@ from collections.abc import AsyncIterator, Set
 
 from cluster import codec
 from cluster.alerts.condition import Condition
-from cluster.availability import disk_locks, resources, rules
+from cluster.availability import disk_locks, groups, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.failure_simulation import Prediction, predict
 from cluster.availability.files import Files
@@ -64,6 +64,7 @@ class Report:
 
     def resources(self) -> ConfigFile:
         data = self._files.tree.read(resources.PATH) or b""
+        group_of = groups.memberships(self._files.tree.read(rules.PATH) or b"")
         rows: list[dict[str, str | int | list[str]]] = [
             {
                 "sid": sid,
@@ -74,11 +75,27 @@ class Report:
                 "failback": int(each.failback),
                 "auto-rebalance": int(each.rebalance),
                 "after": resources.after_text(each),
+                **({"group": group_of[sid]} if sid in group_of else {}),
                 "comment": each.comment,
             }
             for sid, each in self._files.resources.items()
         ]
         return {"rows": rows, "digest": digest_of(data), "notes": resources.parse(data)[1]}
+
+    def groups(self) -> ConfigFile:
+        data = self._files.tree.read(rules.PATH) or b""
+        rows: list[dict[str, str | int | list[str]]] = [
+            {
+                "group": name,
+                "type": "group",
+                "nodes": each.nodes,
+                "restricted": int(each.restricted),
+                "nofailback": int(each.nofailback),
+                "comment": each.comment,
+            }
+            for name, each in sorted(groups.parse(data).items())
+        ]
+        return {"rows": rows, "digest": digest_of(data), "notes": []}
 
     def rules(self, nodes: list[str]) -> ConfigFile:
         data, dropped = self._files.tree.read(rules.PATH) or b"", affinities(self._files.rules, nodes).dropped

@@ -78,7 +78,7 @@ _GIVEN = {
     "/firewall/.* icmp-type$": "proto=icmp",
     "POST .*/firewall/(aliases|ipset|groups) ": "name=new group=new",
     "POST .*/ipset/{name} ": "cidr=10.1.0.0/24",
-    "DELETE .*/(ipset/{name}|groups/{group}) ": "force=1 group=empty",
+    "DELETE .*/(ipset/{name}|firewall/groups/{group}) ": "force=1 group=empty",
     "/firewall/(reach|try)": "from=alpha to=beta dest=127.0.0.1 dport=1",
     "/network/{iface}": "iface=vmbr0 type=bridge",
     "POST .*/network ": "iface=vmbr1 type=bridge",
@@ -159,6 +159,7 @@ _GIVEN = {
     "/replication": "id=101-0",
     "POST /cluster/replication ": "id=102-0 disable=1",
     "POST .*/ha/resources ": "sid=vm:102 state=ignored",
+    "POST .*/ha/groups ": "group=new nodes=alpha:1",
     "POST .*/ha/rules ": "rule=new type=node-affinity resources=vm:101 nodes=alpha:1 disable=1",
     "/ha/(nodes|fence-devices)/": "name=beta confirm=beta agent=fence_dummy",
     "/quire/store/(file|diff|restore)": "path=old",
@@ -208,6 +209,7 @@ SETUP = (
     "POST /cluster/replication id=101-0",
     "POST /cluster/ha/resources sid=vm:101",
     "POST /cluster/ha/rules rule=old",
+    "POST /cluster/ha/groups group=old",
 )
 
 # These wait for a person or for a peer's daemon, so they are canceled once they have begun.
