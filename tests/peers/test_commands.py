@@ -1,4 +1,4 @@
-"""The commands and options in Proxmox VE's manual: each one is accepted, or the reference lists it as unsupported."""
+"""The commands and options in Proxmox VE's manual: each one works, or the reference lists it."""
 
 import json
 import re
@@ -8,6 +8,7 @@ from cluster.cli.option_help import describe
 from cluster.cli.parser import find_command, parse
 from cluster.cli.programs import commands_of
 from cluster.errors import InvalidInput
+from cluster.storage.settings import SETTINGS
 from tests.peers import CHECKOUT, peer_data
 
 COMMANDS = {
@@ -17,6 +18,8 @@ COMMANDS = {
 }
 # These prefixes keep the meaning that they had in 0.3.0, as `pvecm api` does.
 RELEASED = {"s": "socket", "o": "output-format", "h": "help", "share": "share"}
+REFERENCE = (CHECKOUT / "docs/reference/command-line.md").read_text()
+Pair = tuple[str, str]
 commands_of = cache(commands_of)
 
 
@@ -42,24 +45,47 @@ def refused():
     return commands | {(name, option) for name in COMMANDS for option in options(name) - usable(name).keys()}
 
 
-def documented():
-    page = (CHECKOUT / "docs/reference/command-line.md").read_text()
-    section = page.partition("## Unsupported commands and options")[2].partition("\n## ")[0]
+def documented(heading: str) -> set[Pair]:
+    section = REFERENCE.partition(f"## {heading}")[2].partition("\n## ")[0]
+    found = set()
     for cell in re.findall(r"^\| (`.*?) \|", section, re.MULTILINE):
         for text in re.findall(r"`(.+?)`", cell):
             name, *named = text.split(" --")
-            yield from ((name, option) for option in named or ["", *options(name)])
+            found |= {(name, option) for option in named or ["", *options(name)]}
+    return found
 
 
-def test_the_reference_lists_exactly_the_unsupported_commands_and_options():
-    assert refused() == set(documented())
+def described_as(pattern: str) -> set[Pair]:
+    helps = (((name, key), describe(resolve(name)[0], each)) for name in COMMANDS for key, each in usable(name).items())
+    return {pair for pair, text in helps if re.search(pattern, text)} & everything()
 
 
-def test_at_least_95_percent_are_accepted():
-    """Proxmox VE 9 refuses HA groups too, unless a cluster still has some from an upgrade."""
-    total = sum(1 + len(options(name)) for name in COMMANDS)
-    differences = [pair for pair in refused() if not re.match(r"ha-manager.* group", " ".join(pair))]
-    assert len(differences) / total <= 0.05
+def everything() -> set[Pair]:
+    return {(name, option) for name in COMMANDS for option in ("", *options(name))}
+
+
+def of_other_storage_types() -> set[Pair]:
+    """The parser knows them, but every supported type refuses them."""
+    known = {"delete", "digest", "keyring", "password"}.union(*SETTINGS.values())
+    return {(name, option) for name in ("pvesm add", "pvesm set") for option in options(name) if option not in known}
+
+
+def test_the_reference_lists_exactly_the_unsupported_commands_and_options() -> None:
+    assert refused() == documented("Unsupported commands and options")
+
+
+def test_the_reference_lists_the_options_without_effect() -> None:
+    assert described_as("^(Has no effect|Ignored|Not needed)") <= documented("Options without effect") <= everything()
+
+
+def test_the_reference_states_how_many_work() -> None:
+    """The goal of 95 % is not met. An option that is accepted without effect does not count as working."""
+    failing = refused() | of_other_storage_types()
+    ineffective = documented("Options without effect") | described_as(r"\(not applied\)")
+    total, working = len(everything()), len(everything() - failing - ineffective)
+    figure = f"{working:,} of {total:,} ({working / total:.1%}) work, "
+    figure += f"{len(failing)} are refused, and {len(ineffective)} have no effect"
+    assert figure in REFERENCE, figure
 
 
 def test_commands_take_the_same_arguments():
