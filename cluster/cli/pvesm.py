@@ -6,6 +6,7 @@ import os
 import sys
 from functools import partial
 
+from cluster.cli import volume_streams
 from cluster.cli.arguments import DRY_RUN, FORMAT, INVALID, Values, argument, flag, number
 from cluster.cli.dispatch import dispatch
 from cluster.cli.endpoints import NODE, ApiCommands, Invocation, as_lines, as_table
@@ -95,7 +96,7 @@ for _type, (_arguments, _columns) in _SCANS.items():
     COMMANDS.alias(f"{_type}scan", f"scan {_type}")
 COMMANDS.unsupported("Quire has no iSCSI or Proxmox Backup Server storages.", "scan iscsi", "scan pbs")
 COMMANDS["iscsiscan"] = COMMANDS["scan iscsi"]._replace(name="iscsiscan", alias_of="scan iscsi")
-COMMANDS.unsupported("Use qm disk move, qm disk import or a backup to transfer a volume.", "export", "import")
+COMMANDS.update(volume_streams.COMMANDS)
 
 
 @COMMANDS.add("path", "Print the path of a volume.", argument("volume", ""))

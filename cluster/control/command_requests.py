@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import Literal, TypedDict
 
 from cluster.control.request import Request
+from cluster.control.responses import TaskStarted
 from cluster.secret import Secret
+
+StreamFormat = Literal["raw+size", "qcow2+size", "vmdk+size"]
 
 
 class ApiResult(TypedDict):
@@ -45,4 +48,27 @@ class VolumePath(Request[str], tag="volume.path"):
 
     storage: str
     volume: str
+    user: str = "root@pam"
+
+
+class VolumeExport(Request[TaskStarted], tag="volume.export"):
+    """Write a disk image to the Unix socket on which the caller listens."""
+
+    volume: str
+    format: StreamFormat
+    socket: str
+    with_snapshots: bool = False
+    snapshot: str = ""
+    user: str = "root@pam"
+
+
+class VolumeImport(Request[TaskStarted], tag="volume.import"):
+    """Create a disk image from the Unix socket on which the caller listens."""
+
+    volume: str
+    format: StreamFormat
+    socket: str
+    with_snapshots: bool = False
+    allow_rename: bool = False
+    delete_snapshot: str = ""
     user: str = "root@pam"

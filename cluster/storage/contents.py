@@ -62,20 +62,29 @@ def receive(disk: Disk, stream: BinaryIO) -> None:
     disk.flush()
 
 
-def main(way: str, path: str, format: str, digests: str = "", snapshot: str = "") -> None:
-    """qemu-nbd inherits the standard streams, so the frames get descriptors of their own."""
-    frames = os.dup(1 if way == "send" else 0)
+def take_stream(*, writes: bool) -> BinaryIO:
+    """Standard output or input under another descriptor, because qemu-nbd inherits the standard streams."""
+    descriptor = os.dup(1 if writes else 0)
     for each in (0, 1):
         os.dup2(os.open(os.devnull, os.O_RDWR), each)
-    options = ["--read-only"] if way == "send" else ["--discard=unmap", "--detect-zeroes=unmap"]
+    return os.fdopen(descriptor, "wb") if writes else os.fdopen(descriptor, "rb")
+
+
+def open_disk(path: str, format: str, snapshot: str = "", *, writable: bool = False) -> Disk:
+    options = ["--discard=unmap", "--detect-zeroes=unmap"] if writable else ["--read-only"]
     options += [f"--load-snapshot=snapshot.name={snapshot}"] if snapshot else []
     options += ["--cache=none"] if is_device(path) else []  # a mounted file system bypasses its device's cache
+    return Served(command=("qemu-nbd", *options, f"--format={format}", "--", path))
+
+
+def main(way: str, path: str, format: str, digests: str = "", snapshot: str = "") -> None:
+    frames = take_stream(writes=way == "send")
     try:
-        with contextlib.closing(Served(command=("qemu-nbd", *options, f"--format={format}", "--", path))) as disk:
+        with contextlib.closing(open_disk(path, format, snapshot, writable=way != "send")) as disk:
             if way == "send":
-                send(disk, os.open(digests, os.O_RDWR | os.O_CREAT, 0o600), os.fdopen(frames, "wb"))
+                send(disk, os.open(digests, os.O_RDWR | os.O_CREAT, 0o600), frames)
             else:
-                receive(disk, os.fdopen(frames, "rb"))
+                receive(disk, frames)
     except QuireError as error:
         sys.exit(error.message)
     except (OSError, EOFError) as error:

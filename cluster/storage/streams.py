@@ -17,6 +17,7 @@ from cluster.storage.subprocesses import END_S
 
 _EXTENTS = (sys.executable, "-I", "-S", extents.__file__)
 _CONTENTS = worker_calls.command("cluster.storage.contents")
+_EXPORTS = worker_calls.command("cluster.storage.exports")
 
 
 async def read(path: str, sink: socket.socket, digests: str = "") -> None:
@@ -39,6 +40,17 @@ async def write_content(target: Source, stream: socket.socket) -> None:
     await _run(
         (*_CONTENTS, "receive", target.path, target.format), target.path, worker_calls.environment(), stream=stream
     )
+
+
+async def export_volume(source: Source, sink: socket.socket, stream_format: str, snapshot: str) -> None:
+    command = (*_EXPORTS, "export", stream_format, source.path, source.format, snapshot)
+    await _run(command, source.path, worker_calls.environment(), sink=sink)
+
+
+async def import_volume(target: Source, stream: socket.socket, stream_format: str, size: int) -> None:
+    """`size` is the stream's header, which the caller has read."""
+    command = (*_EXPORTS, "import", stream_format, target.path, target.format, str(size))
+    await _run(command, target.path, worker_calls.environment(), stream=stream)
 
 
 async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:

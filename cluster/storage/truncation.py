@@ -12,6 +12,7 @@ from dataclasses import dataclass
 from cluster.storage.headers import SECTOR
 
 _QCOW2 = struct.Struct(">4xI12xIQ4xIQ24xQ")  # version, cluster bits, disk size, L1 entries, L1 offset, features
+_SNAPSHOT = struct.Struct(">QIHH20xI")  # L1 offset, L1 entries, and the lengths of ID, name and extra data
 _VMDK = struct.Struct("<4s8xQQ16xI8xQ13xH")  # magic, capacity, grain size, table entries, directory, compression
 _OFFSET, _COMPRESSED, _ZERO, _SUBCLUSTERS = (1 << 56) - SECTOR, 1 << 62, 1, 1 << 4
 _DIRECTORY_ENTRIES_MAX, _GRAIN_TABLE_ENTRIES_MAX = 4 << 20, 512
@@ -34,9 +35,12 @@ class Region:
         return layout.unpack(self.read(at, layout.size))
 
 
-def qcow2_lacks_data(image: Region, last_tables: int = 0) -> bool:
-    """`last_tables` limits the search to so many L2 tables, for a file that was written in the order of the disk."""
+def qcow2_lacks_data(image: Region, last_tables: int = 0, snapshot: tuple[int, int] | None = None) -> bool:
+    """`last_tables` limits the search to so many L2 tables, for a file that was written in the order of the disk.
+
+    `snapshot` is the offset and length of an L1 table to search instead of the active one."""
     version, bits, size, count, l1_at, features = _QCOW2.unpack(image.read(0, _QCOW2.size))
+    l1_at, count = snapshot or (l1_at, count)
     if not 9 <= bits <= 21 or (version >= 3 and features & _SUBCLUSTERS):  # a cluster may then be partial
         return False
     l1 = image.numbers(l1_at, min(count, _DIRECTORY_ENTRIES_MAX), ">Q")
@@ -54,6 +58,18 @@ def qcow2_lacks_data(image: Region, last_tables: int = 0) -> bool:
                 entry and not entry & _ZERO and (entry & _OFFSET) + min(cluster, size - number * cluster) > image.length
             ):
                 return True
+    return False
+
+
+def qcow2_lacks_snapshots(image: Region) -> bool:
+    """For an image that QEMU can open, which bounds the number of snapshots."""
+    count, at = struct.unpack(">IQ", image.read(60, 12))
+    for _ in range(count):
+        l1_at, entries, *lengths = _SNAPSHOT.unpack(image.read(at, _SNAPSHOT.size))
+        at += _SNAPSHOT.size + sum(lengths)
+        if max(at, l1_at + 8 * entries) > image.length or qcow2_lacks_data(image, snapshot=(l1_at, entries)):
+            return True
+        at += -at % 8
     return False
 
 

@@ -28,7 +28,7 @@ from cluster.storage.headers import SECTOR, vdi_length
 from cluster.storage.images import COPY_S, is_device, limited
 
 SCRATCH = Path("/var/tmp")
-_CORRUPT = 2  # exit status of qemu-img check; 3 means leaked clusters, which are harmless
+_CORRUPT, _LEAKS = 2, 3  # exit statuses of qemu-img check; leaked clusters are harmless
 
 
 @dataclass(frozen=True, slots=True)
@@ -71,6 +71,19 @@ def check_standalone(path: Path, format: str) -> None:
     """For an image whose format is known. Raises InvalidInput."""
     with path.open("rb") as file:
         detection.check_standalone(path.name, format, _start(file))
+
+
+def check_verbatim(image: Image) -> None:
+    """For a qcow2 or VMDK file that root imports unconverted, with its snapshots. Raises InvalidInput."""
+    (file,) = image.files
+    detection.check_standalone(image.name, image.format, _start(file))
+    whole = truncation.Region(file.fileno(), 0, os.fstat(file.fileno()).st_size)
+    if (
+        _qemu_img(image, "check", "-q").returncode not in (0, _LEAKS)
+        or _is_truncated(image)
+        or (image.format == "qcow2" and truncation.qcow2_lacks_snapshots(whole))
+    ):
+        raise InvalidInput(f"{image.name} is truncated or corrupt. Export it again.")
 
 
 def copy(source: Path, target: Path, format: str, limit_kib_s: int = 0) -> None:

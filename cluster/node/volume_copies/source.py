@@ -3,13 +3,16 @@
 from __future__ import annotations
 
 import contextlib
+import socket
 import tempfile
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 
+from cluster.control.command_requests import VolumeExport
 from cluster.errors import Conflict, NotFound
 from cluster.formats.transport import read_transports
 from cluster.guests.drives import DriveWish, Wish, is_base, volume_in
+from cluster.guests.source import Source
 from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import joined
@@ -58,12 +61,7 @@ class CopySource:
             raise Conflict(joined(map(str, routed.hindrances)))
         limit_kib_s = self.disks.limit(task, "migration", (volume, target))
         async with contextlib.AsyncExitStack() as stack:
-            if drive := await self._open_drive(volume):
-                mirrored = await stack.enter_async_context(self.target.temporary(volume))
-                await self._mirror(*drive, volume, mirrored, limit_kib_s)
-                volume = mirrored
-            snapshot = await stack.enter_async_context(self._snapshot(volume))
-            source, _ = await stack.enter_async_context(self.disks.reading(volume, snapshot))
+            source = await stack.enter_async_context(self._consistent(volume, limit_kib_s))
             digests = stack.enter_context(tempfile.NamedTemporaryFile(prefix="quire-copy-"))  # noqa: SIM115
             tunnel = await stack.enter_async_context(contextlib.aclosing(Tunnel(transfers.offers, limit_kib_s << 10)))
             stream = await stack.enter_async_context(Outbound(transfers, tunnel, node, routed.route, task.log).stream())
@@ -71,6 +69,31 @@ class CopySource:
             reading = tunnel.start(streams.read_content(source, stream.sink, digests.name))
             await tunnel.run(call(transfers.open_line, node, request))
             await reading
+
+    async def export(self, request: VolumeExport, sink: socket.socket) -> None:
+        volume, snapshot = request.volume, request.snapshot
+        if not (snapshot or request.with_snapshots):
+            async with self._consistent(volume, 0) as source:
+                await streams.export_volume(source, sink, request.format, "")
+            return
+        if await self._open_drive(volume):
+            raise Conflict(f"volume '{volume}' is in use. Stop the VM, or export its current state as raw+size.")
+        if snapshot and snapshot not in await self.disks.act(volume, "snapshot_names"):
+            raise NotFound(f"volume '{volume}' has no snapshot '{snapshot}'")
+        async with self.disks.reading(volume, snapshot) as (source, internal):
+            await streams.export_volume(source, sink, request.format, internal)
+
+    @contextlib.asynccontextmanager
+    async def _consistent(self, volume: str, limit_kib_s: int) -> AsyncIterator[Source]:
+        """The volume's current content, in a place where it does not change."""
+        async with contextlib.AsyncExitStack() as stack:
+            if drive := await self._open_drive(volume):
+                mirrored = await stack.enter_async_context(self.target.temporary(volume))
+                await self._mirror(*drive, volume, mirrored, limit_kib_s)
+                volume = mirrored
+            snapshot = await stack.enter_async_context(self._snapshot(volume))
+            source, _ = await stack.enter_async_context(self.disks.reading(volume, snapshot))
+            yield source
 
     async def _open_drive(self, volume: str) -> tuple[int, str] | None:
         """The VM that has this file open, and its libvirt device. Raises Conflict for a running container."""

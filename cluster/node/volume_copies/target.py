@@ -2,13 +2,16 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 import secrets
+import socket
 from collections.abc import AsyncIterator
 from dataclasses import dataclass
 from functools import partial
 
-from cluster.errors import Conflict, NotFound, QuireError
+from cluster.control.command_requests import VolumeImport
+from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.drives import owner_of
 from cluster.guests.volume_ids import file_of, format_of, storage_of
 from cluster.node.guests.disks import Disks
@@ -16,6 +19,10 @@ from cluster.node.migration.transfers import Transfers
 from cluster.node.volume_copies.messages import ReceiveVolume
 from cluster.shielding import shielded
 from cluster.storage import names, streams
+from cluster.storage.exports import HEADER, RAW
+
+DISK_BYTES_MAX = 1 << 50
+PLACEHOLDER_BYTES = 1 << 20  # of an image whose file the stream replaces
 
 
 def owner(volume: str) -> int:
@@ -59,3 +66,34 @@ class CopyTarget:
             await self.disks.empty(owner(volume), volume, request.size)
             write = partial(streams.write_content, await self.disks.source(volume))
             await self.transfers.receive(request.source, request.ticket, request.pickup, write)
+
+    async def import_stream(self, request: VolumeImport, stream: socket.socket) -> str:
+        """Returns the new volume's ID."""
+        target = request.volume
+        try:
+            await self.check_free(target)
+        except Conflict:
+            if not request.allow_rename:
+                raise
+            target = await self.disks.free_name(owner(target), storage_of(target), format_of(target))
+        size = await _read_size(stream)
+        allocated = size + -size % 1024 if request.format == RAW else PLACEHOLDER_BYTES
+        async with self.creating(target) as volume:
+            await self.disks.empty(owner(volume), volume, allocated)
+            await streams.import_volume(await self.disks.source(volume), stream, request.format, size)
+            if request.delete_snapshot:
+                await self.disks.act(volume, "snapshot", act="delete", snapshot=request.delete_snapshot)
+        return target
+
+
+async def _read_size(stream: socket.socket) -> int:
+    """Waits as long as the command runs: its input may be an ssh that prompts for a password."""
+    header, loop = b"", asyncio.get_running_loop()
+    stream.setblocking(False)
+    while len(header) < HEADER.size and (data := await loop.sock_recv(stream, HEADER.size - len(header))):
+        header += data
+    stream.setblocking(True)
+    size: int = HEADER.unpack(header)[0] if len(header) == HEADER.size else 0
+    if not 0 < size <= DISK_BYTES_MAX:
+        raise TaskFailed("The stream does not start with a disk size. For a plain image, use qm disk import.")
+    return size

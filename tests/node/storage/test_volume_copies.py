@@ -1,7 +1,11 @@
 """Copies of a volume to another node, from a pool, and from a VM that has the file open."""
 
+import asyncio
+import socket
+
 import pytest
 
+from cluster.control.command_requests import VolumeExport
 from cluster.control.storage_requests import VolumeCopy
 from cluster.errors import Conflict, NotFound
 from cluster.guests.config import parse
@@ -18,6 +22,7 @@ from tests.node.guests.pool_readers import RbdReader
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 SOURCE, COPY, DATA = "local:9999/vm-9999-a.raw", "local:9999/vm-9999-b.raw", "cXVpcmU="
+STREAM = (4 << 20).to_bytes(8, "little") + b"quire".ljust(4 << 20, b"\0")
 
 
 class Copying(Pair):
@@ -37,6 +42,14 @@ class Copying(Pair):
     async def copy(self, volume, target, node=""):
         started = await VolumeCopyHandlers(self.alpha, lambda: ["beta"]).copy(VolumeCopy(ROOT, volume, target, node))
         return await self.nodes["alpha"].outcome(started["upid"])
+
+    async def export(self, volume: str, snapshot: str = "") -> tuple[str, bytes]:
+        with socket.create_server(path := str(self.folder / f"s{snapshot}"), family=socket.AF_UNIX) as listener:
+            request = VolumeExport(volume, "raw+size", path, snapshot=snapshot)
+            started = await VolumeCopyHandlers(self.alpha, list).export_volume(request)
+            with listener.accept()[0] as stream, stream.makefile("rb") as file:
+                data = await asyncio.to_thread(file.read)
+        return await self.nodes["alpha"].outcome(started["upid"]), data
 
     async def check_copies(self, volume, target):
         """On this node, and to the other one."""
@@ -74,6 +87,8 @@ async def test_a_running_vm_keeps_the_file_that_is_copied(monkeypatch):
         await pair.alpha.files.create(100, parse(f"kvm: 0\nfreeze: 1\nmemory: 64\nscsi1: {SOURCE}\n".encode()), ROOT)
         try:
             assert await pair.nodes["alpha"].outcome(pair.alpha.power.start(100, ROOT)) == "OK"
+            assert await pair.export(SOURCE) == ("OK", STREAM)
+            assert "is in use" in (await pair.export(SOURCE, "old"))[0]
             await pair.check_copies(SOURCE, COPY)
             assert "vm-9999-a.raw" in str(await hypervisor.monitor(100, "query-block"))
             assert await hypervisor.monitor(100, "query-block-jobs") == []
@@ -88,6 +103,7 @@ async def test_a_pool_volume_is_copied_from_a_temporary_snapshot(tmp_path):
         pair = Copying(tmp_path, RbdReader(ceph).files)
         await pair.create(volume := "nas:vm-9999-a")
         await pair.alpha.disks.act(volume, "snapshot", act="create", snapshot="__copy__")  # as a crash leaves it
+        assert await pair.export(volume) == ("OK", STREAM)
         await pair.check_copies(volume, "nas:vm-9999-b")
         with pytest.raises(NotFound):
             await pair.alpha.disks.act(volume, "snapshot", act="delete", snapshot="__copy__")
