@@ -378,6 +378,8 @@ class StartGuest(Request[TaskStarted], tag="guest.start"):
     user: str = "root@pam"
     skip_lock: bool = False
     debug: bool | None = None  # overrides a container's setting
+    machine: str = ""
+    force_cpu: str = ""
 
 
 class EndGuest(Request[TaskStarted], tag="guest.end"):

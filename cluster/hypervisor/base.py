@@ -106,7 +106,7 @@ class Hypervisor(Protocol):
     async def define_secret(self, image: RbdImage) -> None:
         """Let VMs open this image's storage, until the hypervisor restarts."""
 
-    async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None: ...
+    async def start(self, guest_id: int, xml: str, *, paused: bool = False, timeout_s: float = 0) -> None: ...
 
     async def command_line(self, xml: str) -> str:
         """The QEMU command that `start` would run."""

@@ -103,14 +103,15 @@ class LibvirtHypervisor:
 
         await self._libvirt.call(define)
 
-    async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None:
+    async def start(self, guest_id: int, xml: str, *, paused: bool = False, timeout_s: float = 0) -> None:
         def create(lib: c.Libvirt, connection: Any) -> None:
             flags = c.START_PAUSED if paused else 0
             owned = take_ownership(xml, partial(qemu_uid, lib, connection))
             domain = checked(lib, lib.main.virDomainCreateXML(connection, owned.encode(), flags))
             lib.main.virDomainFree(domain)
 
-        await self._libvirt.call(create, START_TIMEOUT_S)
+        # The call cannot be canceled, so a short limit would report a failure for a VM that then runs.
+        await self._libvirt.call(create, max(START_TIMEOUT_S, timeout_s))
 
     async def command_line(self, xml: str) -> str:
         """libvirt would create the taps, even in place of those of the running VM, so NICs appear without them."""

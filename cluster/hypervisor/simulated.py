@@ -55,7 +55,7 @@ class SimulatedHypervisor:
     async def running(self) -> dict[int, Run]:
         return {guest_id: machine.run for guest_id, machine in self._machines.items()}
 
-    async def start(self, guest_id: int, xml: str, *, paused: bool = False) -> None:
+    async def start(self, guest_id: int, xml: str, *, paused: bool = False, timeout_s: float = 0) -> None:
         self._check("start")
         if guest_id in self._machines:
             raise TaskFailed(f"domain 'quire-{guest_id}' already exists")

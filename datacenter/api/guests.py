@@ -11,12 +11,12 @@ from cluster.control import guest_requests as requests
 from cluster.control.container_requests import GuestKind
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
-from cluster.errors import NotFound, wrong_field
+from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
 from datacenter.api.permission import SIGNED_IN, Permission, perm
-from datacenter.api.types import Count, Filter, GuestId, NodeName, StorageId, Upid
+from datacenter.api.types import Count, Filter, GuestId, NodeName, StorageId, Text, Upid
 
 PATH = "/nodes/{node}/qemu"
 GUEST = PATH + "/{vmid}"
@@ -46,8 +46,8 @@ class Timed(OfGuest, kw_only=True):
 
 
 class StartParameters(Timed, kw_only=True):
-    machine: str | None = None
-    force_cpu: str | None = msgspec.field(default=None, name="force-cpu")
+    machine: Text | None = None
+    force_cpu: Text | None = msgspec.field(default=None, name="force-cpu")
 
 
 class StopParameters(Timed, kw_only=True):
@@ -99,9 +99,10 @@ def listed_row(row: requests.GuestStatus) -> dict[str, Any]:
 
 
 async def start_vm(call: Call, params: StartParameters) -> str:
-    if params.machine or params.force_cpu:
-        raise wrong_field("machine" if params.machine else "force-cpu", "is not supported: change the VM's config")
-    return await start(call, params)
+    machine, cpu = params.machine or "", params.force_cpu or ""
+    return await begun(
+        requests.StartGuest(params.vmid, params.timeout, call.user, params.skiplock, machine=machine, force_cpu=cpu)
+    )
 
 
 async def start(call: Call, params: Timed, debug: bool | None = None) -> str:

@@ -68,9 +68,9 @@ async def test_errors_have_the_wording_that_clients_match(site):
 
 async def test_parameters_that_would_have_no_effect_are_refused(site):
     for method, path, values in (
-        ("POST", "status/start", {"machine": "q35"}),
-        ("POST", "status/start", {"force-cpu": "host"}),
-        ("POST", "template", {"disk": "scsi0"}),
+        ("POST", "status/start", {"machine": "vax"}),
+        ("POST", "status/start", {"force-cpu": "host,level=13"}),
+        ("POST", "template", {"disk": "scsi29"}),
         ("PUT", "config", {"delete": "lock", "name": "lost"}),
     ):
         response = await site.call(ROOT, method, f"{NODE}/qemu/102/{path}", values)

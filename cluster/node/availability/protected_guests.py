@@ -86,6 +86,8 @@ class ProtectedGuests:
                 pass  # a clean shutdown is allowed while the lease runs out
             case requests.StartGuest() if files.is_managed(sid) and not self._store.replica.writable:
                 raise NoQuorum(Message("{sid} is managed by HA, and cannot start without quorum.", sid=sid))
+            case requests.StartGuest() if files.is_managed(sid) and (request.machine or request.force_cpu):
+                raise Conflict(f"{sid} is managed by HA, which starts it from its config. Omit machine and force-cpu.")
             case requests.StartGuest() | requests.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
                 upid = await self._request_state(request, sid, is_armed)
                 return {"upid": upid} if upid else await proceed()

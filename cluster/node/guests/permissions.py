@@ -31,6 +31,12 @@ def change(rights: Rights, request: requests.ChangeGuest) -> None:
     rights.demand(request.user, f"/vms/{request.vmid}", *privileges.ALL, one_is_enough=True)
 
 
+def start(rights: Rights, request: requests.StartGuest) -> None:
+    rights.demand(request.user, f"/vms/{request.vmid}", "VM.PowerMgmt")
+    if request.force_cpu:
+        rights.demand_root(request.user)
+
+
 def suspend(rights: Rights, request: requests.SuspendGuest) -> None:
     rights.demand(request.user, f"/vms/{request.vmid}", "VM.PowerMgmt")
     if request.to_disk:

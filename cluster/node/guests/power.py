@@ -23,6 +23,7 @@ from cluster.guests.layout import record_layout
 from cluster.guests.machine import Node, describe
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.source import Source
+from cluster.guests.start_options import AS_CONFIGURED, StartOptions
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
@@ -80,10 +81,16 @@ class PowerControl:
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
         hypervisor.subscribe(self._on_event)
 
-    def start(self, guest_id: int, user: str, despite: str = "") -> str:
-        self._files.here(guest_id)
+    def start(self, guest_id: int, user: str, despite: str = "", options: StartOptions = AS_CONFIGURED) -> str:
+        config = self._files.here(guest_id).config
+        if options.machine or options.cpu:
+            options.applied(changes.next_start(config))  # reports an invalid option before the task starts
         return self._begin(
-            "qmstart", guest_id, user, lambda task: self.power_on(task, guest_id, despite=despite), despite
+            "qmstart",
+            guest_id,
+            user,
+            lambda task: self.power_on(task, guest_id, despite=despite, options=options),
+            despite,
         )
 
     def stop(self, guest_id: int, user: str, skip_lock: bool = False) -> str:
@@ -150,7 +157,14 @@ class PowerControl:
         await self._hypervisor.resume(guest_id)
 
     async def power_on(
-        self, task: Task, guest_id: int, *, memory: str = "", paused: bool = False, despite: str = ""
+        self,
+        task: Task,
+        guest_id: int,
+        *,
+        memory: str = "",
+        paused: bool = False,
+        despite: str = "",
+        options: StartOptions = AS_CONFIGURED,
     ) -> None:
         """Start a VM, from the saved RAM in the volume `memory` if given. `despite` is a lock to ignore."""
         if guest_id in self._starting:
@@ -159,7 +173,7 @@ class PowerControl:
         try:
             has_hook = "hookscript" in self._files.settings(guest_id)  # which may change the VM itself
             async with contextlib.nullcontext() if has_hook else self._operations.mutex(guest_id):
-                await self._power_on(task, guest_id, memory, paused, despite)
+                await self._power_on(task, guest_id, memory, paused, despite, options)
         finally:
             self._starting.remove(guest_id)
 
@@ -168,7 +182,9 @@ class PowerControl:
         folder.mkdir(mode=FOLDER_MODE, parents=True, exist_ok=True)
         return folder
 
-    async def _power_on(self, task: Task, guest_id: int, memory: str, paused: bool, despite: str) -> None:
+    async def _power_on(
+        self, task: Task, guest_id: int, memory: str, paused: bool, despite: str, options: StartOptions
+    ) -> None:
         await self._rule.check(guest_id)  # saving the firmware state already writes to the VM's volumes
         self.make_folder(guest_id)
         if self.hibernation.holds(guest_id):
@@ -207,10 +223,12 @@ class PowerControl:
         async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
             snapshots.check_unlocked(self._files.here(guest_id).config, despite)
             await self.guard(guest_id)
-            config = self._files.here(guest_id).config  # a replica may have replaced its disks
+            config = options.applied(self._files.here(guest_id).config)  # a replica may have replaced its disks
             async with self.devices.assigning(task, guest_id, config, memory_only=bool(memory)) as assigned:
                 node = replace(this_node(self._files, abilities, Source), assigned=assigned)
-                await self._launch(task, guest_id, config, node, memory=memory, paused=paused)
+                await self._launch(
+                    task, guest_id, config, node, memory=memory, paused=paused, timeout_s=options.timeout_s
+                )
         needs_kvm = is_true(config.main.get("kvm"), True) and not memory and not adoption.is_adopted(config)
         if needs_kvm and not abilities.kvm and not abilities.expects_emulation:
             task.warn(f"KVM is not available on {self._files.node}. Run pvecm check there, then reboot the VM.")
@@ -232,7 +250,7 @@ class PowerControl:
                 await self.hibernation.leave(task, guest_id)
 
     async def _launch(
-        self, task: Task, guest_id: int, config: GuestConfig, node: Node, *, memory: str, paused: bool
+        self, task: Task, guest_id: int, config: GuestConfig, node: Node, *, memory: str, paused: bool, timeout_s: int
     ) -> None:
         await self.vlans.prepare(config, task.warn)
         task.step("preparing the disks", 0.2)
@@ -248,7 +266,7 @@ class PowerControl:
             return
         if adoption.is_adopted(config):
             paths = {volume: source.path for volume, source in sources.items()}
-            await self._hypervisor.start(guest_id, adoption.own_xml(config, paths))
+            await self._hypervisor.start(guest_id, adoption.own_xml(config, paths), timeout_s=timeout_s)
             return
         for note in config.notes:
             task.log(note)
@@ -260,7 +278,7 @@ class PowerControl:
         if not machine.kvm:
             task.log("This VM is emulated without KVM acceleration, so it runs slowly.")
         xml = domain_xml(machine, self.make_folder(guest_id))
-        await self._hypervisor.start(guest_id, xml, paused=machine.freeze or paused)
+        await self._hypervisor.start(guest_id, xml, paused=machine.freeze or paused, timeout_s=timeout_s)
 
     async def power_off(self, guest_id: int) -> None:
         """Stop a VM immediately and wait until it is gone. A stopped VM is no error."""

@@ -8,6 +8,7 @@ from cluster.access.names import is_self_or_token
 from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.guests.keys import Kind
+from cluster.guests.start_options import StartOptions
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.containers.power import ContainerPower
@@ -34,7 +35,7 @@ class PowerHandlers:
     tasks: TaskRunner
     rights: Rights
 
-    @handles(requests.StartGuest, require.on_guest("VM.PowerMgmt"))
+    @handles(requests.StartGuest, permissions.start)
     async def start(self, request: requests.StartGuest) -> TaskStarted:
         if self.files.is_container(request.vmid):
             return {
@@ -42,7 +43,8 @@ class PowerHandlers:
                     request.vmid, request.user, permissions.skipped_lock(request), request.debug
                 )
             }
-        return {"upid": self.vms.start(request.vmid, request.user, permissions.skipped_lock(request))}
+        options = StartOptions(request.machine, request.force_cpu, request.timeout_s or 0)
+        return {"upid": self.vms.start(request.vmid, request.user, permissions.skipped_lock(request), options)}
 
     @handles(requests.EndGuest, require.on_guest("VM.PowerMgmt"))
     async def end(self, request: requests.EndGuest) -> TaskStarted:
