@@ -84,7 +84,7 @@ _GUESTS = {
     "target-vmid": "Reassign the disk to this guest",
     "target-volume": "The volume's key in the other container",
     "targetstorage": "Target storage for local disks, or SOURCE:TARGET pairs such as local:fast",
-    "template disk": "Not supported",
+    "template disk": "Convert only this disk to a base image; clones copy the others",
     "timeout": "Seconds to wait",
     "todisk": "Hibernate: save the RAM to a storage and stop the VM",
     "unique": "When restoring, generate new MAC addresses",

@@ -262,6 +262,7 @@ class MakeTemplate(Request[TaskStarted | None], tag="guest.template"):
 
     vmid: int
     user: str = "root@pam"
+    disk: str = ""  # convert only this disk of a VM to a base image
 
 
 class UnlockGuest(Request[RemovedLock], tag="guest.unlock"):

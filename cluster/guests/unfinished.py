@@ -20,6 +20,7 @@ TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
 ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHOT, and its pool volumes must follow
 KEPT = "unfinished-kept"  # the keys that a rollback leaves as they are
+DISK = "unfinished-disk"  # the only disk that a template conversion makes a base image
 USES = "unfinished-uses"  # existing volumes that the operation copies or attaches
 FOR_GUEST = "unfinished-for"  # this guest is only locked on behalf of an operation on that one
 SKIPPED = "unfinished-skipped"  # the lock that `skiplock` has set aside, and that returns at the end

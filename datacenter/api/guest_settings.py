@@ -234,9 +234,7 @@ async def clone(call: Call, params: CloneParameters) -> str:
 
 
 async def template(call: Call, params: TemplateParameters) -> str | None:
-    if params.disk:
-        raise InvalidInput(HEADLINE, fields={"disk": "is not supported: all disks are converted"})
-    started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user))
+    started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user, disk=params.disk or ""))
     return started["upid"] if started else None
 
 

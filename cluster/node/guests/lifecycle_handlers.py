@@ -84,7 +84,7 @@ class ProvisioningHandlers:
     async def make_template(self, request: requests.MakeTemplate) -> TaskStarted | None:
         self.files.check_native(request.vmid)
         if not self.files.is_container(request.vmid):
-            return {"upid": self.vms.make_template(request.vmid, request.user)}
+            return {"upid": self.vms.make_template(request.vmid, request.user, request.disk)}
         await self.containers.make_template(request.vmid, request.user)
         return None
 

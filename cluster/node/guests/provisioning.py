@@ -14,7 +14,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mappin
 from dataclasses import dataclass, replace
 from functools import partial
 
-from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError, TaskFailed
+from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError, TaskFailed, wrong_field
 from cluster.guests import creation, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.config_volumes import rename_volumes
@@ -332,11 +332,13 @@ class Provisioning:
         upid = self._operations.start("qmclone", guest_id, user, work, reads=[source_id], subject=str(source_id))
         return upid, guest_id
 
-    def make_template(self, guest_id: int, user: str) -> str:
+    def make_template(self, guest_id: int, user: str, disk: str = "") -> str:
         def check(config: GuestConfig) -> None:
             if config.snapshots:
                 raise Conflict(Message("unable to create template, because VM contains snapshots"))
-            for _, volume in snapshots.kept_volumes(config, config.main):
+            if disk and not _template_volumes(config, disk):
+                raise wrong_field("disk", "must be one of the VM's disks")
+            for volume in _template_volumes(config, disk):
                 if not is_base(volume):
                     self._disks.ownership.check("convert", guest_id, volume, settings_of(guest_id))
 
@@ -352,7 +354,7 @@ class Provisioning:
                         )
                     )
                 await self._machines.firmware.save(guest_id)
-                await self._operations.lock(task, guest_id, "template", prepare=check)
+                await self._operations.lock(task, guest_id, "template", record={unfinished.DISK: disk}, prepare=check)
             await self.finish_template(task, guest_id)
 
         return self._operations.start("qmtemplate", guest_id, user, work)
@@ -360,7 +362,7 @@ class Provisioning:
     async def finish_template(self, task: Task, guest_id: int) -> None:
         """Also recovers a conversion that was interrupted between two disks."""
         config = self._files.here(guest_id).config
-        for volume in dict.fromkeys(volume for _, volume in snapshots.kept_volumes(config, config.main)):
+        for volume in _template_volumes(config, unfinished.get(config, unfinished.DISK)):
             if is_base(volume):
                 continue
             if reason := self._disks.ownership.obstacle(guest_id, volume, settings_of(guest_id)):
@@ -407,3 +409,9 @@ class Provisioning:
 
 def _show_progress(task: Task, key: str, number: int, count: int, share: float) -> None:
     task.step(f"disk {key}", (number + share) / count)
+
+
+def _template_volumes(config: GuestConfig, disk: str) -> list[str]:
+    """The volumes that become base images: that of `disk`, or all if it is empty."""
+    kept = snapshots.kept_volumes(config, config.main)
+    return list(dict.fromkeys(volume for key, volume in kept if disk in ("", key)))

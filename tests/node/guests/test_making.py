@@ -67,6 +67,19 @@ async def test_a_template_is_linked_to_and_never_started(office: Office) -> None
     assert linked.startswith("local:100/base-100-disk-0.qcow2/101/vm-101-disk-0.qcow2")
 
 
+async def test_a_template_converts_only_the_named_disk(office: Office) -> None:
+    await office.provisioning.create(ASKED | {"scsi1": "local:1"}, "root@pam", 101)
+    assert await office.tasks.outcome() == "OK"
+    with pytest.raises(InvalidInput):
+        office.provisioning.make_template(101, "root@pam", "scsi2")
+    for disk, linked in (("scsi1", {"scsi1"}), ("scsi0", {"scsi0", "scsi1"})):
+        office.provisioning.make_template(101, "root@pam", disk)
+        assert await office.tasks.outcome() == "OK"
+        _, clone_id = await office.provisioning.clone(101, "root@pam")
+        assert await office.tasks.outcome() == "OK"
+        assert {key for key, value in office.files.settings(clone_id).items() if "base-101" in value} == linked
+
+
 async def test_a_guest_deleted_for_good_takes_its_own_disks_along_and_no_others(office: Office) -> None:
     await office.files.create(101, parse(b"scsi0: local:100/vm-100-disk-0.qcow2\n"), "root@pam")
     office.provisioning.destroy(101, "root@pam", for_good=True)
