@@ -5,7 +5,7 @@ from __future__ import annotations
 from cluster.cli.arguments import Command
 
 _BY_COMMAND = {
-    "qm migrate": "force with-conntrack-state",
+    "qm migrate": "with-conntrack-state",
     "pct destroy": "skiplock",
     "pct migrate": "online",
     "resume": "nocheck",

@@ -41,6 +41,7 @@ _GUESTS = {
     "delsnapshot force": "Continue if a disk lacks the snapshot",
     "destroy force": "Delete the container even if it is running",
     "disk unlink force": "Also delete the volumes of attached disks",
+    "migrate force": "Migrate a stopped VM even if it has local devices",
     "set force": "With --delete, also delete the volumes of the disks",
     "force-cpu": "CPU model and flags for this start, such as Westmere,+pcid",
     "forceStop": "Stop the guest if it does not shut down in time",

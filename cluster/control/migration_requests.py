@@ -93,6 +93,7 @@ class MigrateGuest(Request[TaskStarted], tag="guest.migrate"):
     shutdown_s: int = 180
     network: str = ""
     type: Literal["", "secure", "insecure"] = ""
+    force: bool = False  # root@pam may migrate a stopped VM that has local devices
 
 
 class MigrateGuests(Request[TaskStarted], tag="guest.migrate-all"):

@@ -101,6 +101,7 @@ class Migrant:
     constraints: Constraints = field(default_factory=Constraints)
     unshared: tuple[str, ...] = ()
     cpu: RequiredCpu | None = None
+    force: bool = False  # local devices do not block an offline migration
 
     @property
     def live(self) -> bool:

@@ -31,7 +31,7 @@ def blockers(
 ) -> Iterator[Hindrance]:
     """`missing` are the needed storages that are not active on the target."""
     needed = _needed_settings(migrant)
-    yield from _of_settings(migrant.config, needed, target)
+    yield from _of_settings(migrant, needed, target)
     yield from _of_volumes(migrant, source, target)
     yield from _of_transfers(migrant, moved)
     yield from _of_conversions(migrant, moved, target)
@@ -95,7 +95,8 @@ def _needed_settings(migrant: Migrant) -> list[dict[str, str]]:
     return [next_start(config).main, *([config.main] if migrant.running else [])]
 
 
-def _of_settings(config: GuestConfig, needed: list[dict[str, str]], target: Host) -> Iterator[Hindrance]:
+def _of_settings(migrant: Migrant, needed: list[dict[str, str]], target: Host) -> Iterator[Hindrance]:
+    config = migrant.config
     can_start = not is_true(config.main.get("template"))
     if can_start and not target.loads_tpm and any(TPM_DISK in each for each in needed):
         yield Hindrance(
@@ -112,7 +113,7 @@ def _of_settings(config: GuestConfig, needed: list[dict[str, str]], target: Host
             Message("Resume it first.") if lock == "suspended" else Message("Wait for the running task to finish.")
         )
         yield Hindrance(Message("{kind} is locked ({lock}).", kind=config.kind.title, lock=lock), way_out)
-    for key in local_devices(config):
+    for key in () if migrant.force and not migrant.running else local_devices(config):
         yield Hindrance(Message("{key} is a local device.", key=key), Message("Remove it from the VM."))
     cards = (value for each in needed for key, value in each.items() if series_name(key) == "net")
     for bridge in sorted({parse_properties(card).get("bridge", "") for card in cards}):

@@ -33,7 +33,8 @@ class PlanParameters(OfGuest, kw_only=True):
 
 class MigrateParameters(OfGuest, kw_only=True):
     """`bwlimit` is in KiB/s. Only root@pam may set `migration_network`. The data is encrypted with every
-    `migration_type`. Local disks are always migrated. `with-conntrack-state` and `force` have no effect."""
+    `migration_type`. Local disks are always migrated. `with-conntrack-state` has no effect. With `force`,
+    root@pam can migrate a stopped VM that has local devices."""
 
     target: NodeName
     online: bool = False
@@ -130,6 +131,7 @@ async def migrate(call: Call, params: MigrateParameters) -> str:
         call.user,
         network=params.migration_network or "",
         type=params.migration_type or "",
+        force=params.force,
     )
     return await begun(request)
 

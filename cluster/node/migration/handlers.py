@@ -93,6 +93,7 @@ class MigrationHandlers:
             _network(request.network),
             request.type,
             request.user,
+            force=request.force,
         )
         return {"upid": await self.departure.begin(wish, request.user)}
 

@@ -62,6 +62,7 @@ class Wish:
     user: str = ROOT
     purpose: Purpose = Purpose.OPTIONAL
     reason: str = ""
+    force: bool = False
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,7 +100,8 @@ class Planning:
     async def checked(self, wish: Wish, found: Found) -> tuple[Plan, Run | None]:
         """Raises Conflict with all blockers."""
         now = await self.situation([found], [wish.target], wish.storages, wish.purpose)
-        migrant = replace(now.migrants[0], transport=now.migrants[0].transport.overridden(wish.network, wish.type))
+        transport = now.migrants[0].transport.overridden(wish.network, wish.type)
+        migrant = replace(now.migrants[0], transport=transport, force=wish.force and wish.user == ROOT)
         planned, run = plan(migrant, now.source, now.others[0], wish.storages), now.running.get(wish.guest_id)
         if planned.hindrances:
             raise Conflict(planned.refusal)
