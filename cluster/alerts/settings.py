@@ -141,6 +141,15 @@ def _one_of(choices: Iterable[str]) -> str:
     return Message("must be one of {choices}", choices=", ".join(choices))
 
 
+def secret_of(target: Section, secrets: bytes | None) -> str:
+    stored = (one for one in parse(secrets or b"").sections if (one.kind, one.name) == (target.kind, target.name))
+    return next((one.properties.get("secret", "") for one in stored), "")
+
+
+def is_address(text: str) -> bool:
+    return bool(_ADDRESS.fullmatch(text))
+
+
 def recipients(text: str) -> list[str]:
     """Of a mail target's `to`."""
     return [one.strip() for one in text.split(",")]

@@ -270,11 +270,7 @@ class Alerting(NodeService):
         return f"https://{f'[{address}]' if ':' in address else address}:{port}/datacenter/alerts"
 
     def _secret(self, target: Section) -> str:
-        kept = parse(self._local_store.tree.read(settings.SECRETS) or b"").sections
-        return next(
-            (one.properties.get("secret", "") for one in kept if one.name == target.name and one.kind == target.kind),
-            "",
-        )
+        return settings.secret_of(target, self._local_store.tree.read(settings.SECRETS))
 
     # --- asked ------------------------------------------------------------------------------------------------------
 

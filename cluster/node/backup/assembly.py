@@ -22,6 +22,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.file_restore import FileRestore
 from cluster.node.backup.locks import BUFFERS, LIVE, SAVING, BackupLocks, empty
+from cluster.node.backup.mail import BackupMail
 from cluster.node.backup.permissions import demand_backup
 from cluster.node.backup.records import Records
 from cluster.node.backup.repositories import Repositories
@@ -66,6 +67,7 @@ class Backups(NodeService):
         self._locks = BackupLocks(guests, archives)
         self.repositories = repositories = Repositories(guests.files.node, store, storages, volumes)
         self._runs = Runs(guests, store, storages, volumes, rights, state, archives, self._locks, records, repositories)
+        self._mail = BackupMail(guests.files.node, store, tasks)
         self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
         self.restore_tests = RestoreTests(node_options.state_dir / "drills", guests, storages, archives, records)
         self.file_restore = FileRestore(archives, self._cache)
@@ -95,7 +97,12 @@ class Backups(NodeService):
         async def work(task: Task) -> None:
             for note in self._read_conf()[1]:
                 task.warn(note)
-            await self._runs.run(task, guest_ids, wanted)
+            try:
+                await self._runs.run(task, guest_ids, wanted)
+            except QuireError as error:
+                await self._mail.send(task, values, error.message)
+                raise
+            await self._mail.send(task, values)
 
         return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
 
