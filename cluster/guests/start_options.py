@@ -11,6 +11,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties, render_properties
 
+LENGTH_MAX = 8192
 _FLAG = re.compile(r"([+-]?)([\w.-]+)(?:=(on|off))?")
 
 
@@ -26,6 +27,9 @@ class StartOptions:
         """The config to start from. Raises InvalidInput."""
         if not (self.machine or self.cpu):
             return stored
+        for field, text in (("machine", self.machine), ("force-cpu", self.cpu)):
+            if len(text) > LENGTH_MAX:
+                raise wrong_field(field, f"must have at most {LENGTH_MAX} characters")
         if adoption.is_adopted(stored) or stored.main.get("lock") == "suspended":
             raise wrong_field("machine" if self.machine else "force-cpu", "cannot apply to a hibernated or adopted VM")
         config = stored.copy()

@@ -16,7 +16,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
 from datacenter.api.permission import SIGNED_IN, Permission, perm
-from datacenter.api.types import Count, Filter, GuestId, NodeName, StorageId, Text, Upid
+from datacenter.api.types import Count, Filter, GuestId, NodeName, StorageId, Upid
 
 PATH = "/nodes/{node}/qemu"
 GUEST = PATH + "/{vmid}"
@@ -46,8 +46,8 @@ class Timed(OfGuest, kw_only=True):
 
 
 class StartParameters(Timed, kw_only=True):
-    machine: Text | None = None
-    force_cpu: Text | None = msgspec.field(default=None, name="force-cpu")
+    machine: str | None = None
+    force_cpu: str | None = msgspec.field(default=None, name="force-cpu")
 
 
 class StopParameters(Timed, kw_only=True):

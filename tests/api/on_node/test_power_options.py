@@ -67,3 +67,10 @@ async def test_the_debug_option_overrides_the_setting_for_one_start(site: RealNo
         assert ("DEBUG" in str(site.daemon.tasks.log(site.upid))) == is_logged
         assert site.daemon.guests.files.settings(100)["debug"] == str(stored)
         await site.api("POST", f"{NODE}/lxc/100/status/stop")
+
+
+async def test_an_ha_start_refuses_another_machine_version(site: RealNode) -> None:
+    await site.api("POST", f"{NODE}/qemu", vmid=100, memory=64)
+    await site.api("POST", "/cluster/ha/resources", sid="vm:100", state="stopped")
+    response = await site.call("root@pam", "POST", f"{NODE}/qemu/100/status/start", {"machine": "pc-i440fx-6.2"})
+    assert b"starts it from its config" in response.content
