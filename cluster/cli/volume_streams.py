@@ -31,7 +31,7 @@ def export_volume(values: Values, daemon: BlockingClient) -> int:
     with _reporting(values), contextlib.ExitStack() as on_failure:
         with open(name, "xb", closefd=name != STDOUT, opener=partial(os.open, mode=0o600)) as file:
             if name != STDOUT:
-                on_failure.callback(os.unlink, name)
+                on_failure.callback(os.unlink, values["filename"])
             upid, stream = _start(daemon, "volume.export", values)
             with stream:
                 while chunk := stream.recv(CHUNK_BYTES):

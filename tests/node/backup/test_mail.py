@@ -26,7 +26,7 @@ async def test_the_log_is_mailed_as_the_options_select(tmp_path: Path) -> None:
         assert "No mail was sent" in office.log()
         with mail_server() as mailbox:
             target = Write("alerts.cfg", render([mail_to(mailbox, "ops@b.example")]))
-            await node.daemon.store.driver.propose([target], user=ROOT, door="api")
+            await node.daemon.local_store.driver.propose([target], user=ROOT, door="api")
             await office.back_up(mailto=TO, mailnotification="failure")
             await office.back_up(mailto=TO, notification_mode="notification-system")
             await office.back_up(mailto=TO)
