@@ -24,7 +24,7 @@ def add_user(config: UserConfig, name: str, user: User, groups: Collection[str])
 
 def user(config: UserConfig, name: str) -> User:
     if name not in config.users:
-        raise NotFound(Message("User {name} does not exist.", name=name[: names.USER_LENGTH_MAX]))
+        raise NotFound(Message("no such user ('{name}')", name=name[: names.USER_LENGTH_MAX]))
     return config.users[name]
 
 
@@ -55,7 +55,9 @@ def set_groups(config: UserConfig, name: str, groups: Collection[str], *, append
 def token(config: UserConfig, name: str, token_name: str) -> Token:
     found = user(config, name).tokens.get(token_name)
     if found is None:
-        raise NotFound(Message("{user} has no API token {name}.", user=name, name=token_name[: names.NAME_LENGTH_MAX]))
+        raise NotFound(
+            Message("no such token '{name}' for user '{user}'", user=name, name=token_name[: names.NAME_LENGTH_MAX])
+        )
     return found
 
 

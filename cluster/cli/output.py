@@ -88,7 +88,7 @@ def render(data: Any, style: Style) -> str:
     if style.format == "json":
         return json.dumps(data, ensure_ascii=False, separators=(",", ":"))
     if style.format == "json-pretty":
-        return json.dumps(data, ensure_ascii=False, indent=3, separators=(",", " : "), sort_keys=True)
+        return json.dumps(data, ensure_ascii=False, indent=3, sort_keys=True)
     if style.format == "yaml":
         import yaml
 

@@ -92,8 +92,9 @@ class _Line:
         value = text if has_value else self._next_value(parameter)
         if value is None and parameter.kind != "password":
             self.errors[parameter.name] = "requires a value" if matches else "unknown option"
-        elif parameter is SOCKET and "sockets" in self._own and str(value).isdecimal():
-            self._store(self._own["sockets"], value)  # in Proxmox VE, --socket abbreviates --sockets
+        elif parameter is SOCKET and ("sockets" in self._own or self._command.open) and str(value).isdecimal():
+            sockets = self._own.get("sockets") or Parameter("sockets", "string", "", derived=True)
+            self._store(sockets, value)  # in Proxmox VE, --socket abbreviates --sockets
         else:
             self._store(parameter, value)
 
@@ -135,6 +136,8 @@ class _Line:
 
 def _converted(parameter: Parameter, word: str) -> str | int:
     """Raises ValueError with the reason."""
+    if parameter.kind in ("boolean", "integer") or parameter.choices:
+        word = word.strip()  # scripts read values from files with CRLF line ends
     if parameter.kind == "boolean":
         if word.lower() not in BOOLEAN_WORDS:
             raise ValueError("must be a boolean: 1 or 0, on or off, yes or no, true or false")

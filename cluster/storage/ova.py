@@ -91,7 +91,7 @@ class Ova:
 
     def _add(self, entry: tarfile.TarInfo) -> None:
         name = _plain(entry.name)
-        if entry.isdir() or name.startswith("._"):  # macOS adds these
+        if entry.isdir() or name.startswith("._") or name == "pad":  # macOS adds "._" files, and oVirt pads each disk
             return
         if entry.name.startswith("/") or ".." in entry.name.split("/"):
             raise InvalidInput(f"{self._name} contains a path outside of the archive.")

@@ -20,7 +20,7 @@ from datacenter.access.middleware import CSRF_HEADER, is_from_our_page
 from datacenter.api import attachments, envelope, forward, not_implemented, parameters, uploads
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
-from datacenter.api.error_status import status_for
+from datacenter.api.error_status import status_for, wants_detailed
 from datacenter.api.permission import PUBLIC, require
 from datacenter.api.table import ENDPOINTS
 from datacenter.web.uploads import UPLOAD
@@ -44,7 +44,8 @@ async def dispatch(request: Any, form: str, path: str = "") -> HttpResponseBase:
         if refused is not None:
             return refused
     if found is None:
-        return _missing(form, request.method, segments)
+        is_detailed = segments[:1] == ["quire"] or await wants_detailed(request.quire_user)
+        return _missing(form, request.method, segments, is_detailed)
     return await _answer(request, form, *found)
 
 
@@ -55,13 +56,14 @@ def find(method: str, segments: list[str]) -> tuple[Endpoint, dict[str, str]] | 
     return None
 
 
-def _missing(form: str, method: str, segments: list[str]) -> HttpResponse:
-    """501 with the reason for what this product has not, 404 for what nobody has."""
+def _missing(form: str, method: str, segments: list[str], is_detailed: bool) -> HttpResponse:
+    """501, with the reason for an unsupported feature. With detailed statuses, an unknown path is 404."""
     asked = f"'{method} /{'/'.join(segments)}'"
     why = not_implemented.reason(method, segments)
     if why is not None:
         return envelope.refusal(form, 501, f"Method {asked} not implemented: {why}")
-    if method not in ("GET", "POST", "PUT", "DELETE") or any(each.match(segments) is not None for each in ENDPOINTS):
+    is_known = any(each.match(segments) is not None for each in ENDPOINTS)
+    if is_known or not is_detailed or method not in ("GET", "POST", "PUT", "DELETE"):
         return envelope.refusal(form, 501, f"Method {asked} not implemented")
     return envelope.refusal(form, 404, f"Path '/{'/'.join(segments)}' does not exist")
 

@@ -21,10 +21,14 @@ async def status_for(call: Call, endpoint: Endpoint, error: QuireError) -> int:
     is_detailed = status in (404, 409) or (status in (503, 504) and endpoint.method != "GET")
     if not is_detailed or endpoint.path.startswith("/quire/") or endpoint.permission == PUBLIC:
         return status
-    try:
-        stored = (await gateway.call(StoreRead(options.FILE, user=call.user), READ_S))["data"]
-    except QuireError:  # the file is optional, and the first error is the one to report
-        stored = b""
-    if is_true(before_comment(read_key_values(stored).values.get(OPTION, "0"))):
+    if await wants_detailed(call.user):
         return status
     return 400 if status == 404 and error.fields else 500
+
+
+async def wants_detailed(user: str) -> bool:
+    try:
+        stored = (await gateway.call(StoreRead(options.FILE, user=user), READ_S))["data"]
+    except QuireError:  # the file is optional, and the first error is the one to report
+        return False
+    return is_true(before_comment(read_key_values(stored).values.get(OPTION, "0")))

@@ -23,12 +23,12 @@ Sid = Annotated[
     Meta(pattern=r"\A(?:(?:vm|ct):)?[0-9]{1,9}\Z", max_length=12, description="an HA resource ID, like vm:100 or 100"),
 ]
 RuleName = Annotated[
-    str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_.-]+\Z", max_length=128, description="a name (letters, digits, . - _)")
+    str, Meta(pattern=r"\A\w[\w.+:@-]*\Z", max_length=128, description="a name (letters, digits, . - _)")
 ]
 GroupName = Annotated[
     str, Meta(pattern=r"\A[A-Za-z][A-Za-z0-9_-]+\Z", max_length=100, description="a name (letters, digits, - _)")
 ]
-Tries = Annotated[int, Meta(ge=0, le=100, description="a whole number from 0 to 100")]
+Tries = Annotated[int, Meta(ge=0, lt=10**9, description="a whole number; at most 100 attempts are made")]
 Comment = Annotated[str, Meta(max_length=4096, description="text of at most 4096 characters")]
 Listing = Annotated[str, Meta(max_length=65536, description="a comma-separated list of names", extra={"list": True})]
 RuleType = Literal["node-affinity", "resource-affinity"]

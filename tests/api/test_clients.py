@@ -56,7 +56,7 @@ def test_proxmoxer_shows_its_user_the_reason(proxmox: ProxmoxAPI) -> None:
     assert refused.value.status_code == 400
     assert "Parameter verification failed." in str(refused.value)
     assert set(refused.value.errors) == {"clustername"}
-    with pytest.raises(ResourceException, match="404.*Path '/pigs' does not exist"):
+    with pytest.raises(ResourceException, match="501.*Method 'GET /pigs' not implemented"):
         proxmox.pigs.get()
     with pytest.raises(ResourceException, match="501.*POST /nodes/alpha/subscription' not implemented"):
         proxmox.nodes("alpha").subscription.post()

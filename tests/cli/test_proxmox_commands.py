@@ -226,3 +226,15 @@ async def test_pve_firewall_reports_and_simulates_the_rules(sh):
     assert "using user defined local_network: 10.9.0.0/24" in await sh("pve-firewall localnet")
     assert (await sh("pve-firewall simulate --dport 4711 --sport 20 --verbose")).endswith("ACTION: ACCEPT\n")
     assert (await sh("pve-firewall simulate --dport 4711")).endswith("ACTION: DROP\n")
+
+
+async def test_values_that_the_previous_release_accepted(on_files, tmp_path):
+    sh = on_files
+    await sh("qm create 100 --hotplug 0 --cores ' 2\r' --start")
+    assert "cores: 2\n" in await sh("qm config 100")
+    (tmp_path / "disk.raw").write_bytes(bytes(1 << 20))
+    assert "next start: sata3" in await sh(f"qm set 100 --sata3 local:0,import-from={tmp_path}/disk.raw")
+    await sh("ha-manager add 100 --state ignored --max_relocate 100000")
+    for name in "100-on-alpha", "a":
+        await sh(f"ha-manager rules add node-affinity {name} --resources 100 --nodes alpha")
+        await sh(f"ha-manager rules remove {name}")

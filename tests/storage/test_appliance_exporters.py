@@ -1,6 +1,7 @@
 """Each exporter's way to state the firmware, TPM, boot disk, MAC addresses and architecture."""
 
 import subprocess
+import tarfile
 
 import pytest
 
@@ -45,6 +46,9 @@ def test_an_ova_of_ovirt_whose_disks_have_no_extension(tmp_path):
         'ovf:boot="true" ovf:disk-interface="VirtIO_SCSI"',
     )
     repack(tmp_path / "vm.ova", dict.fromkeys(("data", "system"), (tmp_path / "image").read_bytes()), text)
+    with tarfile.open(tmp_path / "vm.ova", "a") as archive:
+        for _ in range(2):
+            archive.addfile(tarfile.TarInfo("pad"))
     metadata = import_metadata(tmp_path / "vm.ova", "import")
     expected = {"bios": "ovmf", "machine": "q35", "ostype": "win10", "sockets": 2, "scsihw": "virtio-scsi-pci"}
     assert expected.items() <= metadata["create-args"].items()

@@ -24,6 +24,7 @@ from cluster.node.guests.files import Found, GuestFiles
 from cluster.node.guests.foreign_data import check_move
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.ownership import only
+from cluster.node.guests.removal import is_borrowed
 from cluster.node.guests.tasks import Task
 
 TEMPORARY = "__copy__"  # the snapshot from which a running container is cloned or backed up
@@ -74,7 +75,8 @@ class ContainerVolumes:
         async def work(task: Task) -> None:
             volume = self._admitted(user, found := self._files.here(guest_id), disk, storage)
             copies = await self.planned(guest_id, [volume], storage)
-            kept = {} if delete else {snapshots.free_unused(found.config.main): volume}
+            is_released = delete or is_borrowed(self._disks.ownership, guest_id, volume)
+            kept = {} if is_released else {snapshots.free_unused(found.config.main): volume}
             if delete and owner_of(volume) == guest_id:
                 self._disks.ownership.check("delete", guest_id, volume, ignoring=only(guest_id, disk))
             await check_move(task, self._disks, found.config, volume, delete=delete and owner_of(volume) == guest_id)

@@ -30,6 +30,7 @@ from cluster.node.guests.foreign_data import check_move
 from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.operations import DISK_LOCK, Operations
 from cluster.node.guests.ownership import only
+from cluster.node.guests.removal import is_borrowed
 from cluster.node.guests.tasks import Task
 from cluster.storage import names
 
@@ -103,6 +104,8 @@ class DiskMoves:
             if delete:
                 await self._files.change(guest_id, lambda config: _discard(config, volume), user)
                 await self._disks.free(guest_id, [volume], task.log)
+            elif is_borrowed(self._disks.ownership, guest_id, volume):
+                await self._files.change(guest_id, lambda config: _forget(config, volume), user)
             await self._files.change(guest_id, unfinished.end, user)
 
         return self._operations.start("qmmove", guest_id, user, work)

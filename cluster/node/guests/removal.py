@@ -45,14 +45,14 @@ def released(ownership: Ownership, guest_id: int, before: GuestConfig, config: G
     """The volumes of other owners that a change has turned into unused disks, and that the guest need not keep."""
     attached = {volume for values in (before.main, before.pending) for _, volume in snapshots.volumes(before, values)}
     detached = attached.intersection(unused_volumes(config, config.main))
-    return [each for each in detached if _is_borrowed(ownership, guest_id, each)]
+    return [each for each in detached if is_borrowed(ownership, guest_id, each)]
 
 
 def release(ownership: Ownership, guest_id: int, before: GuestConfig, config: GuestConfig) -> None:
     drop_unused(ownership, guest_id, released(ownership, guest_id, before, config), config)
 
 
-def _is_borrowed(ownership: Ownership, guest_id: int, volume: str) -> bool:
+def is_borrowed(ownership: Ownership, guest_id: int, volume: str) -> bool:
     """The disks of a guest that a join has renumbered are named after another guest, and would pass to that one."""
     if (owner := owner_of(volume)) in (None, guest_id):
         return False

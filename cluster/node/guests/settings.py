@@ -80,7 +80,8 @@ class Settings:
         self._admitted(self._files.here(guest_id), wanted, user)
 
         async def work(task: Task) -> None:
-            await self.change(task, guest_id, wanted)
+            if pending := await self.change(task, guest_id, wanted):
+                task.log(f"Pending until the next start: {', '.join(pending)}")
 
         return self._operations.tasks.start("qmconfig", str(guest_id), user, work)
 

@@ -16,7 +16,7 @@ from cluster.formats.key_values import before_comment, read_key_values
 from cluster.message import Message
 from cluster.node.outgoing.connection import Resolve, open_to_proxy
 
-_URL = re.compile(r"http://(?:(.*)@)?([\w.-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}))?/?", re.ASCII | re.IGNORECASE)
+_URL = re.compile(r"http://(?:(.*)@)?([\w.-]+|\[[0-9a-f:.]+\])(?::([0-9]{1,5}))?(?:/\S*)?", re.ASCII | re.IGNORECASE)
 
 
 @dataclass(frozen=True, slots=True)

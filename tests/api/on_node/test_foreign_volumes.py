@@ -41,3 +41,19 @@ async def test_the_disk_of_a_renumbered_guest_does_not_pass_to_the_guest_with_it
     await site.node.write("nodes/alpha/qemu-server/100.conf", f"scsi0: {own}\nscsi1: {borrowed}\n")
     await site.api("PUT", f"{VM}/unlink", idlist="scsi0,scsi1")
     assert unused(site) == [own]
+
+
+async def test_the_source_of_a_disk_move_can_be_deleted(site):
+    volume = await allocate(site, "9999", "vm-9999-pvc-1.raw")
+    await site.api("POST", f"{NODE}/qemu", vmid="100", scsi0=volume)
+    await site.api("POST", f"{VM}/move_disk", disk="scsi0", storage="local", format="qcow2")
+    assert site.values(100)["scsi0"].startswith("local:100/") and unused(site) == []
+    await site.api("DELETE", f"{NODE}/storage/local/content/{volume}")
+
+
+async def test_a_container_releases_the_source_of_a_move_without_deleting_it(site):
+    volume = await allocate(site, "9999", "vm-9999-disk-0.raw")
+    await site.node.write("nodes/alpha/lxc/100.conf", f"mp0: {volume},mp=/a\n")
+    await site.api("POST", f"{NODE}/lxc/100/move_volume", volume="mp0", storage="local")
+    assert site.values(100)["mp0"].startswith("local:100/") and unused(site) == []
+    assert (await site.api("GET", f"{NODE}/storage/local/content/{volume}"))["size"]
