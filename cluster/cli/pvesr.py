@@ -62,6 +62,15 @@ def read(call: Invocation) -> None:
     show(call.request(), Style(call.values.get("output-format", "json-pretty"), border=False))
 
 
+def save(call: Invocation) -> int:
+    """An empty rate means no limit."""
+    if call.parameters.get("rate") == "":
+        del call.parameters["rate"]
+        if call.endpoint.startswith("PUT"):
+            call.parameters["delete"] = [*call.parameters.get("delete", ()), "rate"]
+    return call.run()
+
+
 def log(call: Invocation) -> None:
     lines = [row["t"] for row in call.request()]
     present(lines, call.values, lines)
@@ -71,8 +80,8 @@ COMMANDS.derive("list", f"GET {JOBS}", as_lines(job_lines))
 COMMANDS.derive("status", f"GET {RUNS}", as_lines(status_lines), without="type full")
 COMMANDS.derive("read <id>", f"GET {JOB}", read, text="Show the configuration of a job, by default as JSON.")
 COMMANDS.derive("log <id>", f"GET {RUN}/log", log, fixed={"start": 0, "limit": 0})
-COMMANDS.derive("create-local-job <id> <target>", f"POST {JOBS}", fixed={"type": "local"})
-COMMANDS.derive("update <id>", f"PUT {JOB}")
+COMMANDS.derive("create-local-job <id> <target>", f"POST {JOBS}", save, fixed={"type": "local"})
+COMMANDS.derive("update <id>", f"PUT {JOB}", save)
 COMMANDS.derive("delete <id>", f"DELETE {JOB}")
 COMMANDS.derive("schedule-now <id>", f"POST {RUN}/schedule_now")
 for _verb in ("enable", "disable"):

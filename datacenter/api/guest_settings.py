@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any, Literal
 
 import msgspec
@@ -9,7 +10,7 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control import guest_requests as requests
 from cluster.control.backup_requests import RestoreBackup
-from cluster.errors import InvalidInput
+from cluster.errors import InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import Kind
 from cluster.guests.pending import pending_rows
@@ -193,12 +194,11 @@ def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[di
 
 
 async def change(call: Call, params: Any) -> None:
-    """`delete=lock` alone takes away a lock that no task holds any more."""
-    if listed(params.delete or "") == ["lock"]:
-        if given(params) or params.revert:
-            raise InvalidInput(HEADLINE, fields={"delete": "the lock must be removed in a separate call"})
-        await gateway.call(requests.UnlockGuest(params.vmid, user=call.user))
-        return
+    """`delete=lock` alone removes a lock that no task holds any more."""
+    if listed(params.delete or "") == ["lock"] and not given(params) and not params.revert:
+        with contextlib.suppress(NotFound):  # without a lock, it is an ordinary change
+            await gateway.call(requests.UnlockGuest(params.vmid, user=call.user))
+            return
     await gateway.call(_change_request(call, params, background=False), timeout_s=TASK_TIMEOUT_S)
 
 

@@ -232,6 +232,9 @@ async def test_values_that_the_previous_release_accepted(on_files, tmp_path):
     sh = on_files
     await sh("qm create 100 --hotplug 0 --cores ' 2\r' --start")
     assert "cores: 2\n" in await sh("qm config 100")
+    await sh("qm set 100 --delete lock")
+    await sh("qm set 100 --delete lock --name web")
+    assert "name: web\n" in await sh("qm config 100")
     (tmp_path / "disk.raw").write_bytes(bytes(1 << 20))
     assert "next start: sata3" in await sh(f"qm set 100 --sata3 local:0,import-from={tmp_path}/disk.raw")
     await sh("ha-manager add 100 --state ignored --max_relocate 100000")
