@@ -63,3 +63,8 @@ def with_member(data: bytes, sid: str, name: str | None) -> bytes:
         left = [each for each in find(data, old).members if each != sid]
         data = changed(data, old, {"resources": ",".join(left) or None})
     return changed(data, name, {"resources": ",".join([*find(data, name).members, sid])}) if name else data
+
+
+def without_failback(data: bytes) -> set[str]:
+    """The members of the groups that have `nofailback`."""
+    return {sid for group in parse(data).values() if group.nofailback for sid in group.members}

@@ -39,6 +39,8 @@ class StartOptions:
             # Hotplug, backups and disk moves derive the devices' addresses from the stored chipset.
             if ("q35" in before.get("type", "")) != ("q35" in after.get("type", "")):
                 raise wrong_field("machine", "must have the VM's chipset: change the config to use another one")
+            if after | {"type": ""} != before | {"type": ""}:  # a start needs no privilege to change hardware
+                raise wrong_field("machine", "can override only the version: change the config for other options")
             config.main["machine"] = render_properties(after, "type")
         if self.cpu:
             config.main["cpu"] = _checked("cpu", _cpu_setting(self.cpu), "force-cpu")

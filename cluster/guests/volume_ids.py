@@ -60,3 +60,8 @@ def is_of_host(volume: str) -> bool:
 def is_image(volume: str) -> bool:
     """A guest's disk image, as opposed to an ISO image, a snippet or an import."""
     return not is_of_host(volume) and not volume.partition(":")[2].startswith(("iso/", "snippets/", "import/"))
+
+
+def is_partial(volume: str) -> bool:
+    """A copy or import has such a name until it is complete."""
+    return re.fullmatch(r"vm-[0-9]+-partial-[0-9a-f]{8}(\.\w+)?", file_of(volume)) is not None

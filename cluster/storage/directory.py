@@ -75,6 +75,10 @@ class DirectoryVolumes:
     def detach(self, name: str, snapshot: str = "") -> None:
         """A file needs no activation."""
 
+    def is_among(self, name: str, paths: Sequence[str]) -> bool:
+        own = self.look(name)[1]
+        return any(os.path.exists(each) and os.path.samefile(own, each) for each in paths)
+
     def measure(self, path: str, format: str) -> tuple[int, int]:
         if not os.path.isfile(path):
             raise NotFound(f"{path} is not a file.")

@@ -54,6 +54,9 @@ class SimulatedVolumes:
     def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
         return {}
 
+    def is_among(self, name: str, paths: Sequence[str]) -> bool:
+        return False
+
     def measure(self, path: str, format: str) -> tuple[int, int]:
         raise NotFound(f"{path} is not a file.")
 

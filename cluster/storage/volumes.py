@@ -57,6 +57,9 @@ class Volumes(Protocol):
     def detach(self, name: str, snapshot: str = "") -> None:
         """Release what `attach` has set up, unless it is in use."""
 
+    def is_among(self, name: str, paths: Sequence[str]) -> bool:
+        """Whether one of these paths leads to the volume's file."""
+
     def measure(self, path: str, format: str) -> tuple[int, int]:
         """`size` and `used` of an image anywhere on the host. Raises InvalidInput for one that needs another file."""
 
@@ -168,7 +171,7 @@ def check_extension(file: str, format: str) -> None:
 
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
-    "free", "describe", "take", "measure", "duplicate", "shares_blocks", "snapshot_names", "dump",
+    "free", "describe", "take", "measure", "is_among", "duplicate", "shares_blocks", "snapshot_names", "dump",
     "digest", "extents", "attach", "detach", "appliance",
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`

@@ -64,7 +64,7 @@ class BackupParameters(Parameters, kw_only=True, rename="kebab"):
     stop: bool | None = None
     quiet: bool | None = None
     notification_mode: Literal["auto", "legacy-sendmail", "notification-system"] | None = None
-    mailto: Text | None = None
+    mailto: Annotated[Text, Meta(extra={"list": True})] | None = None
     mailnotification: Literal["always", "failure"] | None = None
     pbs_change_detection_mode: Literal["legacy", "data", "metadata"] | None = None
 

@@ -115,16 +115,17 @@ class Changes:
             new = groups.find(data := groups.changed(data, name, values), name)
             self._check_nodes(new.node_names, old.node_names if old else ())
             self._check_conflicts(rules.parse(data)[0], rules.GROUP_PREFIX + name, "nodes")
-            failback = self._with_failback(new) if old and old.nofailback != new.nofailback else []
-            return [*self._files.writing(rules.PATH, data), *failback]
+            return self._with_rules(data)
 
         await self._change(edit, user)
 
-    def _with_failback(self, group: groups.Group) -> list[AnyOperation]:
+    def _with_rules(self, new: bytes) -> list[AnyOperation]:
+        """Also sets `failback` of the resources to which a group's `nofailback` begins or ceases to apply."""
+        before, after = map(groups.without_failback, (self._read(rules.PATH), new))
         data = self._read(resources.PATH)
-        for sid in self._files.resources.keys() & group.members:
-            data = resources.changed(data, sid, {"failback": "0" if group.nofailback else None})
-        return self._files.writing(resources.PATH, data)
+        for sid in (changed := self._files.resources.keys() & (before ^ after)):
+            data = resources.changed(data, sid, {"failback": "0" if sid in after else None})
+        return [*self._files.writing(rules.PATH, new), *(self._files.writing(resources.PATH, data) if changed else ())]
 
     def _is_defined(self, rule: str) -> bool:
         of_groups = (rules.GROUP_PREFIX + each for each in groups.parse(self._read(rules.PATH)))
@@ -146,7 +147,7 @@ class Changes:
             data = rules.changed(self._read(rules.PATH), name, old.type if old else type_, given)
             if given is not None:
                 self._check_rule(rules.parse(data)[0], name, old)
-            return self._files.writing(rules.PATH, data)
+            return self._with_rules(data)
 
         await self._change(edit, user)
 

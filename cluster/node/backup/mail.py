@@ -7,6 +7,7 @@ import logging
 import re
 from dataclasses import dataclass, replace
 
+from cluster.access import user_cfg
 from cluster.alerts import settings
 from cluster.backup.options import Given
 from cluster.node.alerts.delivery import deliver
@@ -28,7 +29,7 @@ class BackupMail:
         """Problems are only logged: they do not change the backup's result."""
         if values["notification-mode"] == "notification-system":
             return
-        if not (error or values["mailnotification"] == "always") or not (to := _addresses(task, values)):
+        if not (error or values["mailnotification"] == "always") or not (to := self._addresses(task, values)):
             return
         targets = settings.read(self.store.tree.read(settings.PATH)).targets
         target = next((each for each in targets if each.kind == "smtp" and not each.is_on("disable")), None)
@@ -51,9 +52,11 @@ class BackupMail:
         else:
             task.log("INFO: The report was mailed.")
 
-
-def _addresses(task: Task, values: Given) -> str:
-    given = re.findall(r"[^\s,;]+", values.get("mailto", ""))
-    if not all(map(settings.is_address, given)):
-        task.log("WARN: Entries of mailto that are not email addresses are skipped.")
-    return ",".join(filter(settings.is_address, given))
+    def _addresses(self, task: Task, values: Given) -> str:
+        """A user stands for its email address."""
+        users = user_cfg.parse(self.store.tree.read(user_cfg.PATH) or b"").users
+        entries = re.findall(r"[^\s,;]+", values.get("mailto", ""))
+        found = [user.email if (user := users.get(each) or users.get(f"{each}@pam")) else each for each in entries]
+        if not all(map(settings.is_address, found)):
+            task.log("WARN: Entries of mailto that are neither email addresses nor users with one are skipped.")
+        return ",".join(dict.fromkeys(filter(settings.is_address, found)))

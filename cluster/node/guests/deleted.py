@@ -39,6 +39,7 @@ from cluster.store_files import guest_lifecycle
 from cluster.store_files.guest_lifecycle import Change
 from cluster.store_files.guest_rights import TRASH_SUFFIX
 
+ALLOCATE = "Datastore.AllocateSpace"
 KEPT_S = 7 * 86400
 LOOK_EVERY_S = 600.0
 PURGING = "destroyed"  # the lock of a trash entry whose volumes are being deleted
@@ -137,7 +138,11 @@ class DeletedGuests:
         """The volumes with the guest's ID that its config does not name."""
         found = self._files.here(guest_id)
         enabled = [each for each in self._disks.ownership.storages() if not each.disabled and each.is_for(found.node)]
-        stored = await volume_sizes(self._disks, enabled, found.kind, guest_id, task.log)
+        # A restore from the trash would give the user these disks, so this needs the privilege to attach them.
+        allowed = [each for each in enabled if self._rights.may(task.user, f"/storage/{each.name}", ALLOCATE)]
+        if len(allowed) < len(enabled):
+            task.log(f"Unreferenced disks are deleted only from the storages on which you have {ALLOCATE}.")
+        stored = await volume_sizes(self._disks, allowed, found.kind, guest_id, task.log)
         return {each for each in stored if owner_of(each) == guest_id} - named_images(found.config)
 
     def all(self) -> list[Deleted]:

@@ -204,6 +204,10 @@ class Disks:
         storage, _, file = volume.partition(":")
         return await self.on_storage(storage, name, **{"name": file, **given})
 
+    async def is_among(self, volume: str, paths: list[str]) -> bool:
+        storage, _, name = volume.partition(":")
+        return bool(await self._volumes.look(storage, "is_among", name=name, paths=paths))
+
     async def on_storage(self, storage: str, name: str, /, **given: Any) -> Any:
         return await self._volumes.work(storage, name, **given)
 

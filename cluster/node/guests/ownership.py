@@ -85,6 +85,14 @@ class Ownership:
 
     def unreferenced(self, volumes: Iterable[str]) -> set[str]:
         """Those of this node's volumes that no guest, trash entry or running operation refers to."""
+        used = self.used_paths()
+        return {volume for volume, path in self.paths(volumes).items() if path not in used}
+
+    def paths(self, volumes: Iterable[str]) -> dict[str, str]:
+        storages = {each.name: each for each in self.storages()}
+        return {each: _locate(each, storages)[0] for each in volumes}
+
+    def used_paths(self) -> set[str]:
         storages, used = {each.name: each for each in self.storages()}, set()
         for node, kind, guest_id, entry in self._configs():
             config = parse(self.store.tree.read(entry or path_of(node, kind, guest_id)) or b"", kind)
@@ -93,7 +101,7 @@ class Ownership:
             named += [(each, self._files.node) for each in unfinished.copies(config).values()]
             places = ((_locate(volume, storages), holder) for volume, holder in named if volume)
             used |= {path for (path, is_shared), holder in places if is_shared or holder == self._files.node}
-        return {each for each in volumes if _locate(each, storages)[0] not in used}
+        return used
 
     def reserved(self, guest_id: int, storage: str) -> set[str]:
         """The files that this ID's config and trash entries name, even if they are missing. A new volume of such a
@@ -108,8 +116,7 @@ class Ownership:
 
     def distinct(self, volumes: Iterable[str]) -> list[str]:
         """Two storages on one directory list the same volume under two names."""
-        storages = {each.name: each for each in self.storages()}
-        return list({_locate(each, storages)[0]: each for each in volumes}.values())
+        return list({path: volume for volume, path in self.paths(volumes).items()}.values())
 
     def obstacle(self, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> str:
         """Why the volume may not be deleted, renamed or overwritten; empty if it may.

@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
+from collections import defaultdict
 from collections.abc import Callable, Iterable
 
 from cluster.errors import QuireError
 from cluster.guests.cloud_init import is_disc
 from cluster.guests.drives import is_memory
 from cluster.guests.keys import Kind
+from cluster.guests.volume_ids import is_partial, on_pool
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.ownership import Ownership
 from cluster.storage.definition import Storage
@@ -27,10 +30,32 @@ async def volume_sizes(
             sizes |= {f"{storage}:{each['name']}": each["size"] for each in listed if each["format"] in _FORMATS[kind]}
         except QuireError as error:
             log(f"WARN: storage {storage} is skipped: {error.message}")
-    return sizes
+    linked = await _linked(disks, sizes, log)
+    return {volume: size for volume, size in sizes.items() if volume not in linked}
+
+
+async def _linked(disks: Disks, volumes: Iterable[str], log: Callable[[str], None]) -> set[str]:
+    """Files that look unreferenced, but are in use or already listed through a symbolic link or a bind mount."""
+    used, linked = disks.ownership.used_paths(), set()
+    by_name = defaultdict[str, list[str]](list)
+    for path in (each for each in used if each.startswith("/") and not each.startswith("/dev/")):
+        name = os.path.basename(path)
+        by_name[name if name.startswith(("vm-", "base-", "subvol-")) else ""].append(path)  # "": it may be any file
+    for volume, path in disks.ownership.paths(volumes).items():
+        if path in used or on_pool(volume):
+            continue
+        namesakes = by_name[os.path.basename(path)]
+        try:
+            if (others := [*namesakes, *by_name[""]]) and await disks.is_among(volume, others):
+                linked.add(volume)
+        except QuireError as error:
+            log(f"WARN: {volume} is skipped: {error.message}")
+            linked.add(volume)
+        namesakes.append(path)
+    return linked
 
 
 def unreferenced_disks(ownership: Ownership, volumes: Iterable[str]) -> list[str]:
-    """Those that can become unused disks, which excludes saved RAM and cloud-init drives."""
-    disks = [each for each in volumes if not is_memory(each) and not is_disc(each)]
+    """Those that can become unused disks, which excludes saved RAM, cloud-init drives and incomplete copies."""
+    disks = [each for each in volumes if not (is_memory(each) or is_disc(each) or is_partial(each))]
     return ownership.distinct(sorted(ownership.unreferenced(disks))) if disks else []

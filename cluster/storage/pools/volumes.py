@@ -192,7 +192,7 @@ class PoolVolumes:
     def _no_files(self, *_arguments: object, **_named: object) -> NoReturn:
         raise InvalidInput(Message("Storage {name} holds only guest disks.", name=self._storage.name))
 
-    measure = read = digest = extents = appliance = describe = take = _no_files
+    is_among = measure = read = digest = extents = appliance = describe = take = _no_files
 
     # --- names --------------------------------------------------------------------------------------------------------
 

@@ -58,3 +58,11 @@ async def test_a_rule_that_was_converted_from_a_group_stays_a_plain_rule(site: R
     await site.api("POST", RULES, rule="ha-group-old", type=OF_NODES, resources="vm:100", nodes="alpha")
     await site.api("PUT", RESOURCE, delete="group")
     assert "ha-group-old" in await site.failure("PUT", RESOURCE, group="east")
+
+
+async def test_changing_the_rule_changes_the_failback_of_the_members(site: RealNode) -> None:
+    await site.api("POST", f"{NODE}/qemu", vmid=101, memory=64)
+    await site.api("POST", "/cluster/ha/resources", sid="vm:101", state="ignored")
+    await site.api("PUT", f"{RULES}/ha-group-east", type=OF_NODES, resources="vm:101")
+    resources = site.daemon.availability.files.resources
+    assert resources["vm:100"].failback and not resources["vm:101"].failback

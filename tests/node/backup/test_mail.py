@@ -15,7 +15,7 @@ from tests.node.backup.office import ROOT, Office
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
-TO = "a@b.example; root,c@d.example"
+TO = "a@b.example; nobody,root@pam"
 
 
 async def test_the_log_is_mailed_as_the_options_select(tmp_path: Path) -> None:
@@ -26,7 +26,8 @@ async def test_the_log_is_mailed_as_the_options_select(tmp_path: Path) -> None:
         assert "No mail was sent" in office.log()
         with mail_server() as mailbox:
             target = Write("alerts.cfg", render([mail_to(mailbox, "ops@b.example")]))
-            await node.daemon.local_store.driver.propose([target], user=ROOT, door="api")
+            users = Write("user.cfg", b"user:root@pam:1:0:::c@d.example:::\n")
+            await node.daemon.local_store.driver.propose([target, users], user=ROOT, door="api")
             await office.back_up(mailto=TO, mailnotification="failure")
             await office.back_up(mailto=TO, notification_mode="notification-system")
             await office.back_up(mailto=TO)
