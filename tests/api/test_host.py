@@ -105,6 +105,7 @@ async def test_what_is_not_part_of_this_product_is_501_with_the_reason(entry: st
     assert not_implemented.REASONS[entry] in body(response)["message"]
 
 
-async def test_what_nobody_has_is_404(api: Api) -> None:
+async def test_an_unknown_path_is_501_except_below_quire(api: Api) -> None:
     for path in ("/nothing", "/cluster/nothing", "/nodes/alpha/nothing", "/version/deeper"):
-        assert (await api.get(path)).status_code == 404
+        assert (await api.get(path)).status_code == 501
+    assert (await api.get("/quire/nothing")).status_code == 404

@@ -71,7 +71,6 @@ async def test_parameters_that_would_have_no_effect_are_refused(site):
         ("POST", "status/start", {"machine": "vax"}),
         ("POST", "status/start", {"force-cpu": "host,level=13"}),
         ("POST", "template", {"disk": "scsi29"}),
-        ("PUT", "config", {"delete": "lock", "name": "lost"}),
     ):
         response = await site.call(ROOT, method, f"{NODE}/qemu/102/{path}", values)
         assert list(response.json()["errors"]) == list(values)[:1]

@@ -20,6 +20,7 @@ WITHOUT_FIELD = {
     "lock": "set by operations; the action Unlock removes it",
     "template": "the action Convert to template",
     "unprivileged": "fixed at creation; Options shows it",
+    "debug": "for troubleshooting with pct",
     "cdrom": "the API's shorthand for ide2",
     "bootdisk": "the older notation of the boot order",
     "boot.legacy": "the older notation of the boot order",

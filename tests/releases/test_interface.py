@@ -15,6 +15,7 @@ from tests.releases.pack import interface_of
 
 # Differences that break no working client: (the last release that differs, a pattern of the report, the reason).
 REVIEWED = (
+    ("0.3.0", r"\w+ /cluster/ha/rules\S* rule: pattern changed", "It allows more names, as ha-manager did."),
     ("0.3.0", r".* response\.data\.(cpuinfo\.hvm|saved): integer became string", "Proxmox VE returns strings."),
     ("0.2.0", r".*/network\S* response\.data\.(mtu|vlan-id): integer became string", "Proxmox VE returns strings."),
     ("0.1.0", r"GET /cluster/nextid response\.data: integer became string", "Proxmox VE returns a string."),

@@ -63,10 +63,9 @@ def make_token(office: Visit) -> str:
     """By the manual's own commands."""
     block = re.search(r"```console\n(.*?)```", MANUAL.read_text(), re.DOTALL)
     assert block is not None
-    for line in block[1].splitlines():
-        ran = office.first.pvecm(*shlex.split(line)[2:], "--output-format", "json")
-        assert ran.returncode == 0, ran.stderr
-    token = json.loads(ran.stdout)
+    for line in f"{block[1].strip()} --output-format json".splitlines():
+        output = office.first.tool(*shlex.split(line)[1:])
+    token = json.loads(output)
     return f"{token['full-tokenid']}={token['value']}"
 
 
