@@ -19,14 +19,15 @@ def check_refused(node, pool, reason):
 
 
 def check_volumes_are_kept(node, pool, storage):
-    """Also copies a volume, which needs a real pool."""
+    """Also copies and streams a volume, which needs a real pool."""
     content = f"/storage/{storage}/content"
     node.api.post(NODE + content, vmid=9999, filename="vm-9999-a", size="8M")
     node.shell(f"echo copied | dd of=$(pvesm path {storage}:vm-9999-a) conv=fsync,nocreat")
     node.task(f"{content}/vm-9999-a", target="vm-9999-b")
-    node.task(f"{content}/vm-9999-b", target=f"local:9999/{storage}.raw")
+    node.shell(f"pvesm export {storage}:vm-9999-b raw+size - | pvesm import {storage}:vm-9999-c raw+size -")
+    node.task(f"{content}/vm-9999-c", target=f"local:9999/{storage}.raw")
     assert node.run("head", "-c", "6", f"/var/lib/vz/images/9999/{storage}.raw") == "copied"
-    for name in ("vm-9999-a", "vm-9999-b"):
+    for name in ("vm-9999-a", "vm-9999-b", "vm-9999-c"):
         check_refused(node, pool, "it contains .*vm-9999")
         node.finish(node.api.delete(f"{NODE}{content}/{name}"))
 
