@@ -8,10 +8,12 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster.control.command_requests import MonitorCommand
 from demo.machines import IMAGE, Machine, lab_of, virt_install
 from demo.visitor import Refused, Visit, eventually
 from lab import libvirt
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.evidence import ask
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -58,6 +60,21 @@ def test_a_running_machine_goes_back_to_a_snapshot_with_its_memory_or_without(we
     web.done(web.node.delete(f"{web.path}/snapshot/memory"))
     web.do("snapshot/disks/rollback", start=1)
     assert web.ask() == ("one", 0) and not any("-state-" in each for each in volumes(web))
+
+
+def test_start_options_reach_qemu_and_last_for_one_start(web: Machine) -> None:
+    def hardware():
+        commands = ("qom-get /machine type", "info hotpluggable-cpus")
+        return "".join(ask(web.node, MonitorCommand(web.vmid, each)) for each in commands)
+
+    web.create().ask("one")
+    configured = hardware()
+    web.do("status/stop")
+    web.node.tool("qm", "start", web.vmid, "--machine", "pc-i440fx-6.2", "--force-cpu", "Nehalem")
+    assert web.ask() == ("one", 0) and "pc-i440fx-6.2" in hardware() and "Nehalem" in hardware()
+    web.do("status/stop")
+    web.do("status/start")
+    assert hardware() == configured
 
 
 def test_a_disk_grows_and_moves_under_a_running_machine(web: Machine) -> None:
