@@ -270,6 +270,7 @@ class UnlockGuest(Request[RemovedLock], tag="guest.unlock"):
 
     vmid: int
     user: str = "root@pam"
+    digest: str = ""
 
 
 class ResizeDisk(Request[TaskStarted], tag="guest.resize"):

@@ -197,7 +197,7 @@ async def change(call: Call, params: Any) -> None:
     """`delete=lock` alone removes a lock that no task holds any more."""
     if listed(params.delete or "") == ["lock"] and not given(params) and not params.revert:
         with contextlib.suppress(NotFound):  # without a lock, it is an ordinary change
-            await gateway.call(requests.UnlockGuest(params.vmid, user=call.user))
+            await gateway.call(requests.UnlockGuest(params.vmid, call.user, params.digest or ""))
             return
     await gateway.call(_change_request(call, params, background=False), timeout_s=TASK_TIMEOUT_S)
 

@@ -54,7 +54,10 @@ async def stop_all(call: Call, params: StopAllParameters) -> str:
 
 
 def guest_ids(text: str | None) -> list[int]:
+    """An empty result means all guests, which an empty variable in a script must not select."""
     names = listed(text or "")
+    if text is not None and not names:
+        raise InvalidInput(HEADLINE, fields={"vms": "is empty; omit it to select all guests"})
     if not all(is_whole(name) for name in names):
         raise InvalidInput(HEADLINE, fields={"vms": "must be ids of guests"})
     return [int(name) for name in names]

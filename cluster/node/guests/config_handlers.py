@@ -72,7 +72,7 @@ class ConfigHandlers:
         if self.tasks.is_held(request.vmid):
             owner = next(iter(self.tasks.holders(request.vmid)), "volumes are being created or copied")
             raise Conflict(f"VM {request.vmid} cannot be unlocked while a task holds its lock: {owner}")
-        return {"lock": await self.files.change(request.vmid, release, request.user)}
+        return {"lock": await self.files.change(request.vmid, release, request.user, request.digest)}
 
     @handles(requests.CloudInitChanges, require.on_guest("VM.Audit"))
     async def cloud_init_changes(self, request: requests.CloudInitChanges) -> list[dict[str, str | int]]:

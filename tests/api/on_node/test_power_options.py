@@ -74,3 +74,9 @@ async def test_an_ha_start_refuses_another_machine_version(site: RealNode) -> No
     await site.api("POST", "/cluster/ha/resources", sid="vm:100", state="stopped")
     response = await site.call("root@pam", "POST", f"{NODE}/qemu/100/status/start", {"machine": "pc-i440fx-6.2"})
     assert b"starts it from its config" in response.content
+
+
+@pytest.mark.parametrize("vms", ["", ","])
+async def test_an_empty_selection_does_not_stop_every_guest(site: RealNode, vms: str) -> None:
+    response = await site.call("root@pam", "POST", f"{NODE}/stopall", {"vms": vms})
+    assert response.status_code == 400 and "vms" in response.json()["errors"]

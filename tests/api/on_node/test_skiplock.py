@@ -76,3 +76,12 @@ async def test_a_locked_container_starts_unless_it_is_mounted(site: RealNode) ->
     await site.node.write("nodes/alpha/lxc/101.conf", "lock: backup\n")
     assert "locked" in await site.failure("POST", start)
     await site.api("POST", start, skiplock=1)
+
+
+async def test_deleting_a_lock_checks_the_digest(site: RealNode) -> None:
+    config, files = f"{NODE}/qemu/100/config", site.daemon.guests.files
+    await site.node.write("nodes/alpha/qemu-server/100.conf", "lock: backup\n")
+    await site.call("root@pam", "PUT", config, {"delete": "lock", "digest": "0" * 40})
+    assert "lock" in files.settings(100)
+    await site.api("PUT", config, delete="lock", digest=files.here(100).digest)
+    assert "lock" not in files.settings(100)
