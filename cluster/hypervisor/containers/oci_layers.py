@@ -27,7 +27,8 @@ def without_zstd(layout: Path, descriptor: Descriptor) -> Descriptor:
         new, converted = Path(folder, "blob"), {}
         for digest in {each["digest"] for each in layers}:  # a layer may be listed twice
             run("zstd", "--decompress", "--rm", "-o", str(new), str(_blob(layout, digest)))
-            run("gzip", "--fast", str(new))  # the layers share the root disk with their unpacked files
+            # The layers share the root disk with their unpacked files. Without --no-name, gzip fails on an mtime of 0.
+            run("gzip", "--fast", "--no-name", str(new))
             converted[digest] = _add(layout, new.with_suffix(".gz"))
         for each in layers:
             each.update(converted[each["digest"]], mediaType=each["mediaType"].replace("+zstd", "+gzip"))
