@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from cluster.cli.arguments import FORMAT, INVALID, Commands, Values, flag, number, option, pick
 from cluster.cli.dispatch import dispatch
 from cluster.cli.output import present
+from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
 
@@ -26,18 +27,21 @@ def show_status(values: Values, daemon: BlockingClient) -> None:
     status: FirewallState = daemon.call({"method": "firewall.status"}, LOAD_S)
     line = f"Status: {'disabled' if status['state'] == 'off' else 'enabled'}/running"
     present(status, values, [f"{line} (pending changes)" if status["problem"] else line], [status["problem"]])
+    _print_warnings(daemon)
 
 
 @COMMANDS.add("compile", "Print this node's nftables rules.")
 def show_rules(values: Values, daemon: BlockingClient) -> None:
     rules: str = daemon.call({"method": "firewall.ruleset"}, LOAD_S)
     present(rules, values, rules.splitlines() or ["firewall disabled"])
+    _print_warnings(daemon)
 
 
 @COMMANDS.add("start", "Load the rules now, if the firewall is enabled.")
 @COMMANDS.add("restart", "Reload the rules, if the firewall is enabled.")
 def reload(_values: Values, daemon: BlockingClient) -> None:
     daemon.call({"method": "firewall.ruleset", "reload": True}, LOAD_S)
+    _print_warnings(daemon)
 
 
 COMMANDS.unsupported("To disable the firewall, run: pvesh set /cluster/firewall/options --enable 0", "stop")
@@ -93,6 +97,12 @@ def simulate(values: Values, daemon: BlockingClient) -> None:
             f"{step['at']} {step['way']}: {step['verdict']} ({step['rule'] or step['why']})" for step in result["steps"]
         ]
     present(result, values, [*lines, f"ACTION: {result['verdict']}"])
+    _print_warnings(daemon)
+
+
+def _print_warnings(daemon: BlockingClient) -> None:
+    for warning in daemon.call({"method": "firewall.warnings"}, LOAD_S):
+        print_error(warning)
 
 
 def _end(node: str, name: str, zone: str, address: str) -> str:

@@ -143,6 +143,12 @@ class FirewallRuleset(Request[str], tag="firewall.ruleset"):
     user: str = "root@pam"
 
 
+class FirewallWarnings(Request[list[str]], tag="firewall.warnings"):
+    """The lines of the files that this node loads but cannot apply, each with its file and the reason."""
+
+    user: str = "root@pam"
+
+
 class FirewallLog(Request[list[LoggedPacket]], tag="firewall.log"):
     """The packets logged on this node, oldest first; with `vmid`, only that guest's."""
 

@@ -7,8 +7,10 @@ from collections.abc import Callable, Iterator
 from typing import NamedTuple
 
 from cluster.firewall.addresses import invalid_address
-from cluster.firewall.file import FirewallFile, Row, rule_text
+from cluster.firewall.file import FirewallFile, Row, parse, rule_text
+from cluster.firewall.filters import Filters
 from cluster.firewall.matches import Context, faults
+from cluster.firewall.options import Level, unused
 
 
 class Finding(NamedTuple):
@@ -28,6 +30,17 @@ def findings(file: FirewallFile, context: Context) -> Iterator[Finding]:
     yield from _addresses(file.aliases, _network)
     for each in file.sets.values():
         yield from _addresses(each.rows, context.names.entry)
+
+
+def skipped_lines(text: bytes, level: Level, filters: Filters) -> list[str]:
+    """A sentence for each line that is enabled but has no effect."""
+    file = parse(text)
+    lines = [*file.notes, *unused(file, level)]
+    for each in findings(file, filters.context(level, file)):
+        if each.row.get("enable") != "0":
+            reasons = "; ".join(f"{field}: {reason}" for field, reason in each.errors.items())
+            lines.append(f"{each.text} is ignored ({reasons}).")
+    return lines
 
 
 def _network(alias: Row) -> None:

@@ -31,6 +31,7 @@ class Shell:
             subprocess.run, command, input=stdin, cwd=ROOT, env=variables, capture_output=True, text=True, timeout=120
         )
         assert bool(done.returncode) == fails and "Traceback" not in done.stderr, f"{line}\n{done.stdout}{done.stderr}"
+        self.warnings = done.stderr
         return done.stderr if fails else done.stdout
 
 
@@ -226,6 +227,14 @@ async def test_pve_firewall_reports_and_simulates_the_rules(sh):
     assert "using user defined local_network: 10.9.0.0/24" in await sh("pve-firewall localnet")
     assert (await sh("pve-firewall simulate --dport 4711 --sport 20 --verbose")).endswith("ACTION: ACCEPT\n")
     assert (await sh("pve-firewall simulate --dport 4711")).endswith("ACTION: DROP\n")
+
+
+async def test_pve_firewall_names_the_lines_that_are_not_applied(sh):
+    await sh.node.write("nodes/alpha/host.fw", "[RULES]\nIN DROP -source 10.0.0.999\nbogus\n|IN DROP -dest old\n")
+    for command in ("status", "compile", "restart", "simulate"):
+        await sh(f"pve-firewall {command}")
+        line, rule = sh.warnings.splitlines()
+        assert "host.fw: Line 3" in line and "host.fw: IN DROP -source 10.0.0.999" in rule
 
 
 async def test_values_that_the_previous_release_accepted(on_files, tmp_path):

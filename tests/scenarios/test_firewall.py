@@ -67,10 +67,10 @@ def test_a_node_joins_and_links_change_while_strangers_cannot_reach_corosync():
             enable_firewall(node)
         assert not reaches_corosync(beta, other, alpha, own)
 
-        alpha.command("nft", "delete table inet quire_firewall")
-        alpha.tool("pve-firewall", "restart")
-        assert alpha.tool("pve-firewall", "status").strip() == "Status: enabled/running"
-        assert not reaches_corosync(beta, other, alpha, own)
+        for command, output in (("restart", ""), ("status", "Status: enabled/running")):
+            alpha.command("nft", "delete table inet quire_firewall")
+            assert alpha.tool("pve-firewall", command).strip() == output
+            assert not reaches_corosync(beta, other, alpha, own)
 
         invitation = ask(alpha, TokenCreate("rack"))["invitation"]
         ran = beta.pvecm("check", "join", invitation, f"--link0={other}", "--output-format", "json", timeout_s=SOON_S)

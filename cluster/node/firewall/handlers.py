@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from dataclasses import dataclass
 
@@ -9,6 +10,7 @@ from cluster.control import firewall_requests as requests
 from cluster.errors import Conflict, wrong_field
 from cluster.firewall.edits import Edit
 from cluster.firewall.filters import is_on
+from cluster.firewall.findings import skipped_lines
 from cluster.firewall.protocols import MACROS
 from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.base import ContainerHost
@@ -19,7 +21,7 @@ from cluster.node.dispatch import handles
 from cluster.node.firewall.assembly import Firewall
 from cluster.node.firewall.changes import Caller
 from cluster.node.firewall.environment import is_address
-from cluster.node.firewall.files import CLUSTER, path_of
+from cluster.node.firewall.files import CLUSTER, level_of, path_of
 from cluster.node.firewall.reach import connect
 from cluster.node.outgoing.permission import demand_network
 from cluster.replica.operations import digest_of
@@ -114,7 +116,7 @@ class FirewallHandlers:
         self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.Audit")
         firewall, loading = self.firewall, self.firewall.loading
         if not firewall.trials.all():  # a pending change is loaded only after its response has been sent
-            await loading.look()
+            await loading.look(check=True)
         status = requests.FirewallState(
             state="off", problem=loading.problem, local_network=firewall.files.network(self.node).local
         )
@@ -131,6 +133,16 @@ class FirewallHandlers:
         if loading.problem:
             raise Conflict(loading.problem)
         return loading.ruleset
+
+    @handles(requests.FirewallWarnings, require.root)
+    async def warnings(self, request: requests.FirewallWarnings) -> list[str]:
+        files = self.firewall.files
+        loaded = [each for each in files.places() if not each.startswith("/nodes/") or each == f"/nodes/{self.node}"]
+        filters, warnings = files.filters(), []
+        for place in loaded:
+            lines = await asyncio.to_thread(skipped_lines, files.text(place), level_of(place), filters)
+            warnings += [f"{path_of(place)}: {line}" for line in lines]
+        return warnings
 
     @handles(requests.FirewallLog, require.active_user)
     async def log(self, request: requests.FirewallLog) -> list[requests.LoggedPacket]:
