@@ -5,6 +5,7 @@ This process runs lxc-attach itself, so a command in a container gets its termin
 
 from __future__ import annotations
 
+import contextlib
 import grp
 import os
 import pwd
@@ -12,7 +13,7 @@ import re
 import shutil
 import subprocess
 import tempfile
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Iterator, Sequence
 from typing import IO, TYPE_CHECKING, Any
 
 from cluster.cli.arguments import FORMAT, INVALID, Commands, Values, argument, flag, option
@@ -92,11 +93,13 @@ def _host_id(values: Values, name: str, look_up: Callable[[str], Sequence[Any]])
         raise InvalidInput(INVALID, fields={name: "does not exist on this host"}) from None
 
 
-def _open(values: Values, name: str, mode: str) -> IO[bytes]:
+@contextlib.contextmanager
+def _open(values: Values, name: str, mode: str) -> Iterator[IO[bytes]]:
     try:
-        return open(values[name], mode)
+        with open(values[name], mode) as file:
+            yield file
     except OSError as error:
-        raise InvalidInput("The file cannot be opened.", fields={name: str(error.strerror)}) from None
+        raise InvalidInput("The file cannot be copied.", fields={name: str(error.strerror)}) from None
 
 
 def _lxc_attach(
