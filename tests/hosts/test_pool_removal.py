@@ -10,7 +10,9 @@ NODE, CLEANUP = "/nodes/alpha", "cleanup-config=1&cleanup-disks=1"
 
 @pytest.fixture(scope="module")
 def node(shared_lab):
-    return shared_lab.node()
+    node = shared_lab.node()
+    node.run("true")  # opens the SSH connection, which outlives each test
+    return node
 
 
 def check_refused(node, pool, reason):
