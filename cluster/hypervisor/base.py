@@ -37,6 +37,7 @@ class RunEvent:
     guest_id: int
     run: Run
     reason: str = ""
+    pid: int = 0  # as in `Usage`
 
 
 @dataclass(frozen=True, slots=True)

@@ -37,7 +37,7 @@ from cluster.hypervisor.libvirt_connection import (
 )
 from cluster.hypervisor.libvirt_cpus import LibvirtCpus, adapt_saved
 from cluster.hypervisor.libvirt_migration import LibvirtMigrator, qemu_uid
-from cluster.hypervisor.libvirt_statistics import run_of, usage
+from cluster.hypervisor.libvirt_statistics import qemu_pid, run_of, usage
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.nfs_disks import regain_ownership, take_ownership
 from cluster.hypervisor.terminal import open_terminal
@@ -310,8 +310,9 @@ class LibvirtHypervisor:
 
     # --- what is read -----------------------------------------------------------------------------------------------
 
-    def _tell(self, guest_id: int, event: int, detail: int) -> None:
+    def _tell(self, guest_id: int, event: int, detail: int, name: str) -> None:
         if (happening := _happening(guest_id, event, detail)) is not None:
+            happening = replace(happening, pid=qemu_pid(name))
             for callback in list(self._callbacks):
                 callback(happening)
 

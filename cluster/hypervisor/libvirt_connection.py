@@ -29,7 +29,7 @@ NAME = re.compile(r"quire-([1-9][0-9]*)")
 class Connection:
     """`tell` gets a guest's id, libvirt's event and its detail; `lost` is called before a new connection is opened."""
 
-    def __init__(self, uri: str, tell: Callable[[int, int, int], None], lost: Callable[[], None]) -> None:
+    def __init__(self, uri: str, tell: Callable[[int, int, int, str], None], lost: Callable[[], None]) -> None:
         self._uri, self._tell, self._lost = uri, tell, lost
         self._connection: Any = None
         self._lock = threading.Lock()
@@ -136,7 +136,9 @@ class Connection:
         """On the thread of events."""
         guest_id = self.guest_of(c.load(), domain)
         if guest_id is not None and self._loop is not None and not self._loop.is_closed():
-            self._loop.call_soon_threadsafe(self._tell, guest_id, event, detail)
+            lib = c.load()
+            name = lib.ffi.string(lib.main.virDomainGetName(domain)).decode(errors="replace")
+            self._loop.call_soon_threadsafe(self._tell, guest_id, event, detail, name)
         return 0
 
     def _on_job(self, _connection: Any, domain: Any, parameters: Any, count: int, _opaque: Any) -> None:

@@ -27,14 +27,14 @@ def usage(libvirt: Connection, lib: c.Libvirt, connection: Any) -> list[Usage]:
         for index in range(count):
             record = records[0][index]
             if (guest_id := libvirt.guest_of(lib, record.dom)) is not None:
-                pid = _pid(lib.ffi.string(lib.main.virDomainGetName(record.dom)).decode())
+                pid = qemu_pid(lib.ffi.string(lib.main.virDomainGetName(record.dom)).decode())
                 found.append(_usage_of(guest_id, pid, typed_values(lib, record.params, record.nparams)))
         return found
     finally:
         lib.main.virDomainStatsRecordListFree(records[0])
 
 
-def _pid(name: str) -> int:
+def qemu_pid(name: str) -> int:
     try:
         return int((STATE_FOLDER / f"{name}.pid").read_bytes())
     except (OSError, ValueError):  # QEMU is starting or has just ended

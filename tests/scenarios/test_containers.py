@@ -214,6 +214,10 @@ def test_it_is_kept_broken_taken_back_cloned_grown_and_moved_to_another_storage(
     web.sh("echo broken >/note")
     web.pct("clone", str(web.vmid + 1), "--hostname", "copy")
     web.pct("rollback", "good", "--start")
+    pid = web.node.get(f"{web.path}/status/current")["pid"]
+    assert "init" in web.node.command("cat", f"/proc/{pid}/comm").stdout
+    with pytest.raises(Refused, match="destination: No space left"):
+        web.node.tool("pct", "pull", web.vmid, "/note", "/dev/full")
     web.pct("pull", "/note", str(tmp_path / "back"))
     assert (tmp_path / "back").read_bytes() == bytes(range(256))
     copy = Container(web.node, web.vmid + 1)

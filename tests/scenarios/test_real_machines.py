@@ -74,6 +74,8 @@ def test_start_options_reach_qemu_and_last_for_one_start(web: Machine) -> None:
     assert web.ask() == ("one", 0) and "pc-i440fx-6.2" in hardware() and "Nehalem" in hardware()
     web.do("status/stop")
     web.do("status/start")
+    pid = web.node.get(f"{web.path}/status/current")["pid"]
+    assert "qemu" in web.node.command("cat", f"/proc/{pid}/comm").stdout
     assert hardware() == configured
 
 

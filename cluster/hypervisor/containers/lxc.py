@@ -108,9 +108,9 @@ class LxcContainers:
             )
         else:
             warnings = await self._work("start", START_S, config=config, paths=paths, folder=folder)
-        if guest_id not in await self._all():
+        if (running := (await self._all()).get(guest_id)) is None:
             return [*warnings, "The container exited immediately after it started."]
-        self._tell(guest_id, Run.RUNNING)
+        self._tell(guest_id, Run.RUNNING, running.init.pid)
         return list(warnings)
 
     async def start_log(self, guest_id: int) -> list[str]:
@@ -256,9 +256,9 @@ class LxcContainers:
             raise TaskFailed(report.get("error") or ran.trouble.rpartition("\n")[2])
         return json.loads(ran.output)
 
-    def _tell(self, guest_id: int, run: Run) -> None:
+    def _tell(self, guest_id: int, run: Run, pid: int = 0) -> None:
         for callback in list(self._callbacks):
-            callback(RunEvent(guest_id, run))
+            callback(RunEvent(guest_id, run, pid=pid))
 
 
 def _listening() -> set[str]:

@@ -117,7 +117,7 @@ class MachineWatch:
             self._before.pop(guest_id, None)
         else:
             known = self._states.get(guest_id) or MachineState(guest_id, run.value, time.time())
-            self._states[guest_id] = replace(known, run=run.value)
+            self._states[guest_id] = replace(known, run=run.value, pid=happening.pid or known.pid)
         self._changed.add(guest_id)
         self.tell()
 
