@@ -61,8 +61,9 @@ class GuestSnapshots:
         )  # validate before the task starts
 
         async def work(task: Task) -> None:
-            found = self._files.here(guest_id)  # it may have changed while the task was queued
-            await self._checks.before_create(guest_id, found.config, name)
+            async with self._operations.mutex(guest_id):
+                found = self._files.here(guest_id)  # it may have changed while the task was queued
+                await self._checks.before_create(guest_id, found.config, name)
             disks = snapshots.data_disks(found.config, found.config.main)
             states = snapshots.state_disks(found.config, found.config.main)
             unique = f"{name}-{int(self._now_s())}"  # a deleted guest with this ID may have a snapshot of this name

@@ -30,6 +30,7 @@ def rounds(nodes, tmp_path):
         ("move", "after copy", "delete_volume"),
         ("migrate", "after allocate", "delete_volume"),
         ("resize", "before resize", "destroy_for_good"),
+        ("snapshot", "before snapshot_names", "delete_disk"),
         ("delete_disk", "before free", "kill"),
         ("destroy_for_good", "after free", "kill"),
         ("purge", "before free", "untrash"),
