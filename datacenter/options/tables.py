@@ -18,6 +18,7 @@ from datacenter.sheets.sheet import Act, Column, Field, Sheet
 
 Labels = Mapping[str, Input | Structured]
 _OPTIONS = {**OPTIONS, "description": Option("", lambda _text: True)}
+_URL_PASSWORD = re.compile(r"^(\w+://[^:/\s]*:)\S+@")
 _YES_NO = {"0": _("No"), "1": _("Yes")}
 
 
@@ -56,6 +57,7 @@ def _row(name: str, labels: Input | Structured, stored: Any) -> dict[str, Any]:
         value = (stored.get(control.key) if isinstance(stored, dict) else None) if control.key else stored
         if text := _text(value, control):
             values[control.name] = text
+            text = _URL_PASSWORD.sub(r"\1**********@", text)
             shown.append((control.input.label if control.key else "", control.words.get(text, ""), text))
     if stored and not shown:  # the file holds an invalid value
         shown = [("", "", str(stored))]

@@ -80,6 +80,13 @@ async def test_a_wrong_value_is_told_beside_its_field(root: Reader) -> None:
     assert wrong.status_code == 422 and 'data-field="http_proxy"' in text(wrong)
 
 
+async def test_the_table_hides_the_password_in_a_url(root: Reader) -> None:
+    url = "http://joe:hunter2@127.0.0.1:3128"
+    table = text(await root.post(edit("http_proxy"), option="http_proxy", http_proxy=url))
+    assert "hunter2" not in table and "@127.0.0.1:3128" in table
+    assert f'value="{url}"' in await root.page(edit("http_proxy"), option="http_proxy")
+
+
 async def test_the_log_is_filtered_by_node_severity_and_words(node: Alone, root: Reader) -> None:
     node.daemon.cluster_log.write("the disk of Bob is full", user=ROOT, tag="disk", priority=3)
     node.daemon.cluster_log.write("all is well", user=ROOT, tag="web")
