@@ -27,17 +27,12 @@ def options_at(method: str, path: str) -> list[Parameter]:
 
 def given_parameters(values: Values) -> list[tuple[str, object]]:
     """A password option without a value prompts for it."""
-    return [
-        (
-            name,
-            read_password()
-            if value is True and name in PASSWORDS
-            else int(value)
-            if isinstance(value, bool)
-            else value,
-        )
-        for name, value in values["given"]
-    ]
+    parameters = []
+    for name, value in values["given"]:
+        if value is True and name in PASSWORDS:
+            value = read_password()
+        parameters.append((name, int(value) if isinstance(value, bool) else value))
+    return parameters
 
 
 def call(method: str, values: Values, daemon: BlockingClient) -> int:

@@ -143,7 +143,7 @@ async def destroy(call: Call, params: ContainerDestruction) -> str:
 
 
 async def start(call: Call, params: ContainerStart) -> str:
-    return await guests.start(call, params, params.debug)
+    return await begun(requests.StartGuest(params.vmid, params.timeout, call.user, params.skiplock, debug=params.debug))
 
 
 async def move(call: Call, params: VolumeMove) -> str:

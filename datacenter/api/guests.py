@@ -105,12 +105,6 @@ async def start_vm(call: Call, params: StartParameters) -> str:
     )
 
 
-async def start(call: Call, params: Timed, debug: bool | None = None) -> str:
-    return await begun(
-        requests.StartGuest(params.vmid, params.timeout, user=call.user, debug=debug, skip_lock=params.skiplock)
-    )
-
-
 async def stop(call: Call, params: StopParameters) -> str:
     return await begun(
         requests.EndGuest(

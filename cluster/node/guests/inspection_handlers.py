@@ -32,8 +32,6 @@ from cluster.node.guests.unreferenced import unreferenced_disks, volume_sizes
 from cluster.node.storage.watch import StorageWatch
 from cluster.storage import names
 
-_LABELS = {Kind.MACHINE: "VM", Kind.CONTAINER: "CT"}
-
 
 @dataclass(frozen=True)
 class InspectionHandlers:
@@ -109,13 +107,13 @@ class InspectionHandlers:
                     else await self.files.change(found.guest_id, edit, request.user, found.digest)
                 )
             except (Conflict, Changed, NotFound) as error:
-                lines.append(f"WARN: {_LABELS[kind]} {found.guest_id} is skipped: {error.message}")
+                lines.append(f"WARN: {kind.title} {found.guest_id} is skipped: {error.message}")
         return lines
 
 
 def _rescanned(guest_id: int, sizes: Mapping[str, int], loose: list[str], config: GuestConfig) -> list[str]:
     snapshots.check_unlocked(config)
-    lines, guest = [], f"{_LABELS[config.kind]} {guest_id}"
+    lines, guest = [], f"{config.kind.title} {guest_id}"
     default = "file" if config.kind is Kind.MACHINE else "volume"
     for key, volume in list(snapshots.volumes(config, config.main)):
         options = parse_properties(config.main[key], default)
