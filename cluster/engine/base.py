@@ -1,40 +1,39 @@
-"""The one small interface to group communication; its makers are corosync.py, loopback.py and simulated.py.
+"""The interface to group communication, implemented on corosync, on a local socket and in simulation.
 
-The ordering contract, which tests/engine/contract.py checks on every maker:
+tests/engine/contract.py checks this contract on all three:
 
-1. *Agreed delivery.* Members of a group see the same messages in the same order, placed alike around every
-   `GroupChanged`: two members that move from one view to the next together delivered the same messages between them.
-2. *Self-delivery.* A sender receives its own message, in its place in the order.
-3. *Membership first.* Nobody receives a message of a group before the first `GroupChanged` that lists it as a member.
-4. *Rings.* `GroupChanged.ring` is the newest ring this node knows in this group's order. When the ring changes while
-   the group's members do not, `GroupChanged` is delivered again with the new ring. In one group, ring sequences never
-   go backwards on one node; two groups may hear of a new ring one after the other.
-5. *Quorum apart.* `QuorumChanged` comes on its own and may come before or after the `GroupChanged` of the same ring;
-   compare the ring (`cluster/replica/views.py` joins the two).
-6. *Loss.* After `EngineLost` nothing more is delivered; what was multicast but not delivered has an unknown fate.
-   Starting again makes a new incarnation.
+1. *Agreed delivery.* A group's members receive messages in the same order. Two members that pass from one view to the
+   next together have received the same messages in between (virtual synchrony).
+2. *Self-delivery.* A sender receives its own message, at its position in that order.
+3. *Membership first.* A member receives a `GroupChanged` that lists it before any message of the group.
+4. *Rings.* A new ring causes a `GroupChanged` even if the members are the same. Within a group, a node's ring sequence
+   never decreases. Two groups may see a new ring at different times.
+5. *Quorum is unordered.* `QuorumChanged` may precede or follow the `GroupChanged` of the same ring.
+6. *Loss.* No event follows `EngineLost`. Messages still in flight may or may not have reached other nodes.
 
-Callbacks are called on the event loop, one at a time, and must not block. An engine knows nothing of what is in a
-message.
+The listener runs on the event loop, one event at a time, and must not block. Payloads are opaque to the engine.
 """
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 from typing import Protocol
 
 import msgspec
 
+from cluster.errors import Busy, InvalidInput, Unavailable
 from cluster.model import Member, Quorum, RingId, TotemState
 
 MESSAGE_SIZE_MAX = (1 << 20) - 4096  # bytes; CPG carries 1 MiB - 1 KiB in one piece (cpg_max_atomic_msgsize_get)
 QUEUE_MESSAGES_MAX = 1024  # messages accepted by multicast() and not yet taken by the transport
+QUEUE_BYTES_MAX = 64 << 20
 
 
 @dataclass(frozen=True, slots=True)
 class GroupChanged:
-    """The members of a group, in this ring, from here on in the order. `members` is sorted."""
+    """A new view of a group. `members` is sorted."""
 
     group: str
     ring: RingId
@@ -42,7 +41,7 @@ class GroupChanged:
 
 
 class Delivered(msgspec.Struct, frozen=True):
-    """A message of a group in its agreed place. `sender` is what the transport says, never what the message says."""
+    """A message in agreed order. The transport supplies `sender`, so a payload cannot forge it."""
 
     group: str
     sender: Member
@@ -51,7 +50,7 @@ class Delivered(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class QuorumChanged:
-    """Quorum as the transport sees it: the ring it speaks of, the nodes in it, and the vote arithmetic."""
+    """The nodes and the vote count of a ring."""
 
     ring: RingId
     nodes: tuple[int, ...]
@@ -60,18 +59,17 @@ class QuorumChanged:
 
 @dataclass(frozen=True, slots=True)
 class EngineLost:
-    """The transport is gone (corosync stopped, the wire closed). `reason` is a sentence."""
+    """The transport has failed, for example because corosync stopped."""
 
     reason: str
 
 
 EngineEvent = GroupChanged | Delivered | QuorumChanged | EngineLost
+Listener = Callable[[EngineEvent], None]
 
 
 @dataclass(frozen=True, slots=True)
 class LinkStatus:
-    """One link of this node towards a peer: is it connected, and what corosync measures on it."""
-
     peer_node_id: int
     link: int
     connected: bool
@@ -80,8 +78,7 @@ class LinkStatus:
 
 @dataclass(frozen=True, slots=True)
 class LinkCount:
-    """What the engine has counted on one link towards a peer since it started; latencies are its own averages, None
-    before the first answer. Two readings make a `LinkState` (`cluster/node/links/readings.py`)."""
+    """The cumulative counters of one link. Latencies are None before the first pong."""
 
     peer_id: int
     link: int
@@ -99,24 +96,21 @@ class LinkCount:
 
 @dataclass(frozen=True, slots=True)
 class Measured:
-    """All links at one moment, and the node's part in totem."""
-
     links: tuple[LinkCount, ...] = ()
     totem: TotemState | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Running:
-    """What an engine says of the configuration it runs, which need not be what lies in any file. `config_version` is 0
-    when it has no word of it; `encrypted` is None where it does not tell, or has no network to send over."""
+    """The configuration that the engine has loaded, which may differ from the file."""
 
-    config_version: int = 0
-    encrypted: bool | None = None
+    config_version: int = 0  # 0 if unknown
+    encrypted: bool | None = None  # None if unknown or not applicable
 
 
 @dataclass(frozen=True, slots=True)
 class EngineStatus:
-    """What the engine knows now, for status pages and `pvecm status`; never used to decide a write."""
+    """A snapshot for status pages and `pvecm status`. No write may depend on it."""
 
     running: bool
     node_id: int = 0
@@ -125,10 +119,10 @@ class EngineStatus:
     quorum: Quorum | None = None
     votes: dict[int, int] | None = None
     links: tuple[LinkStatus, ...] = ()
-    devices: dict[int, str] | None = None  # how each node stands to a QDevice, in corosync-quorumtool's words
-    device_votes: int = 0  # what it has configured; what counts of it here is the last of `votes`
+    devices: dict[int, str] | None = None  # each node's QDevice flags, as corosync-quorumtool prints them
+    device_votes: int = 0  # as configured; the last entry of `votes` has those that the QDevice casts
     configuration: Running = Running()
-    unanswered: str = ""  # why there is no status from an engine that is slow or busy; `running` is False then
+    unanswered: str = ""  # the reason if the engine is slow or busy; `running` is then False
 
     @property
     def stopped(self) -> bool:
@@ -140,8 +134,8 @@ class Engine(Protocol):
 
     name: str
 
-    async def start(self, on_event: Callable[[EngineEvent], None]) -> None:
-        """Connect, with the configuration on disk. Bounded at 30 s. Raises `Unavailable`."""
+    async def start(self, on_event: Listener) -> None:
+        """Connect with the configuration on disk, within 30 s. Raises `Unavailable`."""
 
     async def stop(self) -> None:
         """Leave every group and disconnect. Never raises; a second call does nothing."""
@@ -153,8 +147,7 @@ class Engine(Protocol):
         """Leave a group. Never raises."""
 
     def multicast(self, group: str, payload: bytes) -> None:
-        """Queue a message for agreed delivery, first in first out. Raises `Busy` when the queue is full,
-        `InvalidInput` when the payload is larger than MESSAGE_SIZE_MAX."""
+        """Queue a message, in FIFO order. Raises `Busy` if the queue is full, `InvalidInput` if it is too large."""
 
     async def reload(self) -> None:
         """Make every member read its corosync.conf again. Raises `Unavailable`."""
@@ -163,9 +156,27 @@ class Engine(Protocol):
         """Never raises: an engine that does not answer within 5 s is reported as `unanswered`."""
 
     async def configuration(self) -> Running:
-        """What `status` tells of the configuration, for less. Never raises."""
+        """`status().configuration`, which an engine may have a cheaper way to read. Never raises."""
+        return (await self.status()).configuration
 
     async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured | None:
-        """What was counted on these links, each a peer's node id and a link's number; one that the engine does not
-        know is left out. None while it takes no questions. Never raises: without an answer within 3 s there is
-        nothing."""
+        """The counters of the known (peer ID, link) pairs. None while busy, empty after a timeout. Never raises."""
+
+
+def emit(listener: Listener | None, event: EngineEvent) -> None:
+    """Report a listener's exception instead of raising it, which would drop the events that follow."""
+    try:
+        if listener is not None:
+            listener(event)
+    except Exception as error:
+        context = {"message": f"A listener failed on {type(event).__name__}", "exception": error}
+        asyncio.get_running_loop().call_exception_handler(context)
+
+
+def check_multicast(group: str, payload: bytes, joined: Collection[str], *, is_full: bool) -> None:
+    if group not in joined:
+        raise Unavailable(f"Nothing can be sent to group {group}: this node is not a member of it now.")
+    if len(payload) > MESSAGE_SIZE_MAX:
+        raise InvalidInput(f"A message of {len(payload)} bytes is larger than the {MESSAGE_SIZE_MAX} allowed.")
+    if is_full:
+        raise Busy("Too many messages are waiting to be sent; try again.")

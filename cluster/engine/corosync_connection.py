@@ -1,14 +1,14 @@
-"""What one incarnation of the real engine holds of corosync's libraries, and how that is let go of.
+"""Opens and closes the engine's corosync handles.
 
-Closing waits for corosync, so it has threads; it is never left out, because a group that stays joined by nobody who
-reads cannot be joined again by this process, and corosync keeps for it whatever is sent. Its use is `corosync.py`.
+Closing blocks, so it runs in a thread. It must never be skipped: this process could not rejoin a group whose handle
+stays open, and corosync would buffer the group's messages forever.
 """
 
 from __future__ import annotations
 
-import contextlib
 import threading
 from collections.abc import Callable, Iterable
+from contextlib import ExitStack, closing, suppress
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -28,7 +28,7 @@ class Handle(Protocol):
 
 @dataclass(frozen=True)
 class Connection:
-    """What one incarnation of the engine holds, groups apart."""
+    """All of the engine's handles except those of its groups."""
 
     node_id: int
     quorum: QuorumTracker
@@ -38,27 +38,21 @@ class Connection:
 
     @classmethod
     def open(cls) -> Connection:
-        """Waits for corosync. Raises CorosyncError, Unavailable."""
-        with contextlib.ExitStack() as opened:
-            cfg = Cfg()
-            opened.callback(cfg.close)
+        """Blocks. Raises CorosyncError, Unavailable."""
+        with closing(Cfg()) as cfg, ExitStack() as on_failure:
             node_id = cfg.local_node_id()
-            with contextlib.ExitStack() as on_failure:
-                quorum = QuorumTracker()
-                on_failure.callback(quorum.close)
-                votes = VotesTracker()
-                on_failure.callback(votes.close)
-                votequorum = Votequorum()
-                on_failure.callback(votequorum.close)
-                statistics = Statistics()
-                on_failure.pop_all()
+            quorum = on_failure.enter_context(closing(QuorumTracker()))
+            votes = on_failure.enter_context(closing(VotesTracker()))
+            votequorum = on_failure.enter_context(closing(Votequorum()))
+            statistics = Statistics()
+            on_failure.pop_all()
         return cls(node_id, quorum, votes, votequorum, statistics)
 
     def close(self) -> None:
         close_all([self.quorum, self.votes, self.votequorum, self.statistics])
 
     def count_votes(self) -> VoteInfo:
-        """For one call at a time. Raises CorosyncError: CS_ERR_TRY_AGAIN while corosync takes no questions."""
+        """Not thread-safe. Raises CorosyncError, with CS_ERR_TRY_AGAIN while corosync is busy."""
         self.statistics.refuse_if_busy()
         return self.votequorum.info()
 
@@ -68,13 +62,13 @@ def close_all(handles: Iterable[Handle]) -> None:
         handle.close()
 
 
-async def close_in_time(close: Callable[[], None], what: str) -> None:
-    """Goes on in its thread should it take longer."""
-    with contextlib.suppress(Unavailable):
-        await bounded(close, CLOSE_TIMEOUT_S, what, stuck_max=None)
+async def close_with_timeout(close: Callable[[], None], operation: str) -> None:
+    """After the timeout, closing continues in the background."""
+    with suppress(Unavailable):
+        await bounded(close, CLOSE_TIMEOUT_S, operation, stuck_max=None)
 
 
-def close_apart(handles: list[Handle]) -> None:
-    """Close handles in a thread that nobody waits for: closing a dead one takes seconds."""
+def close_in_background(handles: list[Handle]) -> None:
+    """Closing a dead handle takes seconds."""
     if handles:
         threading.Thread(target=close_all, args=(handles,), name="corosync: closing", daemon=True).start()

@@ -1,9 +1,6 @@
-"""One group on corosync: a CPG handle on the event loop, its queue of messages, and the views it told.
+"""One CPG group on the event loop: flow control for sending, and views for receiving.
 
-Sending: corosync accepts without end for a reader that is slow, so a group keeps its own window of messages that were
-sent and have not come back; the rest wait in a bounded queue, whose head is offered again when corosync takes no more
-just now. Receiving: `Views` turns what CPG tells into `GroupChanged` with the right ring. Who owns the groups, and
-what a dead handle means, is `corosync.py`.
+corosync buffers without limit for a slow reader, so the group limits its own messages in flight and queues the rest.
 """
 
 from __future__ import annotations
@@ -13,74 +10,73 @@ from collections import deque
 from collections.abc import Callable
 
 from cluster.corosync.cpg import Cpg, CpgEvent, Message, Ring
-from cluster.engine.base import MESSAGE_SIZE_MAX, QUEUE_MESSAGES_MAX, Delivered, EngineEvent, GroupChanged
+from cluster.engine.base import (
+    MESSAGE_SIZE_MAX,
+    QUEUE_BYTES_MAX,
+    QUEUE_MESSAGES_MAX,
+    Delivered,
+    EngineEvent,
+    GroupChanged,
+    Listener,
+)
 from cluster.errors import Busy, CorosyncError, InvalidInput
 from cluster.model import Member, RingId
 
 WINDOW_MESSAGES, WINDOW_BYTES = 256, 8 << 20  # sent and not yet delivered to ourselves
-QUEUE_BYTES_MAX = 64 << 20
-RETRY_S, RETRY_MAX_S = 0.001, 0.016  # twice as long after each try: while nodes agree on who is there all are refused
-EVENTS_PER_TURN = 64  # then the loop may look after others; the descriptor stays readable
+RETRY_S, RETRY_MAX_S = 0.001, 0.016  # exponential backoff: corosync refuses messages during a membership change
+EVENTS_PER_TURN = 64  # then other tasks get a turn; the descriptor stays readable
 
 
 class Views:
-    """Joins CPG's memberships with its rings, which come apart.
+    """Combines CPG's separate membership and ring callbacks into `GroupChanged` events.
 
-    Seen with corosync 3.1.7 and three nodes, always in this order and with no message between the two:
+    corosync 3.1.7 delivers them in this order, with no message in between:
 
-    - own join: membership, then the ring (asked for by CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF);
-    - a process joins, leaves or dies: membership alone;
-    - split, merge, death of a node: one membership with reasons NODEDOWN or NODEUP, then the ring;
-    - a node comes or goes that has no process in the group: the ring alone;
-    - a corosync stopped in order: membership (its processes leave), milliseconds later the ring.
+    - this process joins: membership, then ring (requested with CPG_MODEL_V1_DELIVER_INITIAL_TOTEM_CONF);
+    - another process joins, leaves or dies: membership only;
+    - partition, merge or node failure: membership with NODEDOWN or NODEUP, then ring;
+    - a node without a process in the group joins or leaves: ring only;
+    - corosync stops cleanly: membership, and milliseconds later ring.
 
-    So a membership caused by the ring waits for the ring, and the first membership does in any case.
+    The first membership, and any that a ring change caused, is therefore held back until its ring arrives.
     """
 
     def __init__(self, group: str) -> None:
         self._group = group
         self._members: tuple[Member, ...] | None = None
         self._ring: RingId | None = None
-        self._waiting = False
-        self._told: GroupChanged | None = None
+        self._awaits_ring = False
+        self._last_view: GroupChanged | None = None
 
-    def take(self, event: CpgEvent) -> list[EngineEvent]:
-        """What the engine tells because of this."""
+    def feed(self, event: CpgEvent) -> list[EngineEvent]:
         if isinstance(event, Message):
-            # A message is never told before the view it belongs to, even if corosync should come to order differently.
-            told = self._tell() if self._waiting else []
-            return [*told, Delivered(self._group, event.sender, event.payload)]
+            # A message must follow its view, even if another corosync version orders the callbacks differently.
+            output = self._flush_view() if self._awaits_ring else []
+            return [*output, Delivered(self._group, event.sender, event.payload)]
         if isinstance(event, Ring):
             self._ring = event.ring
-            return self._tell()
+            return self._flush_view()
         self._members = event.members
-        self._waiting = event.with_ring or self._ring is None
-        return [] if self._waiting else self._tell()
+        self._awaits_ring = event.with_ring or self._ring is None
+        return [] if self._awaits_ring else self._flush_view()
 
-    def _tell(self) -> list[EngineEvent]:
+    def _flush_view(self) -> list[EngineEvent]:
         if self._members is None or self._ring is None:
             return []
-        self._waiting = False
+        self._awaits_ring = False
         view = GroupChanged(self._group, self._ring, self._members)
-        if view == self._told:
+        if view == self._last_view:
             return []
-        self._told = view
+        self._last_view = view
         return [view]
 
 
 class Group:
-    """A joined group. `emit` hears its events; `lost` hears, once, why the handle is dead."""
-
     def __init__(
-        self,
-        name: str,
-        cpg: Cpg,
-        me: Member,
-        emit: Callable[[EngineEvent], None],
-        lost: Callable[[CorosyncError], None],
+        self, name: str, cpg: Cpg, me: Member, emit: Listener, on_lost: Callable[[CorosyncError], None]
     ) -> None:
         self.name, self.cpg = name, cpg
-        self._me, self._emit, self._lost = me, emit, lost
+        self._me, self._emit, self._on_lost = me, emit, on_lost
         self._views = Views(name)
         self._queue: deque[bytes] = deque()
         self._queue_bytes = 0
@@ -91,10 +87,10 @@ class Group:
         self._loop = asyncio.get_running_loop()
         self._fd = cpg.fd()
         self._attached = True
-        self._loop.add_reader(self._fd, self._readable)
+        self._loop.add_reader(self._fd, self._on_readable)
 
     def detach(self) -> Cpg:
-        """Stop listening and sending; from here on nothing is emitted. The handle is the caller's to close."""
+        """Stop sending and emitting. Returns the handle, which the caller must close."""
         if self._attached:
             self._attached = False
             self._loop.remove_reader(self._fd)
@@ -104,31 +100,31 @@ class Group:
         return self.cpg
 
     def multicast(self, payload: bytes) -> None:
-        """Queue, and send what may be sent. Raises Busy and InvalidInput."""
+        """Raises Busy, InvalidInput."""
         if len(payload) > MESSAGE_SIZE_MAX:
             raise InvalidInput(f"a message has at most {MESSAGE_SIZE_MAX} bytes, not {len(payload)}")
         if len(self._queue) >= QUEUE_MESSAGES_MAX or self._queue_bytes + len(payload) > QUEUE_BYTES_MAX:
             raise Busy(f"{len(self._queue)} messages for group {self.name} wait for corosync; try again")
         self._queue.append(payload)
         self._queue_bytes += len(payload)
-        self._pump()
+        self._send_queued()
 
     # --- sending ------------------------------------------------------------------------------------------------------
 
-    def _pump(self) -> None:
-        """Offer the head of the queue to corosync until the window is full or corosync takes no more."""
+    def _send_queued(self) -> None:
+        """Send from the queue until the window is full or corosync refuses a message."""
         if self._retry is not None:
             return
         while self._queue and self._window_open():
             payload = self._queue[0]
             try:
-                taken = self.cpg.multicast(payload)
+                accepted = self.cpg.multicast(payload)
             except CorosyncError as error:
-                # Told from the loop: the caller of multicast must not find the engine gone in mid-call.
+                # Deferred, so that `EngineLost` does not re-enter the caller of `multicast`.
                 self._retry = self._loop.call_soon(self._fail, error)
                 return
-            if not taken:
-                self._retry = self._loop.call_later(self._retry_s, self._try_again)
+            if not accepted:
+                self._retry = self._loop.call_later(self._retry_s, self._on_retry)
                 self._retry_s = min(2 * self._retry_s, RETRY_MAX_S)
                 return
             self._retry_s = RETRY_S
@@ -137,19 +133,19 @@ class Group:
             self._in_flight.append(len(payload))
             self._in_flight_bytes += len(payload)
 
-    def _try_again(self) -> None:
+    def _on_retry(self) -> None:
         self._retry = None
-        self._pump()
+        self._send_queued()
 
     def _window_open(self) -> bool:
         if not self._in_flight:
             return True
-        wanted = self._in_flight_bytes + len(self._queue[0])
-        return len(self._in_flight) < WINDOW_MESSAGES and wanted <= WINDOW_BYTES
+        size = self._in_flight_bytes + len(self._queue[0])
+        return len(self._in_flight) < WINDOW_MESSAGES and size <= WINDOW_BYTES
 
     # --- receiving ----------------------------------------------------------------------------------------------------
 
-    def _readable(self) -> None:
+    def _on_readable(self) -> None:
         try:
             events = self.cpg.dispatch(EVENTS_PER_TURN)
         except CorosyncError as error:
@@ -158,13 +154,13 @@ class Group:
         for event in events:
             if isinstance(event, Message) and event.sender == self._me:
                 self._in_flight_bytes -= self._in_flight.popleft()
-            for told in self._views.take(event):
+            for output in self._views.feed(event):
                 if not self._attached:
                     return
-                self._emit(told)
+                self._emit(output)
         if self._attached and self._queue:
-            self._pump()
+            self._send_queued()
 
     def _fail(self, error: CorosyncError) -> None:
         if self._attached:
-            self._lost(error)
+            self._on_lost(error)

@@ -1,8 +1,4 @@
-"""What corosync counts on its links, out of its map of statistics: `stats.knet.`, `stats.srp.`, `stats.pg.`.
-
-Plain blocking calls, to be run through `cluster/corosync/bounded.py`. Only the keys that are shown are asked for:
-the whole map of thirty-two nodes has more than a thousand. What two readings mean is `cluster/node/links/readings.py`.
-"""
+"""Reads link and totem statistics from corosync. The calls block; run them through `bounded`."""
 
 from __future__ import annotations
 
@@ -16,11 +12,10 @@ from cluster.errors import CorosyncError
 from cluster.model import TotemState
 
 
-class LinkCounter:
-    """Two connections that are kept, for making them costs corosync more than what is asked. For one call at a time."""
+class LinkReader:
+    """Keeps its connections open, because connecting costs corosync more than the requests. Not thread-safe."""
 
     def __init__(self) -> None:
-        """Connect. Raises CorosyncError."""
         self._cfg = Cfg()
         try:
             self._statistics = Statistics()
@@ -29,27 +24,24 @@ class LinkCounter:
             raise
 
     def close(self) -> None:
-        """Never raises."""
         self._statistics.close()
         self._cfg.close()
 
     def read(self, wanted: Collection[tuple[int, int]]) -> Measured:
-        """Raises CorosyncError when corosync does not answer, or takes no questions just now (CS_ERR_TRY_AGAIN): each
-        question to `cfg` comes right after one that would have been refused, for those are not."""
+        """Raises CorosyncError. A busy corosync refuses only `statistics` requests, so one precedes those to `cfg`."""
         statistics, number = self._statistics, self._statistics.number
         totem = TotemState(
             number("stats.srp.mcast_retx"), number("stats.srp.mtt_rx_token"), number("stats.pg.msg_queue_avail")
         )
-        found: list[LinkCount] = []
+        links: list[LinkCount] = []
         for peer, pairs in groupby(sorted(wanted), key=lambda pair: pair[0]):
-            known = {link.number: link for link in links_towards(self._cfg, peer)}
-            found += [_read_link(statistics, peer, known[link]) for _, link in pairs if link in known]
-        return Measured(tuple(found), totem)
+            known = {link.number: link for link in links_to(self._cfg, peer)}
+            links += [_read_link(statistics, peer, known[link]) for _, link in pairs if link in known]
+        return Measured(tuple(links), totem)
 
 
-def links_towards(cfg: Cfg, peer_id: int) -> tuple[KnetLink, ...]:
-    """The links towards a peer that corosync has now; none towards a node of which it has not read yet, for which it
-    has no word of its own. Raises CorosyncError when it does not answer."""
+def links_to(cfg: Cfg, peer_id: int) -> tuple[KnetLink, ...]:
+    """Empty for a node that is not in corosync's loaded configuration yet. Raises CorosyncError."""
     try:
         return cfg.node_status(peer_id).links
     except CorosyncError as error:
@@ -61,21 +53,21 @@ def links_towards(cfg: Cfg, peer_id: int) -> tuple[KnetLink, ...]:
 def _read_link(statistics: Statistics, peer_id: int, link: KnetLink) -> LinkCount:
     prefix = f"stats.knet.node{peer_id}.link{link.number}"
 
-    def figure(name: str) -> int:
+    def counter(name: str) -> int:
         return statistics.number(f"{prefix}.{name}") or 0
 
-    samples = figure("latency_samples")
+    samples = counter("latency_samples")
     return LinkCount(
         peer_id,
         link.number,
         link.connected,
-        figure("latency_ave") if samples else None,
-        figure("latency_max") if samples else None,
+        counter("latency_ave") if samples else None,
+        counter("latency_max") if samples else None,
         samples,
-        figure("tx_ping_packets"),
-        figure("rx_pong_packets"),
-        figure("tx_total_retries"),
-        figure("down_count"),
+        counter("tx_ping_packets"),
+        counter("rx_pong_packets"),
+        counter("tx_total_retries"),
+        counter("down_count"),
         link.mtu,
         link.destination,
     )

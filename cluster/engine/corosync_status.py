@@ -1,8 +1,6 @@
-"""What corosync knows now, asked of its libraries from scratch: for status pages, never to decide anything.
+"""Reads corosync's status over new connections, so that it works without a started engine. The calls block.
 
-Plain blocking functions, to be run through `cluster/corosync/bounded.py`; they need no engine, so a corosync that
-somebody else started is reported too. Every key is a question of its own, and a link has about fifty of them in the map
-of statistics: so only what is shown is asked for, or thirty-two nodes would be busy with nothing else.
+Every key costs one request, and a link has about fifty, so only the displayed keys are read.
 """
 
 from __future__ import annotations
@@ -19,26 +17,26 @@ from cluster.corosync.conf import encrypts
 from cluster.corosync.quorum import QuorumNotice, QuorumTracker
 from cluster.corosync.votequorum import CASTS_VOTE, QDEVICE, Votequorum
 from cluster.engine.base import EngineStatus, LinkStatus, Running
-from cluster.engine.corosync_links import links_towards
+from cluster.engine.corosync_links import links_to
 
 FIRST_NOTICE_MS = 3000
 _NODE_ID_KEY = re.compile(r"nodelist\.node\.\d+\.nodeid")  # cmap_keys(7)
 
 
 def read_status() -> EngineStatus:
-    """Raises Unavailable when corosync does not answer, or has no answer yet."""
+    """Raises Unavailable if corosync is stopped or busy."""
     with closing(Cmap()) as cmap:
-        configuration = _running(cmap)
+        configuration = _loaded_config(cmap)
         nodes = [cmap.number(key) or 0 for key in cmap.keys("nodelist.node.") if _NODE_ID_KEY.fullmatch(key)]
     with closing(Cfg()) as cfg, closing(Cmap(Map.STATISTICS)) as statistics:
         node_id = cfg.local_node_id()
         links = read_links(cfg, statistics, sorted({*nodes} - {node_id}))
-    notice = _present_quorum()
+    notice = _current_quorum()
     with closing(Votequorum()) as votequorum:
         info = votequorum.info()
-        known = votequorum.infos(notice.nodes)
-        votes = {node_id: one.votes for node_id, one in known.items()}
-        devices = {node_id: one.device for node_id, one in known.items()} if info.qdevice_name else None
+        infos = votequorum.infos(notice.nodes)
+        votes = {node_id: each.votes for node_id, each in infos.items()}
+        devices = {node_id: each.device for node_id, each in infos.items()} if info.qdevice_name else None
         if info.qdevice_name:
             votes[QDEVICE] = info.qdevice_votes if info.flags & CASTS_VOTE else 0
     return EngineStatus(
@@ -55,13 +53,12 @@ def read_status() -> EngineStatus:
     )
 
 
-def read_running() -> Running:
-    """Raises Unavailable when corosync does not answer."""
+def read_loaded_config() -> Running:
     with closing(Cmap()) as cmap:
-        return _running(cmap)
+        return _loaded_config(cmap)
 
 
-def _running(cmap: Cmap) -> Running:
+def _loaded_config(cmap: Cmap) -> Running:
     def totem(key: str, default: str) -> str:
         value = cmap.get(f"totem.{key}")
         return default if value is None else str(value)
@@ -70,7 +67,7 @@ def _running(cmap: Cmap) -> Running:
 
 
 def read_links(cfg: Cfg, statistics: Cmap, peers: Iterable[int]) -> tuple[LinkStatus, ...]:
-    """The links towards these nodes, in their order; latencies in microseconds, None while nothing was measured."""
+    """A link's latency is None until it has been measured."""
     return tuple(
         LinkStatus(
             peer,
@@ -79,15 +76,15 @@ def read_links(cfg: Cfg, statistics: Cmap, peers: Iterable[int]) -> tuple[LinkSt
             statistics.number(f"stats.knet.node{peer}.link{link.number}.latency_ave") or None,
         )
         for peer in peers
-        for link in links_towards(cfg, peer)
+        for link in links_to(cfg, peer)
     )
 
 
-def _present_quorum() -> QuorumNotice:
+def _current_quorum() -> QuorumNotice:
     with closing(QuorumTracker()) as tracker:
         poll = select.poll()
         poll.register(tracker.fd(), select.POLLIN)
-        # The nodes of the ring come first, the quorum notice after them.
+        # Skip the node list notification, which precedes the quorum notification.
         while poll.poll(FIRST_NOTICE_MS):
             for notice in tracker.dispatch(8):
                 if isinstance(notice, QuorumNotice):

@@ -1,9 +1,6 @@
-"""The embedded engine: several nodes on one machine that hear each other over the wire (`wire.py`), without corosync.
+"""An engine for several nodes on one machine, connected by a relay process (`wire.py`) instead of corosync.
 
-Reads the same corosync.conf and authkey as corosync would: who the nodes are and what they vote comes from the first,
-who may hear whom also from the second, since a node with another key or cluster name is simply in another cluster.
-Quorum is counted here, by `cluster/health/what_if/quorum.py`. The highest ring sequence seen is kept beside
-corosync.conf.
+It reads the same corosync.conf and authkey as corosync, and computes quorum itself.
 """
 
 from __future__ import annotations
@@ -12,40 +9,42 @@ import asyncio
 import contextlib
 import os
 from collections import deque
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 from dataclasses import replace
 from pathlib import Path
 
 from cluster.deadline import time_limit
 from cluster.engine import wire_frames as frames
 from cluster.engine.base import (
-    MESSAGE_SIZE_MAX,
+    QUEUE_BYTES_MAX,
     QUEUE_MESSAGES_MAX,
     Delivered,
-    EngineEvent,
+    Engine,
     EngineLost,
     EngineStatus,
     GroupChanged,
     LinkStatus,
+    Listener,
     Measured,
     QuorumChanged,
     Running,
+    check_multicast,
+    emit,
 )
 from cluster.engine.loopback_files import Configuration, RingFile, read_configuration
 from cluster.engine.loopback_links import LinkMeter
-from cluster.engine.wire_line import WireLine, open_line
-from cluster.errors import Busy, InvalidInput, QuireError, Unavailable
+from cluster.engine.wire_client import WireClient, connect
+from cluster.errors import QuireError, Unavailable
 from cluster.health.what_if import quorum as votequorum
 from cluster.model import Member, RingId
 
-QUEUE_BYTES_MAX = 64 << 20
 START_TIMEOUT_S = 10.0
 RELOAD_TIMEOUT_S = 5.0
-NEWER_TRIES, NEWER_RETRY_S = 200, 0.05  # how long a node waits for the configuration another one has already
+RELOAD_TRIES, RELOAD_RETRY_S = 200, 0.05  # for a corosync.conf that another node already has
 
 
-class LoopbackEngine:
-    """`cluster/engine/base.py`'s Engine. `node` is this node's name, or its id, in the nodelist of corosync.conf."""
+class LoopbackEngine(Engine):
+    """`node` is this node's name or ID in corosync.conf."""
 
     name = "loopback"
 
@@ -53,8 +52,8 @@ class LoopbackEngine:
         self._conf_path, self._authkey_path, self._node = conf_path, authkey_path, node
         self._wire_path = wire_path.absolute()
         self._ring_file = RingFile(conf_path.parent / "ringid")
-        self._on_event: Callable[[EngineEvent], None] | None = None
-        self._line: WireLine | None = None
+        self._on_event: Listener | None = None
+        self._client: WireClient | None = None
         self._configuration: Configuration | None = None
         self._ring: frames.Ring | None = None
         self._groups: set[str] = set()
@@ -62,59 +61,53 @@ class LoopbackEngine:
         self._expected: int | None = None
         self._meter = LinkMeter()
         self._reloads: deque[asyncio.Future[None]] = deque()
-        self._newer: asyncio.Task[None] | None = None
+        self._reload_task: asyncio.Task[None] | None = None
 
-    # --- life ---------------------------------------------------------------------------------------------------------
-
-    async def start(self, on_event: Callable[[EngineEvent], None]) -> None:
+    async def start(self, on_event: Listener) -> None:
         await self.stop()
-        configuration = read_configuration(self._conf_path, self._authkey_path, self._node)
+        configuration = self._read()
         sequence = self._ring_file.read()
         nodes = sorted(configuration.votes)
         hello = frames.Hello(configuration.key, configuration.node_id, os.getpid(), sequence, nodes)
-        line, ring = await open_line(self._wire_path, hello, START_TIMEOUT_S)
-        self._configuration, self._on_event, self._line = configuration, on_event, line
+        client, ring = await connect(self._wire_path, hello, START_TIMEOUT_S)
+        self._configuration, self._on_event, self._client = configuration, on_event, client
         self._meter = LinkMeter()
         self._waiting_for_all = True
-        self._ring_changed(ring)
-        line.listen(self._heard, self._lost)
+        self._on_ring(ring)
+        client.listen(self._on_frame, self._on_lost)
 
     async def stop(self) -> None:
-        line, newer = self._forget()
-        if newer is not None:
-            newer.cancel()
-            await asyncio.gather(newer, return_exceptions=True)
-        if line is not None:
-            await line.close()
+        client, reload_task = self._detach()
+        if reload_task is not None:
+            reload_task.cancel()
+            await asyncio.gather(reload_task, return_exceptions=True)
+        if client is not None:
+            await client.close()
 
     async def join(self, group: str) -> None:
-        line = self._connected()
+        client = self._connected()
         if group not in self._groups:
             self._groups.add(group)
-            line.put(frames.encode(frames.Join(group)))
+            client.send(frames.Join(group))
 
     async def leave(self, group: str) -> None:
-        if self._line is not None and group in self._groups:
+        if self._client is not None and group in self._groups:
             self._groups.discard(group)
-            self._line.put(frames.encode(frames.Leave(group)))
+            self._client.send(frames.Leave(group))
 
     def multicast(self, group: str, payload: bytes) -> None:
-        line = self._connected()
-        if group not in self._groups:
-            raise Unavailable(f"Nothing can be sent to group {group}: this node is not a member of it now.")
-        if len(payload) > MESSAGE_SIZE_MAX:
-            raise InvalidInput(f"A message of {len(payload)} bytes is larger than the {MESSAGE_SIZE_MAX} allowed.")
-        if line.queued >= QUEUE_MESSAGES_MAX or line.queued_bytes >= QUEUE_BYTES_MAX:
-            raise Busy("Too many messages are waiting to be sent; try again.")
-        self._meter.left()
-        line.put(frames.encode(frames.Send(group, payload)))
+        client = self._connected()
+        is_full = client.queued >= QUEUE_MESSAGES_MAX or client.queued_bytes >= QUEUE_BYTES_MAX
+        check_multicast(group, payload, self._groups, is_full=is_full)
+        self._meter.on_sent()
+        client.send(frames.Send(group, payload))
 
     async def reload(self) -> None:
-        line = self._connected()
+        client = self._connected()
         version = self._read().version
         done: asyncio.Future[None] = asyncio.get_running_loop().create_future()
         self._reloads.append(done)
-        line.put(frames.encode(frames.Reload(version)))
+        client.send(frames.Reload(version))
         try:
             async with time_limit(RELOAD_TIMEOUT_S):
                 await done
@@ -123,7 +116,7 @@ class LoopbackEngine:
 
     async def status(self) -> EngineStatus:
         configuration, ring = self._configuration, self._ring
-        if self._line is None or configuration is None or ring is None:
+        if self._client is None or configuration is None or ring is None:
             return EngineStatus(running=False)
         changed = self._quorum(ring, configuration)
         return EngineStatus(
@@ -142,129 +135,106 @@ class LoopbackEngine:
             ),
         )
 
-    async def configuration(self) -> Running:
-        return (await self.status()).configuration
-
     async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
         configuration = self._configuration
-        if self._line is None or configuration is None:
+        if self._client is None or configuration is None:
             return Measured()
         links = configuration.links
-        return self._meter.measured(
+        return self._meter.stats(
             {pair: links[pair[0]][pair[1]] for pair in wanted if pair[1] in links.get(pair[0], {})}
         )
 
     def expect(self, votes: int | None) -> None:
-        """Count on so many votes until the configuration changes, on this node; None: on those configured."""
+        """Override this node's expected votes until the configuration changes. None restores the configured ones."""
         self._expected = votes
-        self._tell_quorum()
+        self._report_quorum()
 
-    def _connected(self) -> WireLine:
-        if self._line is None:
+    def _connected(self) -> WireClient:
+        if self._client is None:
             raise Unavailable("The engine is not connected to the wire.")
-        return self._line
+        return self._client
 
-    def _forget(self) -> tuple[WireLine | None, asyncio.Task[None] | None]:
-        """Become a stopped engine at once; what is returned is still to be ended."""
-        line, newer = self._line, self._newer
-        self._on_event = self._line = self._newer = self._ring = None
+    def _detach(self) -> tuple[WireClient | None, asyncio.Task[None] | None]:
+        """Stop emitting immediately. Returns the connection and the task, which the caller must end."""
+        client, reload_task = self._client, self._reload_task
+        self._on_event = self._client = self._reload_task = self._ring = None
         self._groups = set()
         while self._reloads:
-            _settle(self._reloads.popleft(), Unavailable("The engine stopped before the reload was passed on."))
-        return line, newer
+            if not (reload := self._reloads.popleft()).done():
+                reload.set_exception(Unavailable("The engine stopped before the reload was passed on."))
+        return client, reload_task
 
-    # --- what the wire says -------------------------------------------------------------------------------------------
+    # --- incoming frames ----------------------------------------------------------------------------------------------
 
-    def _heard(self, message: frames.FromWire) -> None:
+    def _on_frame(self, message: frames.FromWire) -> None:
         match message:
             case frames.Message(group, node_id, pid, payload):
                 if self._configuration is not None and (node_id, pid) == (self._configuration.node_id, os.getpid()):
-                    self._meter.came_back()
-                self._tell(Delivered(group, Member(node_id, pid), payload))
+                    self._meter.on_delivered()
+                emit(self._on_event, Delivered(group, Member(node_id, pid), payload))
             case frames.View(group, sequence, representative, members):
                 listed = tuple(Member(node_id, pid) for node_id, pid in members)
-                self._tell(GroupChanged(group, RingId(sequence, representative), listed))
+                emit(self._on_event, GroupChanged(group, RingId(sequence, representative), listed))
             case frames.Ring():
-                self._ring_changed(message)
+                self._on_ring(message)
             case frames.Reloaded(version):
-                self._reloaded(version)
+                self._on_reload(version)
 
-    def _lost(self, reason: str) -> None:
+    def _on_lost(self, reason: str) -> None:
         on_event = self._on_event
-        _, newer = self._forget()
-        if newer is not None:
-            newer.cancel()
+        _, reload_task = self._detach()
+        if reload_task is not None:
+            reload_task.cancel()
         if on_event is not None:
             on_event(EngineLost(reason))
 
-    def _ring_changed(self, ring: frames.Ring) -> None:
-        self._ring_file.keep(ring.sequence)
-        self._meter.ring(ring.nodes)
+    def _on_ring(self, ring: frames.Ring) -> None:
+        self._ring_file.save(ring.sequence)
+        self._meter.on_ring(ring.nodes)
         self._ring = ring
-        self._tell_quorum()
+        self._report_quorum()
 
-    def _tell_quorum(self) -> None:
+    def _report_quorum(self) -> None:
         if self._ring is not None and self._configuration is not None:
-            self._tell(self._quorum(self._ring, self._configuration))
+            emit(self._on_event, self._quorum(self._ring, self._configuration))
 
     def _quorum(self, ring: frames.Ring, configuration: Configuration) -> QuorumChanged:
         votes, options = configuration.votes, configuration.options
         if self._expected is not None:
             options = replace(options, expected_votes=self._expected)
         self._waiting_for_all = votequorum.still_waiting(votes, ring.nodes, options, self._waiting_for_all)
-        decided = votequorum.decide(votes, ring.nodes, options, self._waiting_for_all)
-        return QuorumChanged(RingId(ring.sequence, ring.representative), tuple(ring.nodes), decided)
-
-    def _tell(self, event: EngineEvent) -> None:
-        """A listener that fails is reported and hears the next event all the same: it may not be skipped."""
-        if self._on_event is None:
-            return
-        try:
-            self._on_event(event)
-        except Exception as error:
-            context = {"message": f"A listener failed on {type(event).__name__}", "exception": error}
-            asyncio.get_running_loop().call_exception_handler(context)
+        quorum = votequorum.decide(votes, ring.nodes, options, self._waiting_for_all)
+        return QuorumChanged(RingId(ring.sequence, ring.representative), tuple(ring.nodes), quorum)
 
     # --- configuration ------------------------------------------------------------------------------------------------
 
     def _read(self) -> Configuration:
         return read_configuration(self._conf_path, self._authkey_path, self._node)
 
-    def _reloaded(self, version: int) -> None:
-        """Somebody asked every member to reload, having seen this version."""
-        if not self._take_configuration(version) and (self._newer is None or self._newer.done()):
-            self._newer = asyncio.get_running_loop().create_task(self._wait_for(version))
-        if self._reloads:
-            _settle(self._reloads.popleft())
+    def _on_reload(self, version: int) -> None:
+        if not self._load(version) and (self._reload_task is None or self._reload_task.done()):
+            self._reload_task = asyncio.get_running_loop().create_task(self._retry_load(version))
+        if self._reloads and not (reload := self._reloads.popleft()).done():  # its caller may have timed out
+            reload.set_result(None)
 
-    def _take_configuration(self, version: int) -> bool:
-        """Use what is on disk now; False when that is older than the version others have, or cannot be read."""
+    def _load(self, version: int) -> bool:
+        """Load the configuration on disk. Returns False if it is unreadable or older than `version`."""
         configuration = None
         with contextlib.suppress(QuireError):
             configuration = self._read()
-        if configuration is None or self._line is None:
+        if configuration is None or self._client is None:
             return False
         if configuration != self._configuration:
             if self._configuration is not None and configuration.key != self._configuration.key:
-                self._line.put(frames.encode(frames.Rekeyed(configuration.key)))
+                self._client.send(frames.Rekeyed(configuration.key))
             self._configuration, self._expected = configuration, None
-            self._line.put(frames.encode(frames.Configured(sorted(configuration.votes))))
-            self._tell_quorum()
+            self._client.send(frames.Configured(sorted(configuration.votes)))
+            self._report_quorum()
         return configuration.version >= version
 
-    async def _wait_for(self, version: int) -> None:
-        """The copy on this node's disk may come a moment after the news of it."""
-        for _ in range(NEWER_TRIES):
-            await asyncio.sleep(NEWER_RETRY_S)
-            if self._take_configuration(version):
+    async def _retry_load(self, version: int) -> None:
+        """The reload request can arrive before this node has written the file."""
+        for _ in range(RELOAD_TRIES):
+            await asyncio.sleep(RELOAD_RETRY_S)
+            if self._load(version):
                 return
-
-
-def _settle(reload: asyncio.Future[None], error: Unavailable | None = None) -> None:
-    """Whoever asked may have given up waiting."""
-    if reload.done():
-        return
-    if error is None:
-        reload.set_result(None)
-    else:
-        reload.set_exception(error)

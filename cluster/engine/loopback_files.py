@@ -1,4 +1,4 @@
-"""What a loopback engine has on disk: corosync.conf and authkey, read as corosync reads them, and the ring file."""
+"""The loopback engine's files: corosync.conf, authkey and the last ring sequence."""
 
 from __future__ import annotations
 
@@ -19,18 +19,16 @@ AUTHKEY_BYTES_MAX = 4096  # corosync's own keys have 256
 
 @dataclass(frozen=True, slots=True)
 class Configuration:
-    """What of corosync.conf the engine needs. `key` says which cluster this is, without giving the authkey away."""
-
     node_id: int
     version: int
     votes: Mapping[int, int]
     links: Mapping[int, Mapping[int, str]]
     options: Options
-    key: bytes = field(repr=False)
+    key: bytes = field(repr=False)  # identifies the cluster without revealing the authkey
 
 
 def read_configuration(conf_path: Path, authkey_path: Path, node: str | int) -> Configuration:
-    """Raises `Unavailable` when the files are missing or unusable, or do not know this node."""
+    """Raises `Unavailable` if a file is missing or invalid, or does not list this node."""
     try:
         authkey = _read(authkey_path, AUTHKEY_BYTES_MAX)
         document = conf.parse(_read(conf_path, conf.DOCUMENT_SIZE_MAX))
@@ -39,37 +37,37 @@ def read_configuration(conf_path: Path, authkey_path: Path, node: str | int) -> 
         raise Unavailable(f"The cluster's configuration cannot be used: {error.message}") from None
     if not authkey:
         raise Unavailable(f"The key of the cluster, {authkey_path}, is empty.")
-    node_id = next((found.node_id for found in nodes if node in (found.name, found.node_id)), None)
+    node_id = next((each.node_id for each in nodes if node in (each.name, each.node_id)), None)
     if node_id is None:
         raise Unavailable(f"corosync.conf does not know this node ({node}).")
     return Configuration(
         node_id,
         document.config_version,
-        {found.node_id: found.votes for found in nodes},
-        {found.node_id: {link.number: link.address for link in found.links} for found in nodes},
+        {each.node_id: each.votes for each in nodes},
+        {each.node_id: {link.number: link.address for link in each.links} for each in nodes},
         quorum_options(document),
         hmac.digest(authkey, document.cluster_name.encode(), "sha256"),
     )
 
 
 class RingFile:
-    """The highest ring sequence this node has seen, so that no later ring of its has a lower one."""
+    """Persists the highest ring sequence, so that it keeps increasing across restarts."""
 
     def __init__(self, path: Path) -> None:
         self._path = path
-        self._kept = 0
+        self._highest = 0
 
     def read(self) -> int:
-        """0 when there is none, or nothing readable."""
+        """0 if the file is missing or corrupt."""
         with contextlib.suppress(OSError, ValueError):
-            self._kept = max(self._kept, int(self._path.read_bytes()[:20]))
-        return self._kept
+            self._highest = max(self._highest, int(self._path.read_bytes()[:20]))
+        return self._highest
 
-    def keep(self, sequence: int) -> None:
-        """Best effort, as corosync's is: who must not be fooled by an older number keeps one of its own."""
-        if sequence <= self._kept:
+    def save(self, sequence: int) -> None:
+        """Best effort, as in corosync: safety must not depend on it."""
+        if sequence <= self._highest:
             return
-        self._kept = sequence
+        self._highest = sequence
         new = self._path.with_name(self._path.name + ".new")
         with contextlib.suppress(OSError):
             new.write_text(f"{sequence}\n")

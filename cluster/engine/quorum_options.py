@@ -1,7 +1,4 @@
-"""What the quorum section of a corosync.conf says, as the options that `cluster/health/what_if/quorum.py` reckons with.
-
-Reads as corosync reads: what is not a number is as if it were not there.
-"""
+"""Parses the quorum section of corosync.conf. Like corosync, it ignores a number that is invalid."""
 
 from __future__ import annotations
 
@@ -30,7 +27,7 @@ def quorum_options(document: Document) -> Options:
 
 
 def witness_of(document: Document) -> Witness | None:
-    """The QDevice that is configured, and how it chooses."""
+    """The configured QDevice, if any."""
     section = document.root.only("quorum") or Section()
     device = section.only("device")
     if device is None or not quorum_options(document).has_qdevice:
@@ -40,17 +37,17 @@ def witness_of(document: Document) -> Witness | None:
 
 
 def _device_votes(section: Section, nodes: int) -> int:
-    """Without a number it has one vote less than there are nodes."""
+    """Defaults to one vote less than the number of nodes."""
     device = section.only("device")
     if device is None or not device.get("model"):
         return 0
-    given = _number(device.get("votes"))
-    return nodes - 1 if given is None else given
+    votes = _number(device.get("votes"))
+    return nodes - 1 if votes is None else votes
 
 
 def _tie_breaker(section: Section) -> str:
-    which = section.get("auto_tie_breaker_node", "lowest").strip()
-    return which if which == "highest" or NODE_IDS.fullmatch(which) else "lowest"
+    value = section.get("auto_tie_breaker_node", "lowest").strip()
+    return value if value == "highest" or NODE_IDS.fullmatch(value) else "lowest"
 
 
 def _number(text: str) -> int | None:

@@ -1,14 +1,10 @@
-"""The asyncio face of a node in a simulated cluster: the same interface as the real engines, in simulated time.
-
-Nothing here moves the clock: whoever made the `SimulatedNetwork` does, with `run_for`, `run_until` or `step`, and
-events come from within those calls. A simulation that needs no asyncio talks to `network.node(id)` directly.
-"""
+"""The `Engine` of one node in a `SimulatedNetwork`. Events arrive only while the network's owner advances its clock."""
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Collection
 
-from cluster.engine.base import EngineEvent, EngineStatus, LinkCount, LinkStatus, Measured, Running
+from cluster.engine.base import Engine, EngineStatus, LinkCount, LinkStatus, Listener, Measured
 from cluster.engine.simulated_network import SimulatedNetwork, Timing
 from cluster.engine.simulated_node import SimulatedNode
 from cluster.errors import Unavailable
@@ -17,16 +13,14 @@ from cluster.health.what_if import quorum
 __all__ = ["SimulatedEngine", "SimulatedNetwork", "SimulatedNode", "Timing"]
 
 
-class SimulatedEngine:
-    """`cluster/engine/base.py`'s Engine for one node of a simulated network."""
-
+class SimulatedEngine(Engine):
     name = "simulated"
 
     def __init__(self, network: SimulatedNetwork, node_id: int) -> None:
         self._network = network
         self._node = network.node(node_id)
 
-    async def start(self, on_event: Callable[[EngineEvent], None]) -> None:
+    async def start(self, on_event: Listener) -> None:
         self._node.start(on_event)
 
     async def stop(self) -> None:
@@ -61,15 +55,12 @@ class SimulatedEngine:
             links=tuple(LinkStatus(peer, 0, peer in nodes) for peer in sorted(node.votes) if peer != node.node_id),
         )
 
-    async def configuration(self) -> Running:
-        return (await self.status()).configuration
-
     async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
-        """There is one link, of a network without loss; its latency is what this node was delayed by."""
+        """Reports one lossless link, whose latency is the node's injected delay."""
         node, ring = self._node, self._node.ring
         if not node.running or ring is None:
             return Measured()
         present = {member.node_id for member in ring.members}
-        took_us = max(1, round(node.delay_ms * 1000))
+        delay_us = max(1, round(node.delay_ms * 1000))
         known = [peer_id for peer_id, link in wanted if link == 0 and peer_id in node.votes]
-        return Measured(tuple(LinkCount(one, 0, one in present, took_us, took_us, 1, mtu=1500) for one in known))
+        return Measured(tuple(LinkCount(each, 0, each in present, delay_us, delay_us, 1, mtu=1500) for each in known))

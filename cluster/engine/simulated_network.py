@@ -1,12 +1,7 @@
-"""A whole cluster in one process and in its own time, from one seed: rings form, break and merge as corosync's do.
+"""A deterministic discrete-event simulation of corosync's rings, with extended virtual synchrony.
 
-Keeps extended virtual synchrony: nodes that leave a ring together have delivered the same of it, a sender always
-delivers its own, and what a hole in the order keeps from one side only that side misses. Chosen by the seed: how long
-messages and detection take, what is lost and sent again, who has the token when a ring breaks, and whether quorum is
-told before or after the group. Same seed, same calls: same world, event for event.
-
-A simulation drives it with `at` and `run_*`, and plays each node's process through `node()`. See `simulated.py` for
-the asyncio face of the same.
+The seed decides latencies, packet loss, failure detection times, who holds the token when a ring breaks, and whether
+quorum is reported before or after the view.
 """
 
 from __future__ import annotations
@@ -17,33 +12,33 @@ from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.engine.simulated_node import Ring, RingStarted, SimulatedNode, groups_of, hear, recover, whole
+from cluster.engine.simulated_node import Ring, RingStarted, SimulatedNode, are_connected, groups_of, is_intact, recover
 from cluster.health.what_if.quorum import Options
 from cluster.model import RingId
 
-LOG_KEPT_MAX = 4096
+LOG_LENGTH_MAX = 4096
 SEQUENCE_STEP = 4
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """Ranges and means of simulated time, all in milliseconds; the defaults are a LAN with a token timeout of 1 s."""
+    """The defaults model a LAN with a token timeout of 1 s."""
 
     token_round_ms: tuple[float, float] = (0.05, 0.6)  # until a node may send
     latency_min_ms: float = 0.2
-    latency_mean_ms: float = 0.6  # beyond the least
-    loss_rate: float = 0.02  # of arrivals; sent again
+    latency_mean_ms: float = 0.6  # in addition to the minimum
+    loss_rate: float = 0.02  # lost messages are retransmitted
     resend_max_ms: float = 300.0
     break_ms: tuple[float, float] = (1000.0, 3000.0)  # token timeout and consensus
     merge_ms: tuple[float, float] = (100.0, 600.0)
-    stall_max_ms: float = 2.0  # how long the token may still go round among those who hear each other
-    skew_max_ms: float = 10.0  # between two nodes' news of the same ring
+    stall_max_ms: float = 2.0  # how long the token keeps circulating after a partition
+    skew_max_ms: float = 10.0  # between two nodes installing the same ring
     quorum_skew_max_ms: float = 20.0
     window: int = 32  # messages a node sends per token
 
 
 class SimulatedNetwork:
-    """`votes` is the nodelist: node id → votes. Change it and have a node reload to change the configuration."""
+    """`votes` is the nodelist, by node ID. A change takes effect with `reload`."""
 
     def __init__(
         self, seed: int, votes: Mapping[int, int], timing: Timing | None = None, options: Options | None = None
@@ -54,15 +49,15 @@ class SimulatedNetwork:
         self.options = options or Options()
         self.now_ms = 0.0
         self.events = 0  # performed so far
-        self._agenda: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
-        self._planned = 0
-        self._topology = 0  # counts changes, so that only the newest one's reform takes place
+        self._schedule: list[tuple[float, int, Callable[..., None], tuple[Any, ...]]] = []
+        self._scheduled = 0
+        self._topology = 0  # a version that cancels the ring formation of earlier topologies
         self._nodes: dict[int, SimulatedNode] = {}
         for node_id in sorted(votes):
             self.node(node_id)
 
     def node(self, node_id: int) -> SimulatedNode:
-        """The node of this id, made when it is new."""
+        """Creates the node on first use."""
         if node_id not in self._nodes:
             self._nodes[node_id] = SimulatedNode(self, node_id)
             self._nodes = dict(sorted(self._nodes.items()))
@@ -77,40 +72,39 @@ class SimulatedNetwork:
     # --- time ---------------------------------------------------------------------------------------------------------
 
     def at(self, delay_ms: float, action: Callable[..., None], *arguments: Any) -> None:
-        """Do this after so long; of what is due at the same moment, first planned is first done."""
-        self._planned += 1
-        heapq.heappush(self._agenda, (self.now_ms + delay_ms, self._planned, action, arguments))
+        """Schedule a call. Calls that are due at the same time run in FIFO order."""
+        self._scheduled += 1
+        heapq.heappush(self._schedule, (self.now_ms + delay_ms, self._scheduled, action, arguments))
 
     def step(self) -> bool:
-        """Do the next thing on the agenda; False when there is nothing."""
-        if not self._agenda:
+        """Run the next scheduled call. Returns False if there is none."""
+        if not self._schedule:
             return False
-        self.now_ms, _, action, arguments = heapq.heappop(self._agenda)
+        self.now_ms, _, action, arguments = heapq.heappop(self._schedule)
         self.events += 1
         action(*arguments)
         return True
 
     def run_for(self, duration_ms: float) -> None:
-        """Let this much time pass."""
         end_ms = self.now_ms + duration_ms
-        while self._agenda and self._agenda[0][0] <= end_ms:
+        while self._schedule and self._schedule[0][0] <= end_ms:
             self.step()
         self.now_ms = end_ms
 
     def run_until(self, predicate: Callable[[], bool], limit_ms: float = 60_000.0) -> bool:
-        """Let time pass until it holds, looking after each step; False when it does not within the limit."""
+        """Returns False if the predicate does not hold within the limit."""
         end_ms = self.now_ms + limit_ms
         while not predicate():
-            if not self._agenda or self._agenda[0][0] > end_ms:
+            if not self._schedule or self._schedule[0][0] > end_ms:
                 self.now_ms = end_ms
                 return predicate()
             self.step()
         return True
 
-    # --- faults and cures ---------------------------------------------------------------------------------------------
+    # --- faults -------------------------------------------------------------------------------------------------------
 
     def split(self, sides: Sequence[Sequence[int]]) -> None:
-        """Nodes of different sides no longer hear each other; nodes on no side hear those on no side."""
+        """Partition the network. Unlisted nodes form one more side."""
         side_of = {node_id: number for number, side in enumerate(sides, start=1) for node_id in side}
         for node in self.nodes:
             node.side = side_of.get(node.node_id, 0)
@@ -124,15 +118,15 @@ class SimulatedNetwork:
         self.split([])
 
     def crash(self, node_id: int) -> None:
-        """The whole node is gone, without a word."""
+        """Power off the node."""
         self._down(node_id, "")
 
     def lose(self, node_id: int) -> None:
-        """The transport under the node's process dies; the process lives on and hears so."""
+        """Fail the node's transport. Its process survives and receives `EngineLost`."""
         self._down(node_id, "The simulated transport is gone.")
 
     def boot(self, node_id: int) -> None:
-        """The node is there again, without a process."""
+        """Power on the node, without a process."""
         node = self._nodes[node_id]
         if not node.up:
             node.up = True
@@ -141,18 +135,18 @@ class SimulatedNetwork:
             self._topology_changed()
 
     def kill(self, node_id: int) -> None:
-        """The process on the node dies; the node stays in its ring."""
+        """Kill the node's process. The node stays in its ring."""
         self._nodes[node_id].stop()
 
     def delay(self, node_id: int, extra_ms: float) -> None:
-        """Everything reaches this node later by so much; 0 cures it."""
+        """Delay everything that the node receives."""
         self._nodes[node_id].delay_ms = extra_ms
 
     def reload(self, node_id: int) -> None:
-        """Every node in this one's ring takes the votes as they are now."""
+        """Make every member of the node's ring load the current votes."""
         ring = self._nodes[node_id].ring
         for node in ring.members if ring is not None else ():
-            self.at(self.random.random() * self.timing.skew_max_ms, self._take_votes, node, ring)
+            self.at(self.random.random() * self.timing.skew_max_ms, self._load_votes, node, ring)
 
     def _down(self, node_id: int, reason: str) -> None:
         node = self._nodes[node_id]
@@ -160,33 +154,34 @@ class SimulatedNetwork:
             node.crash(reason)
             self._topology_changed()
 
-    # --- sending and arriving -----------------------------------------------------------------------------------------
+    # --- message transport --------------------------------------------------------------------------------------------
 
-    def visit_soon(self, node: SimulatedNode) -> None:
-        """The token comes round to a node that has something to send."""
-        if node.queue and not node.visited_soon:
-            node.visited_soon = True
+    def request_token(self, node: SimulatedNode) -> None:
+        """Schedule the token's arrival at a node that has something to send."""
+        if node.queue and not node.awaits_token:
+            node.awaits_token = True
             low, high = self.timing.token_round_ms
-            self.at(low + self.random.random() * (high - low), self._visit, node)
+            self.at(low + self.random.random() * (high - low), self._on_token, node)
 
-    def _visit(self, node: SimulatedNode) -> None:
-        node.visited_soon = False
+    def _on_token(self, node: SimulatedNode) -> None:
+        node.awaits_token = False
         ring = node.ring
         if ring is None or node.delivered == 0 or not self._may_send(node, ring):
-            return  # it is visited again once its ring has started here, or the token is back
+            return  # rescheduled when the node installs its ring or the partition heals
         first = ring.length
         for _ in range(min(len(node.queue), self.timing.window)):
             ring.log.append((node.node_id, node.queue.popleft()))
         for receiver in ring.members:
             self.at(self._latency_ms(node, receiver), self._arrive, ring, receiver, node, first, ring.length)
-        if len(ring.log) > LOG_KEPT_MAX:
-            ring.forget_delivered()
-        self.visit_soon(node)
+        if len(ring.log) > LOG_LENGTH_MAX:
+            ring.compact()
+        self.request_token(node)
 
     def _may_send(self, node: SimulatedNode, ring: Ring) -> bool:
         if ring.stalled_at_ms is None:
             return True
-        return self.now_ms < ring.stalled_at_ms and ring.token_at is not None and hear(node, ring.token_at)
+        has_token = ring.token_holder is not None and are_connected(node, ring.token_holder)
+        return has_token and self.now_ms < ring.stalled_at_ms
 
     def _latency_ms(self, sender: SimulatedNode, receiver: SimulatedNode) -> float:
         timing, chance = self.timing, self.random.random
@@ -201,52 +196,53 @@ class SimulatedNetwork:
         if receiver is not sender and not self._reachable(ring, receiver, sender, end - 1):
             self.at(self.timing.resend_max_ms, self._arrive, ring, receiver, sender, first, end)
             return
-        receiver.got.update(range(max(first, receiver.delivered), end))
+        receiver.received.update(range(max(first, receiver.delivered), end))
         receiver.deliver_ready(ring)
 
-    def _reachable(self, ring: Ring, receiver: SimulatedNode, sender: SimulatedNode, k: int) -> bool:
-        """From the sender, or sent again by another node that has it."""
-        if sender.ring is ring and hear(receiver, sender):
+    def _reachable(self, ring: Ring, receiver: SimulatedNode, sender: SimulatedNode, index: int) -> bool:
+        """Whether item `index` can arrive from its sender, or as another node's retransmission."""
+        if sender.ring is ring and are_connected(receiver, sender):
             return True
-        return any(hear(receiver, other) and other.ring is ring and other.holds(k) for other in ring.members)
+        holders = (other for other in ring.members if other.ring is ring and other.holds(index))
+        return any(are_connected(receiver, other) for other in holders)
 
     # --- rings --------------------------------------------------------------------------------------------------------
 
-    def tell_quorum_later(self, node: SimulatedNode) -> None:
-        """Early or late: quorum comes on a way of its own."""
+    def schedule_quorum(self, node: SimulatedNode) -> None:
+        """Quorum is not ordered with the group's events."""
         if node.ring is not None:
-            self.at(self.random.random() * self.timing.quorum_skew_max_ms, node.tell_quorum, node.ring)
+            self.at(self.random.random() * self.timing.quorum_skew_max_ms, node.report_quorum, node.ring)
 
-    def _take_votes(self, node: SimulatedNode, ring: Ring) -> None:
+    def _load_votes(self, node: SimulatedNode, ring: Ring) -> None:
         if node.ring is ring:
             node.votes = dict(self.votes)
-            node.tell_quorum(ring)
+            node.report_quorum(ring)
 
     def _topology_changed(self) -> None:
-        """Rings that are no longer whole stall; after a while all who hear each other form rings anew."""
+        """Stall the broken rings, and schedule the formation of new ones."""
         self._topology += 1
         broken = False
         for ring in self._rings():
-            if whole(ring):
+            if is_intact(ring):
                 ring.stalled_at_ms = None
                 for node in ring.members:
-                    self.visit_soon(node)
+                    self.request_token(node)
             else:
                 broken = True
                 self._stall(ring)
         low, high = self.timing.break_ms if broken else self.timing.merge_ms
-        self.at(low + self.random.random() * (high - low), self._reform, self._topology)
+        self.at(low + self.random.random() * (high - low), self._form_rings, self._topology)
 
     def _stall(self, ring: Ring) -> None:
         if ring.stalled_at_ms is None:
             ring.stalled_at_ms = self.now_ms + self.random.random() * self.timing.stall_max_ms
-            ring.token_at = self.random.choice([node for node in ring.members if node.ring is ring])
+            ring.token_holder = self.random.choice([node for node in ring.members if node.ring is ring])
 
     def _rings(self) -> list[Ring]:
-        """Each ring some node is in, in the order of node ids."""
+        """The current rings, in the order of node IDs."""
         return list({id(node.ring): node.ring for node in self.nodes if node.ring is not None}.values())
 
-    def _reform(self, topology: int) -> None:
+    def _form_rings(self, topology: int) -> None:
         if topology != self._topology:
             return
         sides: dict[int, list[SimulatedNode]] = {}
@@ -255,7 +251,7 @@ class SimulatedNetwork:
                 sides.setdefault(node.side, []).append(node)
         for side in sides.values():
             ring = side[0].ring
-            if ring is None or not whole(ring) or ring.members != side:
+            if ring is None or not is_intact(ring) or ring.members != side:
                 self._new_ring(side)
 
     def _new_ring(self, side: list[SimulatedNode]) -> None:
@@ -265,7 +261,7 @@ class SimulatedNetwork:
                 old_rings.setdefault(id(node.ring), (node.ring, []))[1].append(node)
         for ring, together in old_rings.values():
             recover(ring, together)
-        members = [node for node in side if node.up]  # a listener may have brought one down
+        members = [node for node in side if node.up]  # a listener may have crashed one
         if not members:
             return
         sequence = max(node.ring_sequence for node in members) + SEQUENCE_STEP
@@ -275,4 +271,4 @@ class SimulatedNetwork:
         for node in members:
             skew_ms = self.random.random() * self.timing.skew_max_ms
             self.at(skew_ms + node.delay_ms, self._arrive, ring, node, node, 0, 1)
-            self.tell_quorum_later(node)
+            self.schedule_quorum(node)

@@ -1,9 +1,7 @@
-"""The wire: the small process through which loopback engines on one machine hear each other, over a Unix socket.
+"""The wire: a relay process that connects the loopback engines of one machine over a Unix socket.
 
-`python -m cluster.engine.wire PATH` starts one unless one serves PATH already (a lock on PATH.lock decides), returns
-once it listens, and leaves it running on its own; it ends by itself shortly after the last engine left. Engines start
-it on demand. With `--split 1/2,3`, `--heal`, `--drop 2` or `--end` it tells the running wire to do so. It keeps no
-state and knows nothing of what it carries; its inside is `wire_server.py`.
+`python -m cluster.engine.wire PATH` starts it in the background, unless it is running. Engines do that on demand, and
+it exits shortly after the last one disconnects. The options inject faults into a running wire.
 """
 
 from __future__ import annotations
@@ -22,26 +20,26 @@ import time
 from pathlib import Path
 
 from cluster.engine import wire_frames as frames
-from cluster.engine.wire_server import Line, Wire
+from cluster.engine.wire_server import Connection, Wire
 from cluster.errors import Unavailable
 
 
 def serve(path: Path) -> int:
-    """Start a wire at this path in a process of its own, or find that one is there. Returns an exit status."""
+    """Fork a wire unless one holds the lock. Returns an exit status."""
     lock = os.open(f"{path}.lock", os.O_RDWR | os.O_CREAT | os.O_CLOEXEC, 0o600)
     try:
         fcntl.flock(lock, fcntl.LOCK_EX | fcntl.LOCK_NB)
     except BlockingIOError:
         return 0
     listener = _listen(path)
-    if os.fork() == 0:  # the lock and the listener go on in the child
-        _detach()
+    if os.fork() == 0:  # the child inherits the lock and the listener
+        _daemonize()
         asyncio.run(_serve(listener, path))
     return 0
 
 
 def _listen(path: Path) -> socket.socket:
-    """The lock is held: a socket at this path is one that a killed wire left behind."""
+    """The caller holds the lock, so an existing socket is stale."""
     with contextlib.suppress(FileNotFoundError):
         if not stat.S_ISSOCK(path.lstat().st_mode):
             raise FileExistsError(errno.EEXIST, "there is something else in the place of the wire's socket", str(path))
@@ -57,33 +55,33 @@ def _listen(path: Path) -> socket.socket:
     return listener
 
 
-def _detach() -> None:
-    with contextlib.suppress(PermissionError):  # started by hand, it may already lead its session
+def _daemonize() -> None:
+    with contextlib.suppress(PermissionError):  # it may already be a session leader
         os.setsid()
     signal.signal(signal.SIGINT, signal.SIG_IGN)
     os.chdir("/")
-    nothing = os.open(os.devnull, os.O_RDWR)
+    null = os.open(os.devnull, os.O_RDWR)
     for descriptor in (0, 1, 2):
-        os.dup2(nothing, descriptor)
-    os.close(nothing)
+        os.dup2(null, descriptor)
+    os.close(null)
 
 
 async def _serve(listener: socket.socket, path: Path) -> None:
     loop = asyncio.get_running_loop()
     wire = Wire()
     loop.add_signal_handler(signal.SIGTERM, wire.end)
-    server = await loop.create_unix_server(lambda: Line(wire), sock=listener)
+    server = await loop.create_unix_server(lambda: Connection(wire), sock=listener)
     await wire.ended
     with contextlib.suppress(FileNotFoundError):
         path.unlink()
     server.close()
 
 
-# --- telling the running wire -----------------------------------------------------------------------------------------
+# --- control ----------------------------------------------------------------------------------------------------------
 
 
 def control(path: Path, message: frames.Control, timeout_s: float = 5.0) -> None:
-    """Have the wire do this; returns when it did. Blocks. Raises `Unavailable`."""
+    """Send a command, and block until the wire has executed it. Raises `Unavailable`."""
     deadline_s = time.monotonic() + timeout_s
     reader = frames.Reader()
     try:
@@ -92,7 +90,7 @@ def control(path: Path, message: frames.Control, timeout_s: float = 5.0) -> None
             connection.connect(os.fspath(path))
             connection.sendall(frames.encode(message))
             while time.monotonic() < deadline_s and (data := connection.recv(4096)):
-                if any(isinstance(frames.read_at_engine(body), frames.Done) for body in reader.feed(data)):
+                if any(isinstance(frames.decode_from_wire(body), frames.Done) for body in reader.feed(data)):
                     return
     except OSError as error:
         raise Unavailable(f"There is no wire at {path}: {error.strerror or error}.") from None
@@ -100,7 +98,7 @@ def control(path: Path, message: frames.Control, timeout_s: float = 5.0) -> None
 
 
 def end(path: Path, timeout_s: float = 5.0) -> None:
-    """End the wire, if there is one, and return when its process has let go. Blocks. Raises `Unavailable`."""
+    """Stop the wire if it is running, and block until it has released its lock. Raises `Unavailable`."""
     with contextlib.suppress(Unavailable):
         control(path, frames.End(), timeout_s)
     if not Path(f"{path}.lock").exists():
@@ -118,22 +116,21 @@ def end(path: Path, timeout_s: float = 5.0) -> None:
 def main(arguments: list[str]) -> int:
     parser = argparse.ArgumentParser(prog="python -m cluster.engine.wire", description=__doc__)
     parser.add_argument("path", type=Path, help="the Unix socket")
-    wish = parser.add_mutually_exclusive_group()
-    wish.add_argument("--split", metavar="SIDES", help="node ids of each side, as in 1/2,3")
-    wish.add_argument("--heal", action="store_true", help="undo the split")
-    wish.add_argument("--drop", metavar="ID", type=int, help="disconnect this node")
-    wish.add_argument("--end", action="store_true", help="end the wire")
-    asked = parser.parse_args(arguments)
-    path = asked.path.absolute()
+    commands = parser.add_mutually_exclusive_group()
+    commands.add_argument("--split", metavar="SIDES", help="node ids of each side, as in 1/2,3")
+    commands.add_argument("--heal", action="store_true", help="undo the split")
+    commands.add_argument("--drop", metavar="ID", type=int, help="disconnect this node")
+    commands.add_argument("--end", action="store_true", help="end the wire")
+    options = parser.parse_args(arguments)
+    path = options.path.absolute()
     try:
-        if asked.end:
+        if options.end:
             end(path)
-        elif asked.split is not None:
-            control(
-                path, frames.Split([[int(node_id) for node_id in side.split(",")] for side in asked.split.split("/")])
-            )
-        elif asked.heal or asked.drop is not None:
-            control(path, frames.Heal() if asked.heal else frames.Drop(asked.drop))
+        elif options.split is not None:
+            sides = [[int(node_id) for node_id in side.split(",")] for side in options.split.split("/")]
+            control(path, frames.Split(sides))
+        elif options.heal or options.drop is not None:
+            control(path, frames.Heal() if options.heal else frames.Drop(options.drop))
         else:
             return serve(path)
     except (OSError, ValueError, Unavailable) as error:

@@ -1,8 +1,4 @@
-"""What a loopback engine and the wire say to each other: typed messages, and frames of a length and its bytes.
-
-Pure: bytes in, messages out. Every size is bounded here; a peer that sends anything else is hung up on. Next:
-`switchboard.py` for what the messages mean, `wire_server.py` and `loopback.py` for the two ends.
-"""
+"""The protocol between a loopback engine and the wire: length-prefixed msgpack messages of bounded size. Pure."""
 
 from __future__ import annotations
 
@@ -36,14 +32,13 @@ class Frame(msgspec.Struct, array_like=True, forbid_unknown_fields=True):
 
 
 class Hello(Frame, tag=True):
-    """The first message. `key` keeps clusters apart, `nodes` are the node ids of the configuration this node has, and
-    `sequence` is the highest ring sequence it has ever seen."""
+    """The first message of a connection."""
 
     key: ClusterKey
     node_id: NodeId
     pid: Pid
-    sequence: Sequence
-    nodes: NodeIds
+    sequence: Sequence  # the highest ring sequence that the node has seen
+    nodes: NodeIds  # from its corosync.conf
 
 
 class Join(Frame, tag=True):
@@ -60,28 +55,28 @@ class Send(Frame, tag=True):
 
 
 class Reload(Frame, tag=True):
-    """Every member shall read its configuration again, of this config_version or later."""
+    """Make every member load this config_version or a later one."""
 
     version: int
 
 
 class Configured(Frame, tag=True):
-    """The configuration this node has now names these nodes."""
+    """The sender's nodelist has changed."""
 
     nodes: NodeIds
 
 
 class Rekeyed(Frame, tag=True):
-    """The cluster's key is this one from now on: who comes with the former is in another cluster."""
+    """The cluster's key has changed. A node that connects with the old one is in a different cluster."""
 
     key: ClusterKey
 
 
-# --- from whoever controls the network to the wire --------------------------------------------------------------------
+# --- control commands -------------------------------------------------------------------------------------------------
 
 
 class Split(Frame, tag=True):
-    """Nodes of different sides no longer hear each other; a node on no side hears those on no side."""
+    """Partition the nodes. Unlisted nodes form one more side."""
 
     sides: Annotated[list[NodeIds], msgspec.Meta(max_length=NODES_MAX)]
 
@@ -91,29 +86,25 @@ class Heal(Frame, tag=True):
 
 
 class Drop(Frame, tag=True):
-    """Hang up on this node, as on one that is too slow."""
+    """Disconnect a node."""
 
     node_id: NodeId
 
 
 class End(Frame, tag=True):
-    """The wire shall end now."""
+    """Stop the wire."""
 
 
 # --- from the wire ----------------------------------------------------------------------------------------------------
 
 
 class Ring(Frame, tag=True):
-    """The ring that starts here, and its nodes."""
-
     sequence: Sequence
     representative: NodeId
     nodes: NodeIds
 
 
 class View(Frame, tag=True):
-    """The members (node id, pid) of a group in this ring, from here on."""
-
     group: GroupName
     sequence: Sequence
     representative: NodeId
@@ -132,13 +123,13 @@ class Reloaded(Frame, tag=True):
 
 
 class Refused(Frame, tag=True):
-    """The wire hangs up after this; `reason` is a sentence."""
+    """The last message before the wire disconnects."""
 
     reason: str
 
 
 class Done(Frame, tag=True):
-    """The wire did what was asked of it by who controls the network."""
+    """Acknowledges a control command."""
 
 
 FromEngine = Hello | Join | Leave | Send | Reload | Configured | Rekeyed
@@ -155,7 +146,7 @@ def encode(message: Frame) -> bytes:
     return _LENGTH.pack(len(body)) + body
 
 
-def read_at_wire(body: bytes) -> FromEngine | Control:
+def decode_from_client(body: bytes) -> FromEngine | Control:
     """Raises `InvalidInput`."""
     try:
         return _to_wire.decode(body)
@@ -163,7 +154,7 @@ def read_at_wire(body: bytes) -> FromEngine | Control:
         raise InvalidInput(f"An engine sent something the wire does not understand: {error}") from None
 
 
-def read_at_engine(body: bytes) -> FromWire:
+def decode_from_wire(body: bytes) -> FromWire:
     """Raises `InvalidInput`."""
     try:
         return _from_wire.decode(body)
@@ -172,7 +163,7 @@ def read_at_engine(body: bytes) -> FromWire:
 
 
 class Reader:
-    """Bytes as they arrive → the bodies of complete frames."""
+    """Splits a byte stream into frame bodies."""
 
     def __init__(self) -> None:
         self._buffer = bytearray()

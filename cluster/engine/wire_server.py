@@ -1,8 +1,4 @@
-"""The wire's inside: a line per connection, a switchboard per cluster, and what bounds them in bytes and time.
-
-Lives in the wire's process (`wire.py`). A line that is full makes the senders of its cluster wait; one that stays full
-is hung up on. What the frames mean is `wire_frames.py`, who hears whom is `switchboard.py`.
-"""
+"""The wire's server: accepts connections, gives each cluster a router, and applies backpressure."""
 
 from __future__ import annotations
 
@@ -13,69 +9,67 @@ import struct
 from typing import cast
 
 from cluster.engine import wire_frames as frames
-from cluster.engine.switchboard import Port, Switchboard
+from cluster.engine.wire_router import Port, Router
 from cluster.errors import Conflict, QuireError
 
 LINGER_S = 2.0  # an idle wire ends after this
 HELLO_TIMEOUT_S = 5.0
-SLOW_TIMEOUT_S = 5.0  # one that takes nothing for this long is hung up on
-LINE_HIGH_BYTES = 8 << 20  # above this, senders have to wait
-LINE_BYTES_MAX = 32 << 20  # above this, the receiver is hung up on at once
+SLOW_TIMEOUT_S = 5.0  # a receiver that stays congested for this long is disconnected
+BUFFER_HIGH_BYTES = 8 << 20  # above this, senders have to wait
+BUFFER_BYTES_MAX = 32 << 20  # above this, the receiver is disconnected immediately
 CONNECTIONS_MAX = 256
 
 
 class Wire:
-    """All lines and switchboards of one wire."""
-
     def __init__(self) -> None:
-        self.lines: set[Line] = set()
+        self.clients: set[Connection] = set()
         self.ended: asyncio.Future[None] = asyncio.get_running_loop().create_future()
-        self._boards: dict[bytes, Switchboard] = {}
+        self._routers: dict[bytes, Router] = {}
         self._sides: list[list[int]] = []
         self._linger: asyncio.TimerHandle | None = None
         self._linger_while_idle()
 
-    def board(self, key: bytes) -> Switchboard:
-        if key not in self._boards:
-            self._boards[key] = Switchboard()
-            self._boards[key].split(self._sides)
-        return self._boards[key]
+    def router(self, key: bytes) -> Router:
+        if key not in self._routers:
+            self._routers[key] = Router()
+            self._routers[key].split(self._sides)
+        return self._routers[key]
 
-    def rekey(self, board: Switchboard, key: bytes) -> None:
-        """All who are on this board go on together under the new key, with whoever came with it already."""
-        early = self._boards.get(key)
-        self._boards = {known: each for known, each in self._boards.items() if each is not board} | {key: board}
-        for line in [line for line in self.lines if line.board is early and early not in (None, board)]:
-            line.move_to(board)
+    def rekey(self, router: Router, key: bytes) -> None:
+        """Register a router under a new key, and adopt the nodes that have already connected with that key."""
+        existing = self._routers.get(key)
+        self._routers = {known: each for known, each in self._routers.items() if each is not router} | {key: router}
+        for client in [each for each in self.clients if each.router is existing and existing not in (None, router)]:
+            client.move_to(router)
 
-    def opened(self, line: Line) -> None:
-        self.lines.add(line)
+    def on_connect(self, client: Connection) -> None:
+        self.clients.add(client)
         if self._linger is not None:
             self._linger.cancel()
 
-    def closed(self, line: Line) -> None:
-        self.lines.discard(line)
-        if line.board is not None and line.port is not None:
-            line.board.detach(line.port)
-            self._boards = {key: board for key, board in self._boards.items() if board.ports}
-        self.balance()
+    def on_disconnect(self, client: Connection) -> None:
+        self.clients.discard(client)
+        if client.router is not None and client.port is not None:
+            client.router.detach(client.port)
+            self._routers = {key: router for key, router in self._routers.items() if router.ports}
+        self.apply_backpressure()
         self._linger_while_idle()
 
-    def balance(self) -> None:
-        """Let senders of a cluster wait while one of its lines is full, so that nothing grows without bound."""
-        full = {line.board for line in self.lines if line.full and line.board is not None}
-        for line in self.lines:
-            line.read_on(line.board not in full)
+    def apply_backpressure(self) -> None:
+        """Pause all senders of a cluster while one of its receivers is congested."""
+        congested = {client.router for client in self.clients if client.congested and client.router is not None}
+        for client in self.clients:
+            client.set_reading(client.router not in congested)
 
-    def obey(self, control: frames.Control) -> None:
+    def execute(self, control: frames.Control) -> None:
         match control:
             case frames.Split(sides):
                 self._split(sides)
             case frames.Heal():
                 self._split([])
             case frames.Drop(node_id):
-                for line in [line for line in self.lines if line.port is not None and line.port.node_id == node_id]:
-                    line.refuse("Somebody asked the wire to hang up.")
+                for client in [each for each in self.clients if each.port and each.port.node_id == node_id]:
+                    client.refuse("Somebody asked the wire to hang up.")
             case frames.End():
                 self.end()
 
@@ -85,149 +79,145 @@ class Wire:
 
     def _split(self, sides: list[list[int]]) -> None:
         self._sides = sides
-        for board in self._boards.values():
-            board.split(sides)
+        for router in self._routers.values():
+            router.split(sides)
 
     def _linger_while_idle(self) -> None:
-        if not self.lines:
+        if not self.clients:
             self._linger = asyncio.get_running_loop().call_later(LINGER_S, self.end)
 
 
-class Line(asyncio.Protocol):
-    """One connection: an engine's, once it said hello, or that of somebody who controls the network."""
+class Connection(asyncio.Protocol):
+    """The connection of an engine or of a control client."""
+
+    _transport: asyncio.Transport
 
     def __init__(self, wire: Wire) -> None:
         self.wire = wire
-        self.board: Switchboard | None = None
+        self.router: Router | None = None
         self.port: Port | None = None
-        self.full = False
+        self.congested = False
         self._reader = frames.Reader()
         self._unsent: list[bytes] = []
         self._deadline: asyncio.TimerHandle | None = None
-        self._transport: asyncio.Transport | None = None
 
     def connection_made(self, transport: asyncio.BaseTransport) -> None:
         self._transport = cast(asyncio.Transport, transport)
-        self._transport.set_write_buffer_limits(high=LINE_HIGH_BYTES)
-        if len(self.wire.lines) >= CONNECTIONS_MAX or not _is_ours(self._transport):
+        self._transport.set_write_buffer_limits(high=BUFFER_HIGH_BYTES)
+        if len(self.wire.clients) >= CONNECTIONS_MAX or not _is_authorized(self._transport):
             self._transport.abort()
             return
-        self.wire.opened(self)
-        self._within(HELLO_TIMEOUT_S)
+        self.wire.on_connect(self)
+        self._set_deadline(HELLO_TIMEOUT_S)
 
     def connection_lost(self, exc: Exception | None) -> None:
-        self._transport = None
-        self._in_time()
-        if self in self.wire.lines:
-            self.wire.closed(self)
+        self._clear_deadline()
+        if self in self.wire.clients:
+            self.wire.on_disconnect(self)
 
     def data_received(self, data: bytes) -> None:
         try:
             for body in self._reader.feed(data):
-                if self._transport is None or self._transport.is_closing():
+                if self._transport.is_closing():
                     return
-                self._read(frames.read_at_wire(body))
+                self._on_message(frames.decode_from_client(body))
         except QuireError as error:
             self.refuse(error.message)
 
     def pause_writing(self) -> None:
-        self.full = True
-        self._within(SLOW_TIMEOUT_S)
-        self.wire.balance()
+        self.congested = True
+        self._set_deadline(SLOW_TIMEOUT_S)
+        self.wire.apply_backpressure()
 
     def resume_writing(self) -> None:
-        self.full = False
-        self._in_time()
-        self.wire.balance()
+        self.congested = False
+        self._clear_deadline()
+        self.wire.apply_backpressure()
 
-    def read_on(self, reading: bool) -> None:
-        if self._transport is not None and not self._transport.is_closing():
+    def set_reading(self, reading: bool) -> None:
+        if not self._transport.is_closing():
             (self._transport.resume_reading if reading else self._transport.pause_reading)()
 
-    def move_to(self, board: Switchboard) -> None:
-        """To the cluster whose key this line has."""
-        assert self.board is not None and self.port is not None
-        self.board.detach(self.port)
-        self.board = board
+    def move_to(self, router: Router) -> None:
+        assert self.router is not None and self.port is not None
+        self.router.detach(self.port)
+        self.router = router
         try:
-            board.attach(self.port, 0)
+            router.attach(self.port, 0)
         except Conflict as error:
             self.refuse(error.message)
 
-    def put(self, frame: bytes) -> None:
-        """To the end of the line; sent in one piece with what else this turn of the loop brings."""
-        if self._transport is None or self._transport.is_closing():
+    def send(self, frame: bytes) -> None:
+        """Queue a frame. All frames of one loop iteration are written together."""
+        if self._transport.is_closing():
             return
         if not self._unsent:
             asyncio.get_running_loop().call_soon(self._flush)
         self._unsent.append(frame)
 
     def refuse(self, reason: str) -> None:
-        """Say why, and hang up."""
-        self.put(frames.encode(frames.Refused(reason)))
+        """Send the reason and disconnect."""
+        self.send(frames.encode(frames.Refused(reason)))
         self._flush()
-        if self._transport is not None:
-            self._transport.close()
+        self._transport.close()
 
     def _flush(self) -> None:
         data, self._unsent = b"".join(self._unsent), []
-        if self._transport is None or self._transport.is_closing() or not data:
+        if self._transport.is_closing() or not data:
             return
         self._transport.write(data)
-        if self._transport.get_write_buffer_size() > LINE_BYTES_MAX:
+        if self._transport.get_write_buffer_size() > BUFFER_BYTES_MAX:
             self._transport.abort()
 
-    def _read(self, message: frames.FromEngine | frames.Control) -> None:
+    def _on_message(self, message: frames.FromEngine | frames.Control) -> None:
         if isinstance(message, frames.Control):
-            self.wire.obey(message)
-            self.put(frames.encode(frames.Done()))
+            self.wire.execute(message)
+            self.send(frames.encode(frames.Done()))
             self._flush()
         elif isinstance(message, frames.Hello):
-            self._greet(message)
-        elif self.board is None or self.port is None:
+            self._on_hello(message)
+        elif self.router is None or self.port is None:
             self.refuse("An engine has to say hello first.")
         elif isinstance(message, frames.Rekeyed):
-            self.wire.rekey(self.board, message.key)
+            self.wire.rekey(self.router, message.key)
         else:
-            _hand_on(self.board, self.port, message)
+            _route(self.router, self.port, message)
 
-    def _greet(self, hello: frames.Hello) -> None:
-        if self.board is not None:
+    def _on_hello(self, hello: frames.Hello) -> None:
+        if self.router is not None:
             self.refuse("An engine says hello once.")
             return
-        self._in_time()
-        board = self.wire.board(hello.key)
-        port = Port(hello.node_id, hello.pid, frozenset(hello.nodes), self.put)
-        board.attach(port, hello.sequence)
-        self.board, self.port = board, port
+        self._clear_deadline()
+        router = self.wire.router(hello.key)
+        port = Port(hello.node_id, hello.pid, frozenset(hello.nodes), self.send)
+        router.attach(port, hello.sequence)
+        self.router, self.port = router, port
 
-    def _within(self, timeout_s: float) -> None:
-        """Hang up unless `_in_time` is called before."""
-        self._in_time()
-        assert self._transport is not None
+    def _set_deadline(self, timeout_s: float) -> None:
+        self._clear_deadline()
         self._deadline = asyncio.get_running_loop().call_later(timeout_s, self._transport.abort)
 
-    def _in_time(self) -> None:
+    def _clear_deadline(self) -> None:
         if self._deadline is not None:
             self._deadline.cancel()
             self._deadline = None
 
 
-def _hand_on(board: Switchboard, port: Port, message: frames.FromEngine) -> None:
+def _route(router: Router, port: Port, message: frames.FromEngine) -> None:
     match message:
         case frames.Join(group):
-            board.join(port, group)
+            router.join(port, group)
         case frames.Leave(group):
-            board.leave(port, group)
+            router.leave(port, group)
         case frames.Send(group, payload):
-            board.send(port, group, payload)
+            router.send(port, group, payload)
         case frames.Reload(version):
-            board.reload(port, version)
+            router.reload(port, version)
         case frames.Configured(nodes):
-            board.configured(port, nodes)
+            router.set_nodes(port, nodes)
 
 
-def _is_ours(transport: asyncio.Transport) -> bool:
+def _is_authorized(transport: asyncio.Transport) -> bool:
     """Only root and the user the wire runs as may connect."""
     connection = transport.get_extra_info("socket")
     credentials = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, struct.calcsize("3i"))

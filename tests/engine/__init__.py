@@ -1,4 +1,4 @@
-"""Tests of the engines; `contract.py` holds for every maker."""
+"""Tests of the engines. `contract.py` applies to every implementation."""
 
 import pytest
 

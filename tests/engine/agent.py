@@ -1,8 +1,7 @@
-"""Holds one CorosyncEngine in a process of its own, inside a lab node, and lets a test in another process use it.
+"""Serves a CorosyncEngine inside a lab node to `remote.py`.
 
-Run as `python -m tests.engine.agent CALLS SENDS EVENTS`, three inherited stream sockets: requests that may take a
-while, requests that do not, and the engine's events. Each carries frames of a 4-byte length and msgpack. Ends when the
-test closes them. `remote.py` is the other side.
+`python -m tests.engine.agent CALLS SENDS EVENTS` takes three inherited sockets: for slow requests, fast requests and
+events. Each carries length-prefixed msgpack. The process exits when the test closes them.
 """
 
 from __future__ import annotations
@@ -25,7 +24,7 @@ from cluster.errors import QuireError
 from tests.engine.contract import flood
 
 EVENTS = {kind.__name__: kind for kind in (GroupChanged, Delivered, QuorumChanged, EngineLost)}
-PATIENCE_S = 60.0
+TIMEOUT_S = 60.0
 
 
 def send_frame(sock: socket.socket, value: Any) -> None:
@@ -53,20 +52,20 @@ def receive_exactly(sock: socket.socket, size: int) -> bytes:
 class Agent:
     def __init__(self) -> None:
         self.engine = CorosyncEngine()
-        self.heard: queue.SimpleQueue[Any] = queue.SimpleQueue()
+        self.events: queue.SimpleQueue[Any] = queue.SimpleQueue()
 
-    def hear(self, event: EngineEvent) -> None:
-        self.heard.put([type(event).__name__, msgspec.to_builtins(event, builtin_types=(bytes,), enc_hook=english)])
+    def on_event(self, event: EngineEvent) -> None:
+        self.events.put([type(event).__name__, msgspec.to_builtins(event, builtin_types=(bytes,), enc_hook=english)])
 
-    def tell(self, events: socket.socket) -> None:
-        """In a thread of its own: the test may be waiting for an answer, and not read its events meanwhile."""
+    def forward_events(self, events: socket.socket) -> None:
+        """Runs in a thread, because the test does not read events while it waits for a response."""
         with contextlib.suppress(OSError):
             while True:
-                send_frame(events, self.heard.get())
+                send_frame(events, self.events.get())
 
     async def perform(self, method: str, arguments: list[Any]) -> Any:
         if method == "start":
-            return await self.engine.start(self.hear)
+            return await self.engine.start(self.on_event)
         if method == "multicast":
             return self.engine.multicast(*arguments)
         if method == "flood":
@@ -79,7 +78,7 @@ class Agent:
             return msgspec.to_builtins(await self.engine.measure([(peer, link) for peer, link in arguments[0]]))
         return await getattr(self.engine, method)(*arguments)
 
-    async def answer(self, request: list[Any]) -> list[Any]:
+    async def respond(self, request: list[Any]) -> list[Any]:
         try:
             return ["ok", await self.perform(request[0], request[1])]
         except QuireError as error:
@@ -87,17 +86,17 @@ class Agent:
 
 
 def serve(agent: Agent, sock: socket.socket, loop: asyncio.AbstractEventLoop, ended: asyncio.Event) -> None:
-    """In a thread of its own: one request after the other, performed on the engine's loop."""
+    """Runs in a thread, and executes each request on the engine's loop."""
     while (request := receive_frame(sock)) is not None:
-        answer = asyncio.run_coroutine_threadsafe(agent.answer(request), loop).result(PATIENCE_S)
-        send_frame(sock, answer)
+        response = asyncio.run_coroutine_threadsafe(agent.respond(request), loop).result(TIMEOUT_S)
+        send_frame(sock, response)
     loop.call_soon_threadsafe(ended.set)
 
 
 async def main(fds: list[int]) -> None:
     calls, sends, events = (socket.socket(fileno=fd) for fd in fds)
     agent, ended = Agent(), asyncio.Event()
-    threading.Thread(target=agent.tell, args=(events,), daemon=True).start()
+    threading.Thread(target=agent.forward_events, args=(events,), daemon=True).start()
     for sock in (calls, sends):
         arguments = (agent, sock, asyncio.get_running_loop(), ended)
         threading.Thread(target=serve, args=arguments, daemon=True).start()

@@ -1,8 +1,7 @@
-"""The contract of `cluster/engine/base.py` as tests, for every maker of an engine; transport-neutral.
+"""The contract of `cluster/engine/base.py` as tests for every engine.
 
-A test module subclasses `EngineContract` as `TestSomething` and offers a fixture `world`: a `World` of its own kind,
-fresh for each test. Tests speak only of what members see, wait only through `world.until` and `world.pause`, and so
-run alike on real corosync, over a Unix socket, and in simulated time.
+A test module subclasses `EngineContract` and provides a `world` fixture. The tests wait only through `world.until` and
+`world.pause`, so they also run in simulated time.
 """
 
 from __future__ import annotations
@@ -32,7 +31,7 @@ WAIT_S = 30.0
 
 
 class Recorder:
-    """Keeps what one engine told, in order. Give it to `Engine.start`; with `since` a test looks at the tail only."""
+    """A listener that records an engine's events. `since` skips earlier ones."""
 
     def __init__(self) -> None:
         self.events: list[EngineEvent] = []
@@ -72,10 +71,7 @@ Pair = tuple[Engine, Recorder]
 
 
 class World:
-    """What a maker offers to be tested. Engine number i (from 0) has node id i + 1; every node has one vote.
-
-    Override `engines` and what else the transport can do; say what it cannot with the two flags.
-    """
+    """The environment of the engines under test. Engine i has node ID i + 1 and one vote."""
 
     can_split: ClassVar[bool] = True
     can_lose: ClassVar[bool] = True
@@ -86,7 +82,7 @@ class World:
         raise NotImplementedError
 
     async def split(self, sides: list[list[int]]) -> None:
-        """Cut the network so that only engines of the same side hear each other. Returns at once."""
+        """Partition the network, without waiting for new rings."""
         raise NotImplementedError
 
     async def heal(self) -> None:
@@ -94,26 +90,26 @@ class World:
         raise NotImplementedError
 
     async def kill(self, i: int) -> None:
-        """The process that holds engine i dies without a word; its recorder hears no more. Its node may stay on."""
+        """Kill the process of engine i. Its node may stay up."""
         raise NotImplementedError
 
     async def lose(self, i: int) -> None:
-        """The transport dies under engine i, which lives on and must say so."""
+        """Fail the transport of engine i."""
         raise NotImplementedError
 
     async def restore(self, i: int) -> None:
-        """The transport is back after `lose`, or will be within seconds: starting the engine again works."""
+        """Restore the transport after `lose`, so that the engine can start again."""
 
     async def flood(self, i: int, group: str, payloads: Sequence[bytes]) -> int:
         """Multicast from engine i without ever yielding to the loop, until `Busy`; how many were accepted."""
         raise NotImplementedError
 
     async def pause(self) -> None:
-        """Let the world go on for a moment (about a millisecond of its own time)."""
+        """Advance by about a millisecond."""
         await asyncio.sleep(0.001)
 
     async def until(self, predicate: Callable[[], bool], timeout_s: float = WAIT_S) -> None:
-        """Let the world go on until the predicate holds; fail the test when it does not in time."""
+        """Advance until the predicate holds, or fail the test."""
         deadline_s = asyncio.get_running_loop().time() + timeout_s
         while not predicate():
             if asyncio.get_running_loop().time() > deadline_s:
@@ -122,7 +118,7 @@ class World:
 
 
 def flood(engine: Engine, group: str, payloads: Sequence[bytes]) -> int:
-    """What `World.flood` does, for worlds whose engines live in the test's own process."""
+    """`World.flood` for engines in the test's own process."""
     for count, payload in enumerate(payloads):
         try:
             engine.multicast(group, payload)
@@ -131,11 +127,11 @@ def flood(engine: Engine, group: str, payloads: Sequence[bytes]) -> int:
     return len(payloads)
 
 
-# --- checkers: they judge recordings and know nothing of how these came about ---------------------------------------
+# --- checks of recorded events ----------------------------------------------------------------------------------------
 
 
 def check_same_order(recorders: Sequence[Recorder], group: str) -> None:
-    """What two members both delivered, they delivered in the same order. Payloads are unique in these tests."""
+    """Any two members deliver their common messages in the same order. Payloads are unique in these tests."""
     for one, other in itertools.combinations([recorder.payloads(group) for recorder in recorders], 2):
         assert len(one) == len(set(one)), "a message was delivered twice"
         common = set(one) & set(other)
@@ -166,7 +162,7 @@ def _steps(recorder: Recorder, group: str) -> dict[tuple[GroupChanged, GroupChan
     return steps
 
 
-def check_rings_never_go_back(recorder: Recorder, group: str) -> None:
+def check_rings_are_monotonic(recorder: Recorder, group: str) -> None:
     rings = [view.ring for view in recorder.views(group)]
     assert all(a.sequence <= b.sequence for a, b in itertools.pairwise(rings)), f"went back: {rings}"
     assert RingId(0, 0) not in rings, "a view came without a ring"
@@ -184,11 +180,11 @@ def check_all(pairs: Sequence[Pair], group: str) -> None:
     check_same_order(recorders, group)
     check_view_synchrony(recorders, group)
     for recorder in recorders:
-        check_rings_never_go_back(recorder, group)
+        check_rings_are_monotonic(recorder, group)
 
 
 async def joined(world: World, n: int, group: str = "config") -> list[Pair]:
-    """n engines, all in the group, all knowing it."""
+    """n engines that all see each other in the group."""
     pairs = await world.engines(n)
     await asyncio.gather(*(engine.join(group) for engine, _ in pairs))
     everyone = tuple(range(1, n + 1))
@@ -260,7 +256,7 @@ class EngineContract:
 
     # 3: membership first
 
-    async def test_one_who_joins_under_load_sees_its_membership_before_any_message(self, world: World) -> None:
+    async def test_a_member_that_joins_under_load_sees_its_view_before_any_message(self, world: World) -> None:
         pairs = await world.engines(3)
         (first, recorder), (second, _), (late, late_recorder) = pairs
         await first.join("config")
@@ -273,19 +269,21 @@ class EngineContract:
             for engine in (first, second):
                 engine.multicast("config", b"load-%05d" % sent)
                 sent += 1
-            heard = sent
-            await world.until(lambda heard=heard: len(recorder.payloads("config")) == heard)  # type: ignore[misc]
+            expected = sent
+            await world.until(lambda expected=expected: len(recorder.payloads("config")) == expected)  # type: ignore[misc]
         await joining
         await world.until(lambda: all(r.member_nodes("config") == (1, 2, 3) for _, r in pairs))
         check_membership_first(late_recorder, "config", 3)
         fence = b"fence"
         first.multicast("config", fence)
         await world.until(lambda: all(r.payloads("config")[-1] == fence for _, r in pairs))
-        heard_late = late_recorder.payloads("config")
-        assert recorder.payloads("config")[-len(heard_late) :] == heard_late, "a newcomer delivers an unbroken tail"
+        late_payloads = late_recorder.payloads("config")
+        assert recorder.payloads("config")[-len(late_payloads) :] == late_payloads, (
+            "a newcomer delivers an unbroken tail"
+        )
         check_all(pairs, "config")
 
-    async def test_groups_are_apart(self, world: World) -> None:
+    async def test_groups_are_isolated(self, world: World) -> None:
         (one, one_recorder), (two, two_recorder) = await joined(world, 2, "config")
         await two.join("status")
         await world.until(lambda: two_recorder.member_nodes("status") == (2,))
@@ -295,7 +293,7 @@ class EngineContract:
         await world.until(lambda: two_recorder.payloads("status") == [b"status"])
         assert not [e for e in one_recorder.events if isinstance(e, Delivered | GroupChanged) and e.group == "status"]
 
-    async def test_one_who_leaves_is_gone_from_the_view_and_hears_no_more(self, world: World) -> None:
+    async def test_a_member_that_leaves_is_removed_from_the_view_and_receives_nothing(self, world: World) -> None:
         (stays, recorder), (leaves, left_recorder) = await joined(world, 2)
         await leaves.leave("config")
         await world.until(lambda: recorder.member_nodes("config") == (1,))
@@ -380,7 +378,7 @@ class EngineContract:
             own = [p for p in recorder.payloads("config") if p.startswith(f"{i}-".encode())]
             assert own == [f"{i}-{number:06}".encode() for number in range(counts[i])], "a sender lost one of its own"
 
-    async def test_a_new_ring_with_the_same_members_is_told_again(self, world: World) -> None:
+    async def test_a_new_ring_with_the_same_members_is_a_new_view(self, world: World) -> None:
         if not world.can_split:
             pytest.skip("this world cannot split")
         pairs = await world.engines(3)
@@ -393,32 +391,36 @@ class EngineContract:
         assert [r.member_nodes("config") for _, r in pairs[:2]] == [(1, 2), (1, 2)]
         check_all(pairs, "config")
 
-    # 5: quorum apart
+    # 5: quorum is unordered
 
-    async def test_quorum_and_group_come_to_name_the_same_ring(self, world: World) -> None:
+    async def test_quorum_and_view_converge_on_the_same_ring(self, world: World) -> None:
         pairs = await joined(world, 3)
         await world.until(lambda: all(recorder.settled("config") for _, recorder in pairs))
         for _, recorder in pairs:
-            told = recorder.quorum()
-            assert told is not None
-            assert told.nodes == (1, 2, 3)
-            assert (told.quorum.quorate, told.quorum.total_votes, told.quorum.expected_votes) == (True, 3, 3)
-            assert told.quorum.quorum == 2
+            reported = recorder.quorum()
+            assert reported is not None
+            assert reported.nodes == (1, 2, 3)
+            assert (reported.quorum.quorate, reported.quorum.total_votes, reported.quorum.expected_votes) == (
+                True,
+                3,
+                3,
+            )
+            assert reported.quorum.quorum == 2
 
-    async def test_a_minority_hears_that_it_lost_quorum_and_a_majority_keeps_it(self, world: World) -> None:
+    async def test_a_minority_loses_quorum_and_a_majority_keeps_it(self, world: World) -> None:
         if not world.can_split:
             pytest.skip("this world cannot split")
         pairs = await joined(world, 3)
         await world.split([[0], [1, 2]])
 
-        def split_told() -> bool:
-            told = [recorder.quorum() for _, recorder in pairs]
-            return [quorum.nodes if quorum else () for quorum in told] == [(1,), (2, 3), (2, 3)]
+        def is_split() -> bool:
+            reported = [recorder.quorum() for _, recorder in pairs]
+            return [quorum.nodes if quorum else () for quorum in reported] == [(1,), (2, 3), (2, 3)]
 
-        await world.until(lambda: split_told() and all(recorder.settled("config") for _, recorder in pairs))
-        told = [recorder.quorum() for _, recorder in pairs]
-        assert [quorum.quorum.quorate for quorum in told if quorum] == [False, True, True]
-        assert [quorum.quorum.total_votes for quorum in told if quorum] == [1, 2, 2]
+        await world.until(lambda: is_split() and all(recorder.settled("config") for _, recorder in pairs))
+        reported = [recorder.quorum() for _, recorder in pairs]
+        assert [quorum.quorum.quorate for quorum in reported if quorum] == [False, True, True]
+        assert [quorum.quorum.total_votes for quorum in reported if quorum] == [1, 2, 2]
         await world.heal()
         await world.until(lambda: all((q := r.quorum()) is not None and q.nodes == (1, 2, 3) for _, r in pairs))
         await world.until(lambda: all(recorder.settled("config") for _, recorder in pairs))
@@ -426,7 +428,7 @@ class EngineContract:
 
     # 6: loss; start, stop, status
 
-    async def test_a_lost_transport_is_told_last_and_a_fresh_start_works(self, world: World) -> None:
+    async def test_engine_lost_is_the_last_event_and_a_restart_works(self, world: World) -> None:
         if not world.can_lose:
             pytest.skip("this world cannot lose its transport")
         pairs = await joined(world, 2)
@@ -458,15 +460,15 @@ class EngineContract:
         with pytest.raises(QuireError):
             engine.multicast("config", b"nobody hears this")
 
-    async def test_status_agrees_with_what_was_told(self, world: World) -> None:
+    async def test_status_agrees_with_the_events(self, world: World) -> None:
         pairs = await joined(world, 3)
         await world.until(lambda: all(recorder.settled("config") for _, recorder in pairs))
         for i, (engine, recorder) in enumerate(pairs):
             status = await engine.status()
-            told = recorder.quorum()
-            assert told is not None
+            reported = recorder.quorum()
+            assert reported is not None
             assert (status.running, status.node_id) == (True, i + 1)
-            assert (status.ring, status.nodes) == (told.ring, told.nodes)
+            assert (status.ring, status.nodes) == (reported.ring, reported.nodes)
             assert status.quorum is not None
             assert (status.quorum.quorate, status.quorum.total_votes) == (True, 3)
             assert status.votes == {1: 1, 2: 1, 3: 1}
@@ -480,7 +482,7 @@ class EngineContract:
         await pairs[0][0].stop()
         assert await pairs[0][0].measure([(2, 0)]) == Measured()
 
-    async def test_it_says_which_version_of_the_configuration_it_runs(self, world: World) -> None:
+    async def test_configuration_agrees_with_the_status(self, world: World) -> None:
         pairs = await joined(world, 2)
         engine = pairs[0][0]
         assert await engine.configuration() == (await engine.status()).configuration

@@ -1,4 +1,4 @@
-"""An engine that lives in a lab node, used from the test's own process as if it were here; `agent.py` holds it."""
+"""A proxy for an engine that `agent.py` runs in a lab node."""
 
 from __future__ import annotations
 
@@ -23,7 +23,7 @@ ROOT = Path(__file__).resolve().parent.parent.parent
 
 
 class RemoteEngine:
-    """`multicast` blocks the test for the moment it takes, so that it raises what the engine raised."""
+    """`multicast` blocks, so that it can raise the engine's error."""
 
     name = "corosync"
 
@@ -44,37 +44,37 @@ class RemoteEngine:
     async def start(self, on_event: Callable[[EngineEvent], None]) -> None:
         self._on_event = on_event
         if not self._listening:
-            asyncio.get_running_loop().add_reader(self._events.fileno(), self._hear)
+            asyncio.get_running_loop().add_reader(self._events.fileno(), self._on_readable)
             self._listening = True
-        await asyncio.to_thread(self._ask, self._calls, "start")
+        await asyncio.to_thread(self._call, self._calls, "start")
 
     async def stop(self) -> None:
-        await asyncio.to_thread(self._ask, self._calls, "stop")
+        await asyncio.to_thread(self._call, self._calls, "stop")
 
     async def join(self, group: str) -> None:
-        await asyncio.to_thread(self._ask, self._calls, "join", group)
+        await asyncio.to_thread(self._call, self._calls, "join", group)
 
     async def leave(self, group: str) -> None:
-        await asyncio.to_thread(self._ask, self._calls, "leave", group)
+        await asyncio.to_thread(self._call, self._calls, "leave", group)
 
     async def reload(self) -> None:
-        await asyncio.to_thread(self._ask, self._calls, "reload")
+        await asyncio.to_thread(self._call, self._calls, "reload")
 
     async def status(self) -> EngineStatus:
-        return decode_status(await asyncio.to_thread(self._ask, self._calls, "status"))
+        return decode_status(await asyncio.to_thread(self._call, self._calls, "status"))
 
     async def configuration(self) -> Running:
-        return msgspec.convert(await asyncio.to_thread(self._ask, self._calls, "configuration"), Running)
+        return msgspec.convert(await asyncio.to_thread(self._call, self._calls, "configuration"), Running)
 
     async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured | None:
-        told = await asyncio.to_thread(self._ask, self._calls, "measure", [list(pair) for pair in wanted])
-        return msgspec.convert(told, Measured | None)
+        result = await asyncio.to_thread(self._call, self._calls, "measure", [list(pair) for pair in wanted])
+        return msgspec.convert(result, Measured | None)
 
     def multicast(self, group: str, payload: bytes) -> None:
-        self._ask(self._sends, "multicast", group, payload)
+        self._call(self._sends, "multicast", group, payload)
 
     def flood(self, group: str, payloads: Sequence[bytes]) -> int:
-        count: int = self._ask(self._sends, "flood", group, payloads)
+        count: int = self._call(self._sends, "flood", group, payloads)
         return count
 
     def signal(self, number: signal.Signals) -> None:
@@ -103,7 +103,7 @@ class RemoteEngine:
             self.signal(signal.SIGKILL)
             self._process.wait(10)
 
-    def _hear(self) -> None:
+    def _on_readable(self) -> None:
         frame = receive_frame(self._events)
         if frame is None:
             asyncio.get_running_loop().remove_reader(self._events.fileno())
@@ -111,11 +111,11 @@ class RemoteEngine:
         else:
             self._on_event(decode_event(*frame))
 
-    def _ask(self, sock: socket.socket, method: str, *arguments: Any) -> Any:
+    def _call(self, sock: socket.socket, method: str, *arguments: Any) -> Any:
         send_frame(sock, [method, arguments])
-        answer = receive_frame(sock)
-        if answer is None:
+        response = receive_frame(sock)
+        if response is None:
             raise cluster.errors.Unavailable("the process of this engine has ended")
-        if answer[0] != "ok":
-            raise getattr(cluster.errors, answer[0])(answer[1])
-        return answer[1]
+        if response[0] != "ok":
+            raise getattr(cluster.errors, response[0])(response[1])
+        return response[1]

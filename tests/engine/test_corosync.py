@@ -77,9 +77,7 @@ async def world(nodes: Lab) -> AsyncIterator[CorosyncWorld]:
 
 
 class TestCorosync(EngineContract):
-    async def test_a_member_that_stands_still_for_a_while_misses_nothing_and_holds_nobody_up(
-        self, world: CorosyncWorld
-    ) -> None:
+    async def test_a_paused_member_misses_nothing_and_blocks_no_other(self, world: CorosyncWorld) -> None:
         pairs = await joined(world, 2)
         world.remotes[1].signal(signal.SIGSTOP)
         try:
@@ -91,7 +89,7 @@ class TestCorosync(EngineContract):
         await world.until(lambda: len(pairs[1][1].payloads("config")) == accepted)
         assert pairs[0][1].payloads("config") == pairs[1][1].payloads("config") == payloads[:accepted]
 
-    async def test_a_corosync_that_stops_in_order_is_a_loss_too(self, world: CorosyncWorld) -> None:
+    async def test_a_clean_stop_of_corosync_is_also_a_loss(self, world: CorosyncWorld) -> None:
         pairs = await joined(world, 2)
         corosync.kill(world.lab, "beta", signal.SIGTERM)
         await world.until(pairs[1][1].lost)

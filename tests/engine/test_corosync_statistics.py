@@ -1,4 +1,4 @@
-"""Figures asked of a real corosync over a connection of our own: what libcmap tells, and nothing while it is full."""
+"""`Statistics` on a real corosync: it agrees with libcmap, and fails fast while corosync is congested."""
 
 from __future__ import annotations
 
@@ -16,7 +16,7 @@ from lab import Lab, corosync
 
 pytestmark = [pytest.mark.corosync]
 ROOT = Path(__file__).resolve().parent.parent.parent
-TOKEN_MS = 5000  # so long the peer may stand still, and the ring stays
+TOKEN_MS = 5000  # the ring survives a pause of the peer for this long
 
 
 @pytest.fixture(scope="module")
@@ -32,29 +32,33 @@ def nodes() -> Iterator[Lab]:
         lab.down()
 
 
-def asking(lab: Lab, what: str) -> list[str]:
+def probe_command(lab: Lab, mode: str) -> list[str]:
     path = f"PYTHONPATH={ROOT}"  # nsenter goes to the root folder of the node
-    return [*lab.enter("alpha"), "env", path, sys.executable, "-m", "tests.engine.asking", what]
+    return [*lab.enter("alpha"), "env", path, sys.executable, "-m", "tests.engine.statistics_probe", mode]
 
 
-def test_numbers_are_those_that_libcmap_tells(nodes: Lab) -> None:
-    told = json.loads(subprocess.run(asking(nodes, "compare"), capture_output=True, check=True, timeout=60).stdout)
-    assert told[0][1:] == [1, 1]
-    assert all(theirs == ours for _, theirs, ours in told), told
-    assert told[-1][1:] == [None, None]
+def test_values_match_libcmap(nodes: Lab) -> None:
+    rows = json.loads(
+        subprocess.run(probe_command(nodes, "compare"), capture_output=True, check=True, timeout=60).stdout
+    )
+    assert rows[0][1:] == [1, 1]
+    assert all(theirs == ours for _, theirs, ours in rows), rows
+    assert rows[-1][1:] == [None, None]
 
 
-def test_while_corosync_takes_no_more_a_question_is_refused_instead_of_left_with_it(nodes: Lab) -> None:
-    """Left with it, it would have corosync turn in a busy loop until it may be read."""
+def test_a_request_is_refused_while_corosync_is_congested(nodes: Lab) -> None:
+    """A queued request would make corosync spin until it can be read."""
     peer = corosync.running(nodes, "beta")
-    with subprocess.Popen(asking(nodes, "full"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as asker:
-        assert asker.stdin is not None and asker.stdout is not None
-        assert asker.stdout.readline() == '"ready"\n'
+    with subprocess.Popen(
+        probe_command(nodes, "full"), stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
+    ) as probe:
+        assert probe.stdin is not None and probe.stdout is not None
+        assert probe.stdout.readline() == '"ready"\n'
         os.kill(peer, signal.SIGSTOP)
         try:
-            print(file=asker.stdin, flush=True)
-            during = json.loads(asker.stdout.readline())
+            print(file=probe.stdin, flush=True)
+            during = json.loads(probe.stdout.readline())
         finally:
             os.kill(peer, signal.SIGCONT)
-        after, _ = asker.communicate("\n", timeout=60)
+        after, _ = probe.communicate("\n", timeout=60)
     assert (during, json.loads(after)) == ("CS_ERR_TRY_AGAIN", "int")

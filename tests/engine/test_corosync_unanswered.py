@@ -1,7 +1,4 @@
-"""A corosync that leaves questions unanswered for a while, as it does while it synchronises on a busy machine.
-
-Its libraries are played by stand-ins, because a real one cannot be made to stand still at will.
-"""
+"""The engine while corosync does not respond. Its libraries are faked, so that they can hang on demand."""
 
 from __future__ import annotations
 
@@ -24,8 +21,8 @@ from cluster.errors import Unavailable
 from cluster.membership.waiting import why_not_quorate
 
 
-class PlayedHandle:
-    """A handle of any of the libraries: its group can be joined, and nothing ever comes in."""
+class FakeHandle:
+    """A handle of any library, which never has events."""
 
     def __init__(self) -> None:
         self.ours, self.theirs = os.pipe()
@@ -45,18 +42,18 @@ class PlayedHandle:
 
 
 @pytest.fixture
-def handles(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[PlayedHandle]]:
-    """What the engine holds: quorum, votes, votequorum, statistics, and then each group it joined."""
-    made: list[PlayedHandle] = []
+def handles(monkeypatch: pytest.MonkeyPatch) -> Iterator[list[FakeHandle]]:
+    """The engine's handles: quorum, votes, votequorum, statistics, and then each joined group."""
+    created: list[FakeHandle] = []
 
     def handle() -> Any:
-        made.append(PlayedHandle())
-        return made[-1]
+        created.append(FakeHandle())
+        return created[-1]
 
     monkeypatch.setattr(Connection, "open", lambda: Connection(1, handle(), handle(), handle(), handle()))
-    monkeypatch.setattr(corosync, "Cpg", type("Cpg", (), {"__new__": lambda _: handle(), "close": PlayedHandle.close}))
-    yield made
-    for each in made:
+    monkeypatch.setattr(corosync, "Cpg", type("Cpg", (), {"__new__": lambda _: handle(), "close": FakeHandle.close}))
+    yield created
+    for each in created:
         os.close(each.ours)
         os.close(each.theirs)
 
@@ -68,8 +65,8 @@ async def started() -> CorosyncEngine:
 
 
 @pytest.fixture
-def standstill(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
-    """Until it is set, corosync answers no question for its status."""
+def hang(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
+    """Status requests hang until the event is set."""
     answered = threading.Event()
     monkeypatch.setattr(corosync, "read_status", answered.wait)
     monkeypatch.setattr(corosync, "STATUS_TIMEOUT_S", 0.01)
@@ -81,9 +78,7 @@ def standstill(monkeypatch: pytest.MonkeyPatch) -> Iterator[threading.Event]:
     module._stuck.clear()
 
 
-async def test_asking_for_the_status_again_and_again_does_not_keep_a_group_from_being_joined(
-    handles: list[PlayedHandle], standstill: threading.Event
-) -> None:
+async def test_hung_status_requests_do_not_block_a_join(handles: list[FakeHandle], hang: threading.Event) -> None:
     engine = await started()
     for _ in range(STUCK_MAX):
         assert not (await engine.status()).running
@@ -92,22 +87,22 @@ async def test_asking_for_the_status_again_and_again_does_not_keep_a_group_from_
 
 
 @pytest.mark.parametrize("ends", ["stop", "leave"])
-async def test_what_was_joined_is_closed_however_many_questions_are_unanswered(
-    ends: str, handles: list[PlayedHandle], standstill: threading.Event
+async def test_a_group_is_closed_despite_hung_requests(
+    ends: str, handles: list[FakeHandle], hang: threading.Event
 ) -> None:
-    """Left open it would stay joined: this process could not join again, and corosync would keep all that is sent."""
+    """Otherwise this process could not rejoin, and corosync would buffer all messages."""
     engine = await started()
     await engine.join("status")
     for _ in range(STUCK_MAX):
         with pytest.raises(Unavailable):
-            await bounded(standstill.wait, 0.01, "setting the expected votes")
+            await bounded(hang.wait, 0.01, "setting the expected votes")
     await (engine.stop() if ends == "stop" else engine.leave("status"))
     assert handles[4].closed.wait(5)
     await engine.stop()
 
 
-class PlayedCounter:
-    """Counts nothing; may leave its first question unanswered."""
+class FakeLinkReader:
+    """Returns empty statistics, after `answered` is set if there is one."""
 
     def __init__(self, answered: threading.Event | None) -> None:
         self._answered, self.closed = answered, threading.Event()
@@ -121,68 +116,68 @@ class PlayedCounter:
         self.closed.set()
 
 
-def counters_of(monkeypatch: pytest.MonkeyPatch, *first: threading.Event | None) -> list[PlayedCounter]:
-    """Those the engine makes, in their order; the first ones answer when their event is set."""
-    made: list[PlayedCounter] = []
+def link_readers(monkeypatch: pytest.MonkeyPatch, *first: threading.Event | None) -> list[FakeLinkReader]:
+    """The readers that the engine creates. The first ones hang until their event is set."""
+    created: list[FakeLinkReader] = []
 
-    def make() -> PlayedCounter:
-        made.append(PlayedCounter(first[len(made)] if len(made) < len(first) else None))
-        return made[-1]
+    def make() -> FakeLinkReader:
+        created.append(FakeLinkReader(first[len(created)] if len(created) < len(first) else None))
+        return created[-1]
 
-    monkeypatch.setattr(corosync, "LinkCounter", make)
-    return made
+    monkeypatch.setattr(corosync, "LinkReader", make)
+    return created
 
 
 async def test_links_are_counted_over_one_connection_which_ends_with_the_engine(
-    handles: list[PlayedHandle], monkeypatch: pytest.MonkeyPatch
+    handles: list[FakeHandle], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = counters_of(monkeypatch)
+    created = link_readers(monkeypatch)
     engine = await started()
     for _ in range(3):
         await engine.measure([(2, 0)])
-    assert len(made) == 1 and not made[0].closed.is_set()
+    assert len(created) == 1 and not created[0].closed.is_set()
     await engine.stop()
-    assert made[0].closed.is_set()
+    assert created[0].closed.is_set()
 
 
-async def test_a_connection_that_left_a_question_unanswered_is_not_used_again_and_closed_once_it_answers(
-    handles: list[PlayedHandle], standstill: threading.Event, monkeypatch: pytest.MonkeyPatch
+async def test_a_hung_connection_is_not_reused_and_is_closed_when_it_responds(
+    handles: list[FakeHandle], hang: threading.Event, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = counters_of(monkeypatch, standstill)
+    created = link_readers(monkeypatch, hang)
     engine = await started()
     for _ in range(2):
         assert await engine.measure([(2, 0)]) == Measured()
-    assert len(made) == 2 and not made[0].closed.is_set()
-    standstill.set()
-    assert await asyncio.to_thread(made[0].closed.wait, 5)
-    assert not made[1].closed.is_set()
+    assert len(created) == 2 and not created[0].closed.is_set()
+    hang.set()
+    assert await asyncio.to_thread(created[0].closed.wait, 5)
+    assert not created[1].closed.is_set()
     await engine.stop()
 
 
-async def test_while_corosync_takes_no_questions_nothing_is_measured_and_the_connection_is_kept(
-    handles: list[PlayedHandle], monkeypatch: pytest.MonkeyPatch
+async def test_a_busy_corosync_yields_no_statistics_and_the_connection_is_kept(
+    handles: list[FakeHandle], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = counters_of(monkeypatch)
+    created = link_readers(monkeypatch)
     engine = await started()
     with monkeypatch.context() as busy:
-        busy.setattr(PlayedCounter, "read", lambda *_: check("qb_ipcc_sendv_recv", 6))
+        busy.setattr(FakeLinkReader, "read", lambda *_: check("qb_ipcc_sendv_recv", 6))
         assert await engine.measure([(2, 0)]) is None
     assert await engine.measure([(2, 0)]) == Measured()
-    assert len(made) == 1 and not made[0].closed.is_set()
+    assert len(created) == 1 and not created[0].closed.is_set()
     await engine.stop()
 
 
-async def test_a_connection_that_fails_is_closed_and_made_anew(
-    handles: list[PlayedHandle], monkeypatch: pytest.MonkeyPatch
+async def test_a_failed_connection_is_closed_and_reopened(
+    handles: list[FakeHandle], monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    made = counters_of(monkeypatch)
+    created = link_readers(monkeypatch)
     engine = await started()
     await engine.measure([(2, 0)])
     with monkeypatch.context() as broken:
-        broken.setattr(PlayedCounter, "read", lambda *_: check("cmap_get", 2))
+        broken.setattr(FakeLinkReader, "read", lambda *_: check("cmap_get", 2))
         await engine.measure([(2, 0)])
     await engine.measure([(2, 0)])
-    assert [one.closed.is_set() for one in made] == [True, False]
+    assert [one.closed.is_set() for one in created] == [True, False]
     await engine.stop()
 
 
@@ -193,7 +188,7 @@ async def test_the_status_of_a_slow_host_is_awaited(monkeypatch: pytest.MonkeyPa
     assert (await CorosyncEngine().status()).running
 
 
-async def test_a_status_timeout_is_not_reported_as_a_stopped_engine(standstill: threading.Event) -> None:
+async def test_a_status_timeout_is_not_reported_as_a_stopped_engine(hang: threading.Event) -> None:
     engine = CorosyncEngine()
     reasons = [why_not_quorate(await engine.status(), [], "alpha") for _ in range(STUCK_MAX)]
     assert "corosync did not answer within 0.01 s" in reasons[0]

@@ -1,4 +1,4 @@
-"""Memberships and rings of CPG joined into views, in every order that corosync was seen to use, and in some others."""
+"""Views from CPG's membership and ring callbacks, in corosync's orders and in some others."""
 
 from __future__ import annotations
 
@@ -17,9 +17,9 @@ A, B, C = Member(1, 10), Member(2, 20), Member(3, 30)
 OLD, NEW = RingId(4, 1), RingId(8, 1)
 
 
-def told(*events: CpgEvent) -> list[EngineEvent]:
+def emitted(*events: CpgEvent) -> list[EngineEvent]:
     views = Views("config")
-    return [event for each in events for event in views.take(each)]
+    return [event for each in events for event in views.feed(each)]
 
 
 def view(ring: RingId, *members: Member) -> GroupChanged:
@@ -35,71 +35,71 @@ def ring(ring_id: RingId) -> Ring:
 
 
 def test_the_first_view_waits_for_its_ring() -> None:
-    assert told(changed(A)) == []
-    assert told(changed(A), ring(OLD)) == [view(OLD, A)]
-    assert told(ring(OLD), changed(A)) == [view(OLD, A)]
+    assert emitted(changed(A)) == []
+    assert emitted(changed(A), ring(OLD)) == [view(OLD, A)]
+    assert emitted(ring(OLD), changed(A)) == [view(OLD, A)]
 
 
-def test_a_process_that_comes_or_goes_is_told_at_once_in_the_same_ring() -> None:
-    assert told(changed(A), ring(OLD), changed(A, B), changed(A)) == [view(OLD, A), view(OLD, A, B), view(OLD, A)]
+def test_a_process_join_or_leave_is_a_view_in_the_same_ring() -> None:
+    assert emitted(changed(A), ring(OLD), changed(A, B), changed(A)) == [view(OLD, A), view(OLD, A, B), view(OLD, A)]
 
 
-def test_members_that_go_with_a_ring_are_told_once_and_with_the_new_ring() -> None:
-    split = told(changed(A, B), ring(OLD), changed(A, with_ring=True), ring(NEW))
+def test_a_membership_caused_by_a_ring_change_waits_for_the_new_ring() -> None:
+    split = emitted(changed(A, B), ring(OLD), changed(A, with_ring=True), ring(NEW))
     assert split == [view(OLD, A, B), view(NEW, A)]
-    in_two_steps = told(
+    in_two_steps = emitted(
         changed(A), ring(OLD), changed(A, B, with_ring=True), changed(A, B, C, with_ring=True), ring(NEW)
     )
     assert in_two_steps == [view(OLD, A), view(NEW, A, B, C)]
 
 
-def test_a_new_ring_alone_is_told_with_the_same_members() -> None:
-    assert told(changed(A, B), ring(OLD), ring(NEW)) == [view(OLD, A, B), view(NEW, A, B)]
+def test_a_new_ring_alone_is_a_view_with_the_same_members() -> None:
+    assert emitted(changed(A, B), ring(OLD), ring(NEW)) == [view(OLD, A, B), view(NEW, A, B)]
 
 
-def test_the_same_view_is_not_told_twice() -> None:
-    assert told(changed(A), ring(OLD), ring(OLD), changed(A)) == [view(OLD, A)]
+def test_a_duplicate_view_is_suppressed() -> None:
+    assert emitted(changed(A), ring(OLD), ring(OLD), changed(A)) == [view(OLD, A)]
 
 
 def test_messages_keep_their_place_among_the_views() -> None:
     message, delivered = Message(B, b"x"), Delivered("config", B, b"x")
-    assert told(changed(A, B), ring(OLD), message, ring(NEW), message) == [
+    assert emitted(changed(A, B), ring(OLD), message, ring(NEW), message) == [
         view(OLD, A, B),
         delivered,
         view(NEW, A, B),
         delivered,
     ]
-    assert told(changed(A, B, C), ring(OLD), changed(A, B, with_ring=True), message, ring(NEW)) == [
+    assert emitted(changed(A, B, C), ring(OLD), changed(A, B, with_ring=True), message, ring(NEW)) == [
         view(OLD, A, B, C),
         view(OLD, A, B),
         delivered,
         view(NEW, A, B),
-    ], "a message is never told before the view it belongs to"
+    ], "a message is never emitted before the view it belongs to"
 
 
-class PlayedLibraries:
-    """Of cfg and cmap what links are read from; node 4 is not known yet. Counts what it is asked."""
+class FakeLibraries:
+    """Fakes cfg and cmap, and counts requests. Node 4 is not configured yet."""
 
-    figures: ClassVar = {"stats.knet.node2.link0.latency_ave": 250, "stats.knet.node2.link1.latency_ave": 0}
+    values: ClassVar = {"stats.knet.node2.link0.latency_ave": 250, "stats.knet.node2.link1.latency_ave": 0}
     links: ClassVar = {2: ((0, True), (1, False)), 3: ((0, True),)}
 
     def __init__(self) -> None:
-        self.asked = 0
+        self.requests = 0
 
     def node_status(self, node_id: int) -> NodeStatus:
-        self.asked += 1
+        self.requests += 1
         if node_id not in self.links:
             raise CorosyncError("corosync_cfg_node_status_get", "CS_ERR_NOT_EXIST")
         links = (KnetLink(number, connected, 1397, "", "") for number, connected in self.links[node_id])
         return NodeStatus(node_id, True, tuple(links))
 
     def number(self, key: str) -> int | None:
-        self.asked += 1
-        return self.figures.get(key)
+        self.requests += 1
+        return self.values.get(key)
 
 
-def test_links_are_read_with_a_question_for_each_node_and_each_link() -> None:
-    played = PlayedLibraries()
-    links = read_links(cast(Cfg, played), cast(Cmap, played), [2, 3, 4])
+def test_links_are_read_with_one_request_per_node_and_link() -> None:
+    fake = FakeLibraries()
+    links = read_links(cast(Cfg, fake), cast(Cmap, fake), [2, 3, 4])
     assert links == (LinkStatus(2, 0, True, 250), LinkStatus(2, 1, False, None), LinkStatus(3, 0, True, None))
-    assert played.asked == 3 + 3
+    assert fake.requests == 3 + 3

@@ -1,4 +1,4 @@
-"""The loopback engine: the contract over a real wire, and what is its own: wires, keys, reloads, memory, rings."""
+"""The loopback engine on a real wire: the contract, the wire's lifecycle, keys, reloads and limits."""
 
 import asyncio
 import contextlib
@@ -8,7 +8,7 @@ import socket
 import subprocess
 import sys
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -83,11 +83,11 @@ class Machine(World):
         wire.control(self.path, frames.Heal())
 
     async def kill(self, i: int) -> None:
-        """What the kernel does for a killed process: its socket is closed, with whatever was still to be written."""
+        """Like the kernel for a killed process: close the socket and drop unsent data."""
         engine, recorder = self.pairs[i]
-        assert isinstance(engine, LoopbackEngine) and engine._line is not None
+        assert isinstance(engine, LoopbackEngine) and engine._client is not None
         engine._on_event = None
-        engine._line._writer.transport.abort()
+        engine._client._writer.transport.abort()
 
     async def lose(self, i: int) -> None:
         wire.control(self.path, frames.Drop(i + 1))
@@ -96,7 +96,7 @@ class Machine(World):
         return contract.flood(self.pairs[i][0], group, payloads)
 
     def wire_pid(self) -> int:
-        """Whoever listens at the path, says the kernel."""
+        """The PID of the socket's listener."""
         with socket.socket(socket.AF_UNIX) as connection:
             connection.connect(os.fspath(self.path))
             return int.from_bytes(connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, 12)[:4], "little")
@@ -121,7 +121,7 @@ class TestLoopback(contract.EngineContract):
     pass
 
 
-# --- its own ----------------------------------------------------------------------------------------------------------
+# --- the wire's lifecycle ---------------------------------------------------------------------------------------------
 
 
 def node_process(machine: Machine, node_id: int) -> subprocess.Popen[bytes]:
@@ -140,7 +140,7 @@ def node_process(machine: Machine, node_id: int) -> subprocess.Popen[bytes]:
     return process
 
 
-async def test_a_process_killed_with_nine_is_gone_from_ring_and_group_at_once(world: Machine):
+async def test_a_killed_process_leaves_ring_and_group_immediately(world: Machine):
     pairs = await contract.joined(world, 2)
     document = cluster_of(3)
     for node_id in (1, 2, 3):
@@ -160,7 +160,7 @@ async def test_a_process_killed_with_nine_is_gone_from_ring_and_group_at_once(wo
     assert [member.pid for member in members if member.node_id == 3] == [again.pid]
 
 
-async def test_when_the_wire_is_killed_all_engines_say_so_and_find_each_other_on_a_new_one(world: Machine):
+async def test_engines_report_a_killed_wire_and_reconnect_to_a_new_one(world: Machine):
     pairs = await contract.joined(world, 3)
     before = pairs[0][1].view("config").ring
     old = world.wire_pid()
@@ -179,7 +179,7 @@ async def test_when_the_wire_is_killed_all_engines_say_so_and_find_each_other_on
     for (_, recorder), mark in zip(pairs, marks, strict=True):
         first = next(event for event in recorder.events[mark:] if isinstance(event, QuorumChanged))
         assert first.ring.sequence > before.sequence, "a new wire does not count from the start"
-        contract.check_rings_never_go_back(recorder, "config")
+        contract.check_rings_are_monotonic(recorder, "config")
 
 
 async def test_many_engines_that_find_no_wire_start_one(world: Machine):
@@ -190,7 +190,7 @@ async def test_many_engines_that_find_no_wire_start_one(world: Machine):
     await world.until(lambda: all((q := r.quorum()) is not None and len(q.nodes) == 6 for _, r in pairs))
 
 
-async def test_the_wire_ends_by_itself_after_the_last_engine_left(world: Machine):
+async def test_the_wire_exits_after_the_last_engine_disconnects(world: Machine):
     ((engine, _),) = await world.engines(1)
     pid = world.wire_pid()
     await engine.stop()
@@ -198,7 +198,7 @@ async def test_the_wire_ends_by_itself_after_the_last_engine_left(world: Machine
 
 
 def has_ended(pid: int) -> bool:
-    """Gone, or dead and not yet fetched by its parent."""
+    """Also true for a zombie."""
     try:
         return Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[0] == "Z"
     except OSError:
@@ -213,18 +213,18 @@ async def test_a_wire_does_not_end_while_an_engine_is_there(world: Machine):
     assert not recorder.lost() and world.wire_pid() == pid
 
 
-async def test_the_socket_is_for_its_user_alone(world: Machine):
+async def test_only_the_owner_can_access_the_socket(world: Machine):
     await world.engines(1)
     assert world.path.stat().st_mode & 0o777 == 0o600
 
 
-async def test_a_socket_that_a_killed_wire_left_behind_is_no_obstacle(world: Machine):
+async def test_a_stale_socket_is_replaced(world: Machine):
     with socket.socket(socket.AF_UNIX) as dead:
         dead.bind(os.fspath(world.path))
     await world.engines(1)
 
 
-async def test_something_else_in_the_place_of_the_socket_is_left_alone(world: Machine):
+async def test_another_file_at_the_socket_path_is_preserved(world: Machine):
     world.path.write_text("somebody's notes")
     world.configure(1, cluster_of(1))
     with pytest.raises(Unavailable):
@@ -254,7 +254,7 @@ async def test_two_with_the_same_node_id_cannot_both_connect(world: Machine):
 
 
 @pytest.mark.parametrize("missing", ["corosync.conf", "authkey"])
-async def test_without_its_files_an_engine_does_not_start_and_says_which_is_missing(world: Machine, missing: str):
+async def test_a_missing_file_fails_the_start_and_is_named(world: Machine, missing: str):
     folder = world.configure(1, cluster_of(1))
     (folder / missing).unlink()
     with pytest.raises(Unavailable, match=missing):
@@ -286,7 +286,7 @@ async def test_the_key_is_in_no_repr_and_not_on_the_command_line(world: Machine)
     assert command[-2:] == [os.fsencode(world.path), b""]
 
 
-async def test_rings_never_go_back_even_when_everything_was_ended(world: Machine):
+async def test_ring_sequences_increase_across_a_full_restart(world: Machine):
     ((engine, recorder),) = await world.engines(1)
     await engine.stop()
     first = recorder.quorum().ring
@@ -310,7 +310,7 @@ async def test_a_reload_makes_every_member_count_the_new_votes(world: Machine):
     assert (await pairs[1][0].status()).quorum.expected_votes == 3
 
 
-async def test_a_member_whose_file_comes_a_moment_later_takes_it_when_it_comes(world: Machine):
+async def test_a_reload_waits_for_a_late_file(world: Machine):
     pairs = await contract.joined(world, 2)
     document = cluster_of(3)
     world.configure(1, document)
@@ -320,7 +320,7 @@ async def test_a_member_whose_file_comes_a_moment_later_takes_it_when_it_comes(w
     await world.until(lambda: pairs[1][1].quorum().quorum.expected_votes == 3)
 
 
-async def test_a_new_node_is_heard_once_the_others_have_it_in_their_configuration(world: Machine):
+async def test_a_new_node_joins_the_ring_once_the_others_list_it(world: Machine):
     pairs = await contract.joined(world, 2)
     document = cluster_of(3)
     world.configure(3, document)
@@ -332,7 +332,7 @@ async def test_a_new_node_is_heard_once_the_others_have_it_in_their_configuratio
     await world.until(lambda: all(r.quorum().nodes == (1, 2, 3) for r in (newcomer, *(r for _, r in pairs))))
 
 
-async def test_a_removed_node_is_heard_no_more(world: Machine):
+async def test_a_removed_node_leaves_the_ring(world: Machine):
     pairs = await contract.joined(world, 3)
     smaller = conf.remove_node(cluster_of(3), "node3")
     for node_id in (1, 2):
@@ -351,7 +351,7 @@ async def test_a_broken_file_at_reload_changes_nothing(world: Machine):
         await pairs[1][0].reload()
 
 
-async def test_a_reload_that_is_overtaken_by_a_stop_ends_in_words(world: Machine):
+async def test_a_stop_fails_a_pending_reload(world: Machine):
     ((engine, _),) = await contract.joined(world, 1)
     reloading = asyncio.ensure_future(engine.reload())
     await asyncio.sleep(0)
@@ -360,7 +360,7 @@ async def test_a_reload_that_is_overtaken_by_a_stop_ends_in_words(world: Machine
         await reloading
 
 
-# --- votes, links, and the join of notices ----------------------------------------------------------------------------
+# --- votes, links and views -------------------------------------------------------------------------------------------
 
 
 async def test_two_nodes_with_two_node_wait_for_each_other_once(world: Machine):
@@ -385,7 +385,7 @@ async def test_links_are_connected_as_their_peers_are(world: Machine):
     assert [(link.peer_node_id, link.link, link.connected) for link in status.links] == [(2, 0, True), (3, 0, False)]
 
 
-async def test_membership_settles_from_what_the_engine_tells(world: Machine):
+async def test_membership_settles_from_the_engine_events(world: Machine):
     pairs = await contract.joined(world, 3)
     await world.split([[0], [1, 2]])
     await world.until(lambda: all(recorder.settled("config") for _, recorder in pairs))
@@ -403,18 +403,7 @@ async def test_membership_settles_from_what_the_engine_tells(world: Machine):
 # --- bounds -----------------------------------------------------------------------------------------------------------
 
 
-async def eventually_refused(send: Callable[[], None]) -> None:
-    deadline_s = time.monotonic() + 20
-    while time.monotonic() < deadline_s:
-        try:
-            send()
-        except Busy:
-            return
-        await asyncio.sleep(0)
-    pytest.fail("the queue grows without bound")
-
-
-async def test_one_that_takes_nothing_is_hung_up_on_and_the_wire_stays_small(world: Machine):
+async def test_a_stalled_receiver_is_disconnected_and_memory_stays_bounded(world: Machine):
     document = cluster_of(2)
     for node_id in (1, 2):
         world.configure(node_id, document)
@@ -458,7 +447,7 @@ async def test_large_messages_fill_the_queue_by_their_bytes(world: Machine):
         b"GET / HTTP/1.1\r\n\r\n",
     ],
 )
-async def test_whoever_speaks_nonsense_is_hung_up_on_and_the_others_go_on(world: Machine, data: bytes):
+async def test_a_protocol_error_disconnects_only_its_sender(world: Machine, data: bytes):
     ((engine, recorder),) = await contract.joined(world, 1)
     reader, writer = await asyncio.open_unix_connection(world.path)
     writer.write(data)
@@ -470,22 +459,22 @@ async def test_whoever_speaks_nonsense_is_hung_up_on_and_the_others_go_on(world:
     await world.until(lambda: recorder.payloads("config") == [b"going on"])
 
 
-async def test_a_listener_that_fails_hears_the_next_event_all_the_same(world: Machine):
-    complaints: list[dict[str, object]] = []
-    asyncio.get_running_loop().set_exception_handler(lambda loop, context: complaints.append(context))
+async def test_a_failing_listener_still_receives_the_next_event(world: Machine):
+    errors: list[dict[str, object]] = []
+    asyncio.get_running_loop().set_exception_handler(lambda loop, context: errors.append(context))
     world.configure(1, cluster_of(1))
-    heard: list[object] = []
+    events: list[object] = []
 
     def listen(event: object) -> None:
-        heard.append(event)
+        events.append(event)
         raise ValueError("a bug")
 
     engine: Engine = world.engine(1)
     world.pairs.append((engine, Recorder()))
     await engine.start(listen)
     await engine.join("config")
-    await world.until(lambda: any(isinstance(event, GroupChanged) for event in heard))
-    assert len(complaints) == len(heard)
+    await world.until(lambda: any(isinstance(event, GroupChanged) for event in events))
+    assert len(errors) == len(events)
 
 
 async def test_nothing_can_be_sent_to_a_group_that_was_not_joined(world: Machine):
@@ -494,7 +483,7 @@ async def test_nothing_can_be_sent_to_a_group_that_was_not_joined(world: Machine
         engine.multicast("config", b"x")
 
 
-async def test_loss_is_told_once_and_nothing_after_it(world: Machine):
+async def test_a_loss_is_reported_once_as_the_last_event(world: Machine):
     ((_, recorder),) = await contract.joined(world, 1)
     await world.lose(0)
     await world.until(recorder.lost)
@@ -502,7 +491,7 @@ async def test_loss_is_told_once_and_nothing_after_it(world: Machine):
     assert "hung" in recorder.events[-1].reason
 
 
-def test_the_wire_can_be_told_from_the_command_line(tmp_path: Path):
+def test_the_wire_is_controlled_from_the_command_line(tmp_path: Path):
     path = tmp_path / "wire"
 
     def run(*arguments: str) -> subprocess.CompletedProcess[str]:
@@ -519,9 +508,6 @@ def test_the_wire_can_be_told_from_the_command_line(tmp_path: Path):
 
 async def test_payloads_of_a_burst_arrive_in_order_on_all(world: Machine):
     pairs = await contract.joined(world, 3)
-    for _ in range(3):
-        for engine, _ in pairs:
-            contract.flood(engine, "config", numbered("x", 0))
     sent = numbered("burst", 1000)
     assert contract.flood(pairs[1][0], "config", sent) == 1000
     await world.until(lambda: all(recorder.payloads("config") == sent for _, recorder in pairs))

@@ -1,4 +1,4 @@
-"""The quorum section of corosync.conf as options to reckon with."""
+"""Parsing the quorum section of corosync.conf."""
 
 import pytest
 
@@ -32,11 +32,11 @@ def document(section: str):
         ("device {\n model: net\n}", Options(qdevice_votes=3)),
     ],
 )
-def test_what_is_written_is_what_is_reckoned_with(section, options):
+def test_options_are_parsed(section, options):
     assert quorum_options(document(section)) == options
 
 
-def test_the_witness_is_named_with_the_way_it_chooses():
+def test_a_qdevice_has_its_host_algorithm_and_tie_breaker():
     section = (
         "device {\n model: net\n votes: 1\n net {\n  host: 10.0.0.9\n  algorithm: ffsplit\n  tie_breaker: 3\n }\n}"
     )
@@ -44,6 +44,6 @@ def test_the_witness_is_named_with_the_way_it_chooses():
     assert witness_of(document("provider: corosync_votequorum")) is None
 
 
-def test_a_witness_without_an_algorithm_chooses_by_corosyncs_default():
+def test_the_qdevice_algorithm_defaults_to_ffsplit():
     section = "device {\n model: net\n votes: 1\n net {\n  host: 10.0.0.9\n }\n}"
     assert witness_of(document(section)) == Witness("10.0.0.9", "ffsplit", "lowest")

@@ -1,5 +1,4 @@
-"""The simulated engine: the contract in simulated time over many seeds, and what a simulation is for: same seed, same
-world; faults of every kind; and extended virtual synchrony when the order has holes."""
+"""The simulated engine: the contract over several seeds, determinism, faults and extended virtual synchrony."""
 
 import asyncio
 import itertools
@@ -10,7 +9,8 @@ from collections.abc import Callable
 import pytest
 
 from cluster.engine.base import Delivered, EngineEvent, EngineLost, GroupChanged, QuorumChanged
-from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork, Timing
+from cluster.engine.simulated import SimulatedEngine
+from cluster.engine.simulated_network import SimulatedNetwork, Timing
 from cluster.engine.simulated_node import recover
 from cluster.errors import Busy, Unavailable
 from cluster.health.what_if.quorum import Options
@@ -21,7 +21,7 @@ THREE = {1: 1, 2: 1, 3: 1}
 
 
 class SimulatedWorld(World):
-    """Nodes of one network, whose clock goes on only while the test waits."""
+    """The clock advances only while the test waits."""
 
     def __init__(self, seed: int) -> None:
         self.seed = seed
@@ -33,8 +33,8 @@ class SimulatedWorld(World):
         for engine, recorder in self.pairs:
             await engine.start(recorder)
         everyone = tuple(range(1, n + 1))
-        told = lambda: [recorder.quorum() for _, recorder in self.pairs]  # noqa: E731
-        await self.until(lambda: all(quorum is not None and quorum.nodes == everyone for quorum in told()))
+        quorums = lambda: [recorder.quorum() for _, recorder in self.pairs]  # noqa: E731
+        await self.until(lambda: all(quorum is not None and quorum.nodes == everyone for quorum in quorums()))
         return self.pairs
 
     async def split(self, sides: list[list[int]]) -> None:
@@ -77,7 +77,7 @@ class TestSimulated(contract.EngineContract):
     pass
 
 
-# --- a cluster to do things to ----------------------------------------------------------------------------------------
+# --- faults -----------------------------------------------------------------------------------------------------------
 
 
 class Cluster:
@@ -116,8 +116,8 @@ class Cluster:
         return self
 
 
-def test_the_same_seed_makes_the_same_world_event_for_event():
-    def life(seed: int) -> list[list[EngineEvent]]:
+def test_a_seed_is_deterministic():
+    def run(seed: int) -> list[list[EngineEvent]]:
         cluster = Cluster(seed).settled()
         for number in range(20):
             cluster.network.node(number % 3 + 1).multicast("config", b"%d" % number)
@@ -128,8 +128,8 @@ def test_the_same_seed_makes_the_same_world_event_for_event():
         cluster.network.run_for(5_000)
         return [recorder.events for recorder in cluster.recorders.values()]
 
-    assert life(7) == life(7)
-    assert life(7) != life(8)
+    assert run(7) == run(7)
+    assert run(7) != run(8)
 
 
 def test_a_crash_is_noticed_after_the_token_timeout_and_a_boot_sooner():
@@ -156,7 +156,7 @@ def test_a_killed_process_is_gone_at_once_while_its_node_stays_in_the_ring():
     cluster.until(lambda: cluster.members(1) == cluster.members(3) == (1, 2, 3))
 
 
-def test_a_process_restarted_again_and_again_leaves_no_ghost_behind():
+def test_repeated_restarts_leave_no_stale_member():
     cluster = Cluster(3).settled()
     for _ in range(5):
         cluster.start(3)
@@ -166,7 +166,7 @@ def test_a_process_restarted_again_and_again_leaves_no_ghost_behind():
     assert [m for m in cluster.recorders[1].view("config").members if m.node_id == 3] == [member]
 
 
-def test_one_who_joins_leaves_and_joins_in_one_breath_is_a_member_once():
+def test_an_immediate_rejoin_yields_one_member():
     cluster = Cluster(4).settled()
     node = cluster.network.node(2)
     node.leave("config")
@@ -176,7 +176,7 @@ def test_one_who_joins_leaves_and_joins_in_one_breath_is_a_member_once():
     assert contract.check_view_synchrony([cluster.recorders[1], cluster.recorders[3]], "config") > 0
 
 
-def test_a_short_break_costs_time_but_no_ring():
+def test_a_short_partition_delays_messages_but_keeps_the_ring():
     cluster = Cluster(5).settled()
     ring = cluster.recorders[1].view("config").ring
     cluster.network.isolate(2)
@@ -200,7 +200,7 @@ def test_a_crashed_node_remembers_its_ring_sequence():
     assert cluster.recorders[1].view("config").ring.sequence > before
 
 
-def test_a_paused_process_hears_everything_later_and_in_order():
+def test_a_paused_process_receives_everything_later_and_in_order():
     cluster = Cluster(7).settled()
     cluster.network.node(2).pause()
     mark = len(cluster.recorders[2].events)
@@ -215,7 +215,7 @@ def test_a_paused_process_hears_everything_later_and_in_order():
     assert cluster.members(2) == (1, 2)
 
 
-def test_a_slow_node_hears_later():
+def test_a_slow_node_receives_later():
     cluster = Cluster(8, timing=Timing(loss_rate=0)).settled()
     cluster.network.delay(3, 400.0)
     cluster.network.node(1).multicast("config", b"x")
@@ -240,7 +240,7 @@ def test_a_node_may_be_added_while_the_cluster_runs():
     cluster.together(1, 2, 3, 4)
 
 
-def test_two_nodes_wait_for_each_other_when_told_to():
+def test_two_node_implies_wait_for_all():
     cluster = Cluster(11, {1: 1, 2: 1}, options=Options(two_node=True))
     cluster.network.crash(2)
     cluster.together(1)
@@ -252,7 +252,7 @@ def test_two_nodes_wait_for_each_other_when_told_to():
     assert cluster.recorders[2].quorum().quorum.quorate
 
 
-def test_what_cannot_be_sent_is_refused_in_words():
+def test_multicast_needs_a_started_engine_and_a_joined_group():
     network = SimulatedNetwork(1, {1: 1})
     node = network.node(1)
     with pytest.raises(Unavailable):
@@ -264,10 +264,10 @@ def test_what_cannot_be_sent_is_refused_in_words():
 
 def test_a_listener_may_bring_its_own_node_down():
     cluster = Cluster(12).settled()
-    heard: list[EngineEvent] = []
+    events: list[EngineEvent] = []
 
     def fragile(event: EngineEvent) -> None:
-        heard.append(event)
+        events.append(event)
         if isinstance(event, Delivered):
             cluster.network.crash(2)
 
@@ -278,14 +278,16 @@ def test_a_listener_may_bring_its_own_node_down():
     for number in range(5):
         cluster.network.node(1).multicast("config", b"%d" % number)
     cluster.together(1, 3)
-    assert sum(isinstance(event, Delivered) for event in heard) == 1
-    assert heard[-1] == heard[[isinstance(event, Delivered) for event in heard].index(True)], "nothing after the crash"
+    assert sum(isinstance(event, Delivered) for event in events) == 1
+    assert events[-1] == events[[isinstance(event, Delivered) for event in events].index(True)], (
+        "nothing after the crash"
+    )
 
 
 # --- extended virtual synchrony ---------------------------------------------------------------------------------------
 
 
-def test_what_a_hole_hides_only_the_side_without_it_misses_and_senders_deliver_their_own():
+def test_after_a_gap_each_side_delivers_only_its_own_messages():
     """alpha and beta stay together, gamma goes. Of four messages the second, gamma's, reached only gamma."""
     cluster = Cluster(13, timing=Timing(loss_rate=0)).settled()
     alpha, beta, gamma = cluster.network.nodes
@@ -294,9 +296,9 @@ def test_what_a_hole_hides_only_the_side_without_it_misses_and_senders_deliver_t
     sent = [(1, b"first"), (3, b"gamma's"), (1, b"own behind the hole"), (3, b"gamma's other")]
     for node_id, payload in sent:
         ring.log.append((node_id, Delivered("config", cluster.network.node(node_id).member, payload)))
-    alpha.got |= {start, start + 2, start + 3}
-    beta.got |= {start}
-    gamma.got |= {start, start + 1, start + 3}
+    alpha.received |= {start, start + 2, start + 3}
+    beta.received |= {start}
+    gamma.received |= {start, start + 1, start + 3}
     recover(ring, [alpha, beta])
     recover(ring, [gamma])
     together = [b"first", b"own behind the hole"]
@@ -316,11 +318,11 @@ def check_own_delivered_in_order(cluster: Cluster, sent: dict[int, list[bytes]])
 
 @pytest.mark.parametrize("seed", range(30))
 def test_order_synchrony_and_self_delivery_hold_through_any_splits(seed: int):
-    chance = random.Random(seed)
+    rng = random.Random(seed)
     cluster = Cluster(seed, dict.fromkeys(range(1, 6), 1)).settled()
     sent: dict[int, list[bytes]] = {node_id: [] for node_id in cluster.recorders}
 
-    def say(node_id: int) -> None:
+    def send(node_id: int) -> None:
         payload = b"%d:%d" % (node_id, len(sent[node_id]))
         try:
             cluster.network.node(node_id).multicast("config", payload)
@@ -329,14 +331,14 @@ def test_order_synchrony_and_self_delivery_hold_through_any_splits(seed: int):
         sent[node_id].append(payload)
 
     for _ in range(400):
-        cluster.network.at(chance.uniform(0, 40_000), say, chance.randint(1, 5))
-        at_ms = chance.uniform(0, 40_000)
-        for _ in range(chance.randint(0, 2)):  # bursts
-            cluster.network.at(at_ms, say, chance.randint(1, 5))
+        cluster.network.at(rng.uniform(0, 40_000), send, rng.randint(1, 5))
+        at_ms = rng.uniform(0, 40_000)
+        for _ in range(rng.randint(0, 2)):  # bursts
+            cluster.network.at(at_ms, send, rng.randint(1, 5))
     for _ in range(8):
-        sides = [[node_id for node_id in range(1, 6) if chance.random() < 0.5]]
-        cluster.network.at(chance.uniform(0, 40_000), cluster.network.split, sides)
-        cluster.network.at(chance.uniform(0, 40_000), cluster.network.heal)
+        sides = [[node_id for node_id in range(1, 6) if rng.random() < 0.5]]
+        cluster.network.at(rng.uniform(0, 40_000), cluster.network.split, sides)
+        cluster.network.at(rng.uniform(0, 40_000), cluster.network.heal)
     cluster.network.run_for(41_000)
     cluster.network.heal()
     cluster.settled()
@@ -347,12 +349,12 @@ def test_order_synchrony_and_self_delivery_hold_through_any_splits(seed: int):
 
 @pytest.mark.parametrize("seed", range(30))
 def test_order_and_synchrony_hold_through_crashes_kills_and_splits(seed: int):
-    chance = random.Random(1000 + seed)
+    rng = random.Random(1000 + seed)
     cluster = Cluster(seed).settled()
-    lives: list[Recorder] = list(cluster.recorders.values())
+    incarnations: list[Recorder] = list(cluster.recorders.values())
     numbers = itertools.count()
 
-    def say(node_id: int) -> None:
+    def send(node_id: int) -> None:
         node = cluster.network.node(node_id)
         if node.running:
             node.multicast("config", b"%d" % next(numbers))
@@ -360,34 +362,34 @@ def test_order_and_synchrony_hold_through_crashes_kills_and_splits(seed: int):
     def restart(node_id: int) -> None:
         if not cluster.network.node(node_id).running:
             cluster.recorders[node_id] = Recorder()
-            lives.append(cluster.recorders[node_id])
+            incarnations.append(cluster.recorders[node_id])
             cluster.start(node_id)
 
     def fault() -> None:
-        victim = chance.randint(1, 3)
-        chance.choice([cluster.network.crash, cluster.network.kill, cluster.network.isolate])(victim)
-        cluster.network.at(chance.uniform(10, 6_000), cluster.network.heal)
-        cluster.network.at(chance.uniform(10, 6_000), restart, victim)
+        victim = rng.randint(1, 3)
+        rng.choice([cluster.network.crash, cluster.network.kill, cluster.network.isolate])(victim)
+        cluster.network.at(rng.uniform(10, 6_000), cluster.network.heal)
+        cluster.network.at(rng.uniform(10, 6_000), restart, victim)
 
     for _ in range(600):
-        cluster.network.at(chance.uniform(0, 60_000), say, chance.randint(1, 3))
+        cluster.network.at(rng.uniform(0, 60_000), send, rng.randint(1, 3))
     for _ in range(12):
-        cluster.network.at(chance.uniform(0, 60_000), fault)
+        cluster.network.at(rng.uniform(0, 60_000), fault)
     cluster.network.run_for(70_000)
     cluster.network.heal()
     for node_id in (1, 2, 3):
         restart(node_id)
     cluster.settled()
-    contract.check_same_order(lives, "config")
-    contract.check_view_synchrony(lives, "config")
-    for recorder in lives:
+    contract.check_same_order(incarnations, "config")
+    contract.check_view_synchrony(incarnations, "config")
+    for recorder in incarnations:
         if recorder.view("config") is not None:
-            contract.check_rings_never_go_back(recorder, "config")
+            contract.check_rings_are_monotonic(recorder, "config")
 
 
-def test_the_seeds_reach_what_they_are_for():
-    """Quorum told before and after the group; a self-delivery before another's; a message that one side alone has."""
-    early = late = lonely = 0
+def test_the_seeds_cover_the_rare_orders():
+    """Quorum before and after the view, and a message that only one side delivers."""
+    early = late = one_sided = 0
     for seed in range(20):
         cluster = Cluster(seed).settled()
         cluster.network.isolate(2)
@@ -398,11 +400,11 @@ def test_the_seeds_reach_what_they_are_for():
         kinds = [type(event) for event in cluster.recorders[1].events if not isinstance(event, Delivered)][-2:]
         early += kinds == [QuorumChanged, GroupChanged]
         late += kinds == [GroupChanged, QuorumChanged]
-        lonely += cluster.recorders[2].payloads("config") != cluster.recorders[1].payloads("config")
-    assert early and late and lonely
+        one_sided += cluster.recorders[2].payloads("config") != cluster.recorders[1].payloads("config")
+    assert early and late and one_sided
 
 
-def test_losing_the_transport_is_told_and_everything_after_a_start_is_new():
+def test_a_lost_transport_is_reported_and_a_restart_rejoins():
     cluster = Cluster(14).settled()
     cluster.network.lose(2)
     assert isinstance(cluster.recorders[2].events[-1], EngineLost)
@@ -418,28 +420,28 @@ def test_a_quiet_cluster_costs_nothing():
     assert cluster.network.events == before
 
 
-def test_how_many_simulated_hours_a_minute_has():
-    """Printed, not judged: three nodes, a write every eighteen seconds, a fault every ninety."""
+def test_simulation_speed():
+    """The speed is printed, not asserted: three nodes, a write every 18 s, a fault every 90 s."""
     cluster = Cluster(16).settled()
-    network, chance = cluster.network, random.Random(16)
+    network, rng = cluster.network, random.Random(16)
     for recorder in cluster.recorders.values():
         recorder.events.clear()
 
     def client() -> None:
-        node = network.node(chance.randint(1, 3))
+        node = network.node(rng.randint(1, 3))
         if node.running:
             node.multicast("config", b"x")
-        network.at(chance.expovariate(1 / 18_000), client)
+        network.at(rng.expovariate(1 / 18_000), client)
 
     def fault() -> None:
-        victim = chance.randint(1, 3)
-        if chance.random() < 0.5:
+        victim = rng.randint(1, 3)
+        if rng.random() < 0.5:
             network.isolate(victim)
-            network.at(chance.uniform(2_000, 25_000), network.heal)
+            network.at(rng.uniform(2_000, 25_000), network.heal)
         else:
             network.crash(victim)
-            network.at(chance.uniform(500, 20_000), lambda: cluster.start(victim))
-        network.at(chance.expovariate(1 / 90_000), fault)
+            network.at(rng.uniform(500, 20_000), lambda: cluster.start(victim))
+        network.at(rng.expovariate(1 / 90_000), fault)
 
     network.at(0, client)
     network.at(30_000, fault)

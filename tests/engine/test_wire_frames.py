@@ -1,4 +1,4 @@
-"""Frames of the wire: whole messages out of bytes that come in pieces, and everything bounded."""
+"""The wire's framing: reassembly from fragments, and size limits."""
 
 import struct
 
@@ -11,7 +11,7 @@ from cluster.engine import wire_frames as frames
 from cluster.engine.base import MESSAGE_SIZE_MAX
 from cluster.errors import InvalidInput
 
-SOME = [
+MESSAGES = [
     frames.Hello(b"k" * 32, 1, 99, 12, [1, 2, 3]),
     frames.Join("config"),
     frames.Send("config", bytes(range(256))),
@@ -22,18 +22,18 @@ SOME = [
 
 
 @given(st.lists(st.integers(1, 200), max_size=20))
-def test_messages_come_out_whole_however_the_bytes_arrive(cuts):
-    data = b"".join(map(frames.encode, SOME))
+def test_messages_are_reassembled_from_any_fragments(cuts):
+    data = b"".join(map(frames.encode, MESSAGES))
     reader, read, at = frames.Reader(), [], 0
     for length in [*cuts, len(data)]:
-        read += [frames.read_at_wire(body) for body in reader.feed(data[at : at + length])]
+        read += [frames.decode_from_client(body) for body in reader.feed(data[at : at + length])]
         at += length
-    assert read == SOME
+    assert read == MESSAGES
 
 
 def test_the_largest_message_fits_a_frame():
     (body,) = frames.Reader().feed(frames.encode(frames.Message("g" * 64, 1, 1, bytes(MESSAGE_SIZE_MAX))))
-    assert len(frames.read_at_engine(body).payload) == MESSAGE_SIZE_MAX
+    assert len(frames.decode_from_wire(body).payload) == MESSAGE_SIZE_MAX
 
 
 def test_a_frame_larger_than_any_message_is_refused_before_it_has_arrived():
@@ -57,14 +57,14 @@ def test_a_frame_larger_than_any_message_is_refused_before_it_has_arrived():
         msgspec.msgpack.encode(["Ring", 4, 1, [1]]),
     ],
 )
-def test_what_is_no_message_to_the_wire_is_refused(body):
+def test_an_invalid_message_is_refused(body):
     with pytest.raises(InvalidInput):
-        frames.read_at_wire(body)
+        frames.decode_from_client(body)
 
 
 @given(st.binary(max_size=200))
-def test_no_bytes_make_a_reader_fail_in_another_way(data):
-    for read in (frames.read_at_wire, frames.read_at_engine):
+def test_arbitrary_bytes_raise_only_invalid_input(data):
+    for read in (frames.decode_from_client, frames.decode_from_wire):
         try:
             for body in frames.Reader().feed(data):
                 read(body)

@@ -19,7 +19,7 @@ from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.node.certificates.served import GRACE_S, ServedCertificate
 from cluster.node.engine.corosync_files import write_durably
-from cluster.node.engine.reloading import Rereading
+from cluster.node.engine.reloading import ConfigReloader
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.membership.tombstones import has_retired_certificate
@@ -50,7 +50,7 @@ class OwnFiles(NodeService):
         self._renamed = renamed
         self._options, self._local_store, self._served, self._busy = options, local_store, served, busy
         self.corosync_key = KeyRotation(options.authkey, local_store, busy)
-        self._rereading = Rereading(local_store)
+        self._reloader = ConfigReloader(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
     async def startup(self) -> None:
@@ -63,11 +63,11 @@ class OwnFiles(NodeService):
     @property
     def encrypted(self) -> bool | None:
         """Whether the engine encrypts its traffic, as it says itself; None where it does not say."""
-        return self._rereading.encrypted
+        return self._reloader.encrypted
 
     async def watch(self) -> None:
         """For ever: make what is missing, and see to the corosync key and to what the engine has read."""
-        await asyncio.gather(self._watch(), self.corosync_key.watch(), self._rereading.watch())
+        await asyncio.gather(self._watch(), self.corosync_key.watch(), self._reloader.watch())
 
     async def _watch(self) -> None:
         """A node that starts under a new name has a certificate for the former one until its first look."""

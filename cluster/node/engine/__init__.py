@@ -1,1 +1,1 @@
-"""What is under a clustered node: corosync as a service, the connection to it, and that it runs what is committed."""
+"""Runs a clustered node's engine, and keeps it connected and on the committed corosync.conf."""

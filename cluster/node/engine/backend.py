@@ -1,8 +1,4 @@
-"""What is under a clustered node's engine: corosync as a service, for loopback only the wire, or a pretended cluster.
-
-The one place that knows which engine a node was started with. It can be asked without an open store: is it running,
-stop it, would it take this file.
-"""
+"""Selects the node's engine, and manages the service behind it. Works without an open store."""
 
 from __future__ import annotations
 
@@ -20,14 +16,14 @@ from cluster.errors import CorosyncError
 from cluster.node.options import Options
 from cluster.node.simulation.world import World
 
-END_TIMEOUT_S = 5.0
+CALL_TIMEOUT_S = 5.0
 
 
 class Backend(Protocol):
     """`start` and `stop` are bounded, idempotent, and raise Unavailable with the reason."""
 
     def engine(self, node_id: int) -> Engine:
-        """A new engine of the node with this id, not yet started."""
+        """A new engine that is not started yet."""
 
     async def start(self) -> None: ...
 
@@ -36,16 +32,16 @@ class Backend(Protocol):
     async def is_running(self) -> bool: ...
 
     async def end_member(self, node_id: int) -> bool:
-        """Make another member's engine end itself, where that is possible; whether there was such a member."""
+        """Shut down another member's engine, if supported. Returns whether it was a member."""
 
     async def expect(self, engine: Engine, votes: int) -> None:
-        """Count on so many votes from now on, until the configuration is read again. Raises Unavailable."""
+        """Override the expected votes until the next reload. Raises Unavailable."""
 
     async def expect_configured(self, engine: Engine) -> None:
-        """Count on the configured votes again. Raises Unavailable."""
+        """Restore the configured expected votes. Raises Unavailable."""
 
     async def check(self, conf: bytes) -> str:
-        """Why this configuration would be refused, in one line; "" when it would be taken."""
+        """Why the engine would reject this corosync.conf, in one line. Empty if it is valid."""
 
 
 class CorosyncBackend:
@@ -72,9 +68,9 @@ class CorosyncBackend:
                 cfg.kill_node(node_id, "This node was removed from the cluster.")
 
         try:
-            await bounded(kill, END_TIMEOUT_S, "ending a removed node's corosync")
+            await bounded(kill, CALL_TIMEOUT_S, "ending a removed node's corosync")
         except CorosyncError as error:
-            if error.status == "CS_ERR_NOT_EXIST":  # it is not a member now, which is as good
+            if error.status == "CS_ERR_NOT_EXIST":  # it has already left
                 return False
             raise
         return True
@@ -84,7 +80,7 @@ class CorosyncBackend:
             with contextlib.closing(Votequorum()) as votequorum:
                 votequorum.set_expected(votes)
 
-        await bounded(set_expected, END_TIMEOUT_S, "setting the expected votes")
+        await bounded(set_expected, CALL_TIMEOUT_S, "setting the expected votes")
 
     async def expect_configured(self, engine: Engine) -> None:
         await engine.reload()
@@ -94,7 +90,7 @@ class CorosyncBackend:
 
 
 class LoopbackBackend:
-    """Several nodes on one machine: the wire starts by itself and ends by itself."""
+    """There is no service to manage: the wire starts on demand and exits when idle."""
 
     def __init__(self, options: Options) -> None:
         self._options = options

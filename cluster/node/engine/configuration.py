@@ -14,64 +14,57 @@ from cluster.message import Message, joined
 from cluster.model import Node
 
 log = logging.getLogger(__name__)
-_NOTHING_LOOKED_AT = b"nothing was looked at yet"
+_NOT_LOADED = b"not loaded yet"
 
 
 class HeldConfiguration:
-    """`document` is None where nothing is known; `own` is this node's entry in it, also under a misspelt name. `fault`
-    says in a sentence what is wrong with the committed file."""
-
     def __init__(self, name: str, node_id: int, read_own_copy: Callable[[], bytes | None]) -> None:
         self._name, self._node_id, self._read_own_copy = name, node_id, read_own_copy
-        self._text: bytes | None = _NOTHING_LOOKED_AT
+        self._text: bytes | None = _NOT_LOADED
         self.document: conf.Document | None = None
-        self.own: Node | None = None
-        self.fault = ""
+        self.own: Node | None = None  # this node's entry
+        self.fault = ""  # the problem with the committed file, if any
 
     def look(self, text: bytes | None) -> None:
-        """`text` is the committed file, None where a member's store has none."""
+        """`text` is the committed file, or None if it is missing."""
         if text is self._text:
             return
         self._text = text
-        before = self.document or self._own_copy()
+        previous = self.document or self._own_copy()
         try:
-            self.document = members_of(text)
+            self.document = parse_cluster(text)
             self.fault = joined(Message("corosync.conf: {note}", note=note) for note in self.document.notes)
         except InvalidInput as error:
-            self.document = before
-            meanwhile = (
-                Message(
-                    "Version {version} stays in effect until the file is fixed.", version=self.document.config_version
-                )
-                if self.document
-                else Message("The file is ignored until it is fixed.")
-            )
-            self.fault = joined((error.message, meanwhile))
-        self.own = self._entry(self.document, before)
+            self.document = previous
+            fallback = Message("The file is ignored until it is fixed.")
+            if previous:
+                version = previous.config_version
+                fallback = Message("Version {version} stays in effect until the file is fixed.", version=version)
+            self.fault = joined((error.message, fallback))
+        self.own = self._entry(self.document, previous)
         if self.fault:
             log.error("%s", self.fault)
 
-    def _entry(self, document: conf.Document | None, before: conf.Document | None) -> Node | None:
-        """By this node's name; where no entry has that, the one with its number and the addresses it had. A number
-        alone may be another node's by now."""
-        if document is None or before is None:
+    def _entry(self, document: conf.Document | None, previous: conf.Document | None) -> Node | None:
+        """Match by name, or after a typo in it by ID and addresses. The ID alone may have been reassigned."""
+        if document is None or previous is None:
             return document.node(self._name) if document is not None else None
-        had, has = (self._numbered(one) for one in (before, document))
-        same = has is not None and had is not None and has.links == had.links
-        return document.node(self._name) or (has if same else None)
+        old, new = (self._by_id(each) for each in (previous, document))
+        same = new is not None and old is not None and new.links == old.links
+        return document.node(self._name) or (new if same else None)
 
-    def _numbered(self, document: conf.Document) -> Node | None:
+    def _by_id(self, document: conf.Document) -> Node | None:
         return next((node for node in document.nodes() if node.node_id == self._node_id), None)
 
     def _own_copy(self) -> conf.Document | None:
         try:
-            return members_of(self._read_own_copy())
+            return parse_cluster(self._read_own_copy())
         except InvalidInput:
             return None
 
 
-def members_of(text: bytes | None) -> conf.Document:
-    """A corosync.conf that says whose members who is. Raises `InvalidInput`."""
+def parse_cluster(text: bytes | None) -> conf.Document:
+    """Parse a corosync.conf, which must have a cluster name and nodes. Raises `InvalidInput`."""
     if text is None:
         raise InvalidInput(Message("The cluster's corosync.conf is missing."))
     document = conf.parse(text)

@@ -1,8 +1,4 @@
-"""Keeps one engine connected: starts what runs under it, joins both groups, and comes back after a loss.
-
-A workflow connects and waits for the outcome; a daemon that starts, or whose corosync died, keeps trying in the
-background and says why it has not succeeded yet. What the engine tells goes to `on_event`; nothing is decided here.
-"""
+"""Keeps an engine connected: starts its service, joins both groups, and reconnects after a loss."""
 
 from __future__ import annotations
 
@@ -11,7 +7,7 @@ import logging
 from collections.abc import Callable
 from typing import Protocol
 
-from cluster.engine.base import Engine, EngineEvent, EngineLost
+from cluster.engine.base import Engine, EngineEvent, EngineLost, Listener
 from cluster.errors import QuireError
 from cluster.node.status import messages
 from cluster.node.store import driver
@@ -23,7 +19,7 @@ log = logging.getLogger(__name__)
 
 
 class Service(Protocol):
-    """What has to run under the engine; corosync's is `cluster/corosync/service.py`."""
+    """The process that an engine depends on, such as corosync."""
 
     async def start(self) -> None: ...
 
@@ -31,7 +27,7 @@ class Service(Protocol):
 
 
 class NoService:
-    """An engine that needs nothing under it."""
+    """For an engine that depends on no process."""
 
     async def start(self) -> None:
         return
@@ -41,15 +37,16 @@ class NoService:
 
 
 class Connection:
-    """`problem` is a sentence while the engine should be connected and is not, else empty; `on_problem` hears it."""
-
     def __init__(
-        self, engine: Engine, service: Service, on_event: Callable[[EngineEvent], None],
+        self,
+        engine: Engine,
+        service: Service,
+        on_event: Listener,
         on_problem: Callable[[str], None] = lambda problem: None,
-    ) -> None:  # fmt: skip
+    ) -> None:
         self.engine, self.service = engine, service
         self.connected = False
-        self.problem = ""
+        self.problem = ""  # why the engine is not connected although it should be
         self._on_event, self._on_problem = on_event, on_problem
         self._retrying: asyncio.Task[None] | None = None
 
@@ -59,10 +56,10 @@ class Connection:
         return not self.connected and (self._retrying is None or self._retrying.done())
 
     async def connect(self) -> None:
-        """Start and join now. Raises Unavailable with the reason; nothing is left half connected."""
+        """Make one attempt. On failure, stops the engine and raises Unavailable."""
         try:
             await self.service.start()
-            await self.engine.start(self._hear)
+            await self.engine.start(self._dispatch)
             for group in GROUPS:
                 await self.engine.join(group)
         except QuireError as error:
@@ -72,12 +69,12 @@ class Connection:
         self.connected, self.problem = True, ""
 
     def keep_trying(self) -> None:
-        """Connect in the background, again and again until it works."""
+        """Retry with exponential backoff until connected."""
         if self._retrying is None or self._retrying.done():
             self._retrying = asyncio.get_running_loop().create_task(self._retry())
 
     async def disconnect(self, *, stop_service: bool) -> None:
-        """Leave, and stop what runs under the engine when asked. A second call does nothing."""
+        """Idempotent."""
         if self._retrying is not None:
             self._retrying.cancel()
             await asyncio.gather(self._retrying, return_exceptions=True)
@@ -98,7 +95,7 @@ class Connection:
                 await asyncio.sleep(delay_s)
                 delay_s = min(RETRY_MAX_S, delay_s * 2)
 
-    def _hear(self, event: EngineEvent) -> None:
+    def _dispatch(self, event: EngineEvent) -> None:
         if isinstance(event, EngineLost):
             self.connected, self.problem = False, event.reason
         self._on_event(event)

@@ -1,8 +1,6 @@
-"""Sees to it that the engine runs the configuration that is committed.
+"""Reloads the engine when it lags behind the committed corosync.conf.
 
-A workflow that changes corosync.conf has the engines read it. Where its member ends between the two, nobody else would,
-and who edits the file at the mount asks nobody: then the members would run what is no longer written anywhere. The copy
-on this host's disk is `certificates/own_files.py`.
+That happens after an edit through the mount, or if a workflow dies between its commit and its reload.
 """
 
 from __future__ import annotations
@@ -15,49 +13,47 @@ from collections.abc import Callable
 from cluster.errors import QuireError
 from cluster.node.store.local_store import LocalStore
 
-LOOK_EVERY_S = 1.0
-PATIENCE_S = 15.0  # a workflow that makes a change has the engines read it sooner, when everybody is ready for it
-AGAIN_S = 60.0
+POLL_S = 1.0
+GRACE_S = 15.0  # lets a workflow reload first, when all nodes are ready
+RETRY_S = 60.0
 
 log = logging.getLogger(__name__)
 
 
-class Rereading:
-    """`watch` for ever; `clock_s` is monotonic. `encrypted`: whether the engine said that it encrypts its traffic."""
-
+class ConfigReloader:
     def __init__(self, local_store: LocalStore, clock_s: Callable[[], float] = time.monotonic) -> None:
         self._local_store, self._clock_s = local_store, clock_s
-        self._read = 0  # the version it is known to run: it is asked nothing until there is another
-        self.encrypted: bool | None = None
-        self._behind: tuple[int, float] | None = None  # the version it should run, and when it is asked to read it
+        self._loaded_version = 0  # the engine is not queried again until another version is committed
+        self.encrypted: bool | None = None  # as the engine last reported
+        self._due: tuple[int, float] | None = None  # the version to load, and when to reload
 
     async def watch(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_EVERY_S)
-            await self.look()
+            await asyncio.sleep(POLL_S)
+            await self.poll()
 
-    async def look(self) -> None:
+    async def poll(self) -> None:
         committed, connection = self._committed(), self._local_store.connection
         if not connection.connected:
-            self._read = 0  # who comes back may run another one
-        if committed in (0, self._read):
+            self._loaded_version = 0  # the engine may restart with another version
+        if committed in (0, self._loaded_version):
             return
-        said = await connection.engine.configuration()
-        running, self.encrypted = said.config_version, said.encrypted
+        loaded = await connection.engine.configuration()
+        running, self.encrypted = loaded.config_version, loaded.encrypted
         if running >= committed and connection.connected:
-            self._read, self._behind = committed, None
+            self._loaded_version, self._due = committed, None
         elif running:
-            await self._give_time(running, committed)
+            await self._reload_when_due(running, committed)
 
-    async def _give_time(self, running: int, committed: int) -> None:
-        if self._behind is None or self._behind[0] != committed:
-            self._behind = committed, self._clock_s() + PATIENCE_S
-        if self._clock_s() >= self._behind[1]:
-            self._behind = committed, self._clock_s() + AGAIN_S
+    async def _reload_when_due(self, running: int, committed: int) -> None:
+        if self._due is None or self._due[0] != committed:
+            self._due = committed, self._clock_s() + GRACE_S
+        if self._clock_s() >= self._due[1]:
+            self._due = committed, self._clock_s() + RETRY_S
             await self._reload(running, committed)
 
     def _committed(self) -> int:
-        """The version of the configuration that names this node; 0 where there is none."""
+        """The committed version, or 0 if it does not list this node."""
         document = self._local_store.document() if self._local_store.is_open else None
         return 0 if document is None or not self._local_store.is_listed else document.config_version
 

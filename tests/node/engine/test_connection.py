@@ -1,4 +1,4 @@
-"""Why a node has no engine is told for as long as it is tried again."""
+"""Reconnecting to the engine."""
 
 from __future__ import annotations
 
@@ -14,10 +14,10 @@ class Down(NoService):
         raise Unavailable("corosync found no interface")
 
 
-async def test_who_tries_to_connect_says_why_it_does_not_succeed() -> None:
-    told: asyncio.Queue[str] = asyncio.Queue()
-    connection = Connection(StandaloneEngine(), Down(), lambda event: None, told.put_nowait)
+async def test_a_failed_attempt_reports_its_reason() -> None:
+    problems: asyncio.Queue[str] = asyncio.Queue()
+    connection = Connection(StandaloneEngine(), Down(), lambda event: None, problems.put_nowait)
     connection.keep_trying()
     async with asyncio.timeout(10):
-        assert await told.get() == connection.problem == "corosync found no interface"
+        assert await problems.get() == connection.problem == "corosync found no interface"
     await connection.disconnect(stop_service=False)

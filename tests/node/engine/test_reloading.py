@@ -1,4 +1,4 @@
-"""An engine that nobody had read the committed configuration reads it all the same."""
+"""Reloading an engine that lags behind the committed corosync.conf."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from typing import cast
 
 from cluster.engine.base import Running
 from cluster.errors import Unavailable
-from cluster.node.engine.reloading import AGAIN_S, PATIENCE_S, Rereading
+from cluster.node.engine.reloading import GRACE_S, RETRY_S, ConfigReloader
 from cluster.node.store.local_store import LocalStore
 
 
@@ -30,51 +30,51 @@ class Engine:
         self.version = 7
 
 
-def alpha(engine: Engine, listed: bool = True, committed: int = 7) -> Rereading:
+def alpha(engine: Engine, listed: bool = True, committed: int = 7) -> ConfigReloader:
     document = SimpleNamespace(config_version=committed)
     connection = SimpleNamespace(engine=engine, connected=True)
     local_store = SimpleNamespace(is_open=True, is_listed=listed, document=lambda: document, connection=connection)
-    return Rereading(cast(LocalStore, local_store), lambda: engine.now_s)
+    return ConfigReloader(cast(LocalStore, local_store), lambda: engine.now_s)
 
 
-async def looks(watch: Rereading, engine: Engine, *times_s: float) -> list[float]:
+async def poll_at(reloader: ConfigReloader, engine: Engine, *times_s: float) -> list[float]:
     for engine.now_s in times_s:
-        await watch.look()
+        await reloader.poll()
     return engine.reloads
 
 
-async def test_an_engine_that_stays_behind_reads_the_configuration_after_a_while() -> None:
+async def test_a_lagging_engine_is_reloaded_after_the_grace_period() -> None:
     engine = Engine()
-    assert await looks(alpha(engine), engine, 0, PATIENCE_S - 1, PATIENCE_S, PATIENCE_S + 5, 500) == [PATIENCE_S]
+    assert await poll_at(alpha(engine), engine, 0, GRACE_S - 1, GRACE_S, GRACE_S + 5, 500) == [GRACE_S]
 
 
-async def test_whoever_made_the_change_is_given_time() -> None:
+async def test_a_workflow_can_reload_first() -> None:
     engine = Engine(version=6)
-    watch = alpha(engine)
-    await looks(watch, engine, 0, PATIENCE_S - 1)
+    reloader = alpha(engine)
+    await poll_at(reloader, engine, 0, GRACE_S - 1)
     engine.version = 7
-    assert await looks(watch, engine, PATIENCE_S, 500) == []
+    assert await poll_at(reloader, engine, GRACE_S, 500) == []
 
 
-async def test_an_engine_that_will_not_read_it_is_asked_seldom() -> None:
+async def test_a_failed_reload_is_retried_after_a_delay() -> None:
     engine = Engine(reads=False)
-    at_s = [PATIENCE_S, PATIENCE_S + 5, PATIENCE_S + AGAIN_S]
-    assert await looks(alpha(engine), engine, 0, *at_s) == [at_s[0], at_s[2]]
+    at_s = [GRACE_S, GRACE_S + 5, GRACE_S + RETRY_S]
+    assert await poll_at(alpha(engine), engine, 0, *at_s) == [at_s[0], at_s[2]]
 
 
-async def test_a_node_that_was_taken_out_and_an_engine_that_says_nothing_are_left_alone() -> None:
+async def test_an_unlisted_node_or_an_unknown_or_newer_version_is_not_reloaded() -> None:
     for engine, listed in ((Engine(), False), (Engine(version=0), True), (Engine(version=9), True)):
-        assert await looks(alpha(engine, listed), engine, 0, 100, 200) == []
+        assert await poll_at(alpha(engine, listed), engine, 0, 100, 200) == []
 
 
-async def test_whether_traffic_is_encrypted_is_what_the_engine_says_and_asked_again_when_it_comes_back() -> None:
+async def test_the_encryption_state_is_read_again_after_a_disconnect() -> None:
     engine = Engine(version=7, encrypted=True)
-    watch = alpha(engine)
-    await watch.look()
-    assert watch.encrypted
+    reloader = alpha(engine)
+    await reloader.poll()
+    assert reloader.encrypted
     engine.encrypted = False
-    await watch.look()
-    assert watch.encrypted, "it runs what it ran"
-    watch._local_store.connection.connected = False
-    await watch.look()
-    assert watch.encrypted is False
+    await reloader.poll()
+    assert reloader.encrypted, "it runs what it ran"
+    reloader._local_store.connection.connected = False
+    await reloader.poll()
+    assert reloader.encrypted is False

@@ -1,8 +1,4 @@
-"""An engine's end of the wire: find it or start it, say hello, then read and write frames until it breaks.
-
-Knows nothing of rings or groups. `put` never waits; what it queues is counted, and the engine decides how much is
-too much. Next: `loopback.py`, its only user.
-"""
+"""An engine's connection to the wire. Starts the wire if necessary."""
 
 from __future__ import annotations
 
@@ -27,12 +23,12 @@ CLOSE_TIMEOUT_S = 1.0
 LOST = "The wire, which nodes on this machine hear each other through, is gone."
 
 
-class WireLine:
-    """A line on which hello was said. Tell it who listens; close it in the end, lost or not."""
+class WireClient:
+    """`send` never blocks: the engine limits the queue by `queued` and `queued_bytes`."""
 
     def __init__(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
         self._reader, self._writer = reader, writer
-        self._early: list[frames.FromWire] = []
+        self._backlog: list[frames.FromWire] = []
         self._frames = frames.Reader()
         self._queue: deque[bytes] = deque()
         self._queued = asyncio.Event()
@@ -43,46 +39,50 @@ class WireLine:
     def queued(self) -> int:
         return len(self._queue)
 
-    async def greet(self, hello: frames.Hello) -> frames.Ring | None:
-        """Say hello; the ring this node is in then, or None when the wire ends first. Raises `Unavailable`."""
+    async def handshake(self, hello: frames.Hello) -> frames.Ring | None:
+        """Returns the node's first ring, or None if the wire exits first. Raises `Unavailable`."""
         try:
             self._writer.write(frames.encode(hello))
-            while not self._early:
+            while not self._backlog:
                 if not (data := await self._reader.read(READ_BYTES)):
                     return None
-                self._early = [frames.read_at_engine(body) for body in self._frames.feed(data)]
+                self._backlog = [frames.decode_from_wire(body) for body in self._frames.feed(data)]
         except ConnectionError:
             return None
-        first = self._early.pop(0)
+        first = self._backlog.pop(0)
         if isinstance(first, frames.Ring):
             return first
         raise Unavailable(first.reason if isinstance(first, frames.Refused) else "The wire did not answer a hello.")
 
     def listen(self, on_frame: Callable[[frames.FromWire], None], on_lost: Callable[[str], None]) -> None:
-        """From here on each frame goes to `on_frame`, in order, on the loop; `on_lost` is called once, if ever."""
+        """Start reading and writing. `on_lost` is called at most once."""
         loop = asyncio.get_running_loop()
         self._tasks = [loop.create_task(self._read(on_frame, on_lost)), loop.create_task(self._write())]
 
-    def put(self, frame: bytes) -> None:
+    def send(self, message: frames.FromEngine) -> None:
+        frame = frames.encode(message)
         self._queue.append(frame)
         self.queued_bytes += len(frame)
         self._queued.set()
 
     async def close(self) -> None:
-        """Hang up; nothing is told after this was called. Never raises."""
+        """No callback runs after this. Never raises."""
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)
-        await _close(self._writer)
+        self._writer.transport.abort()
+        with contextlib.suppress(OSError, TimeoutError):
+            async with time_limit(CLOSE_TIMEOUT_S):
+                await self._writer.wait_closed()
 
     async def _read(self, on_frame: Callable[[frames.FromWire], None], on_lost: Callable[[str], None]) -> None:
         reason = LOST
         try:
-            for message in self._early:
+            for message in self._backlog:
                 on_frame(message)
             while data := await self._reader.read(READ_BYTES):
                 for body in self._frames.feed(data):
-                    message = frames.read_at_engine(body)
+                    message = frames.decode_from_wire(body)
                     if isinstance(message, frames.Refused):
                         reason = f"The wire hung up: {message.reason}"
                     else:
@@ -98,7 +98,7 @@ class WireLine:
         on_lost(reason)
 
     async def _write(self) -> None:
-        """When the line breaks while writing, it is the reader who notices and tells."""
+        """The read task reports a broken connection."""
         with contextlib.suppress(OSError):
             while True:
                 await self._queued.wait()
@@ -110,25 +110,21 @@ class WireLine:
                 self._queued.clear()
 
 
-async def open_line(path: Path, hello: frames.Hello, timeout_s: float) -> tuple[WireLine, frames.Ring]:
-    """Say hello on the wire at this path, starting one when there is none; the first ring comes with it.
-
-    Raises `Unavailable`."""
+async def connect(path: Path, hello: frames.Hello, timeout_s: float) -> tuple[WireClient, frames.Ring]:
+    """Returns the client and its first ring. Raises `Unavailable`."""
     try:
         async with time_limit(timeout_s):
-            while True:
-                opened = await _try_open(path, hello)
-                if opened is not None:
-                    return opened
+            while (opened := await _try_connect(path, hello)) is None:  # noqa: ASYNC110 - the wire is another process
                 await asyncio.sleep(RETRY_S)
+            return opened
     except TimeoutError:
         raise Unavailable(f"No wire answers at {path}.") from None
     except QuireError as error:
         raise Unavailable(error.message) from None
 
 
-async def _try_open(path: Path, hello: frames.Hello) -> tuple[WireLine, frames.Ring] | None:
-    """None when there is no wire yet, or it was about to end."""
+async def _try_connect(path: Path, hello: frames.Hello) -> tuple[WireClient, frames.Ring] | None:
+    """None if the wire is not listening yet, or is exiting."""
     try:
         reader, writer = await asyncio.open_unix_connection(path)
     except (FileNotFoundError, ConnectionError):
@@ -136,26 +132,23 @@ async def _try_open(path: Path, hello: frames.Hello) -> tuple[WireLine, frames.R
         return None
     except OSError as error:
         raise Unavailable(f"{path} cannot be connected to: {error.strerror or error}.") from None
-    line = WireLine(reader, writer)
+    client, ring = WireClient(reader, writer), None
     try:
-        ring = await line.greet(hello)
-    except BaseException:
-        await line.close()
-        raise
-    if ring is None:
-        await line.close()
-        return None
-    return line, ring
+        ring = await client.handshake(hello)
+        return None if ring is None else (client, ring)
+    finally:
+        if ring is None:
+            await client.close()
 
 
 async def _start_wire(path: Path) -> None:
-    """Have a wire listen there, whoever starts it. Raises `Unavailable`."""
+    """Safe against concurrent starts. Raises `Unavailable`."""
     if len(os.fsencode(path)) > PATH_BYTES_MAX:
         raise Unavailable(f"The path of the wire's socket is longer than {PATH_BYTES_MAX} bytes: {path}.")
-    found_in = os.pathsep.join([str(ROOT), *filter(None, [os.environ.get("PYTHONPATH")])])
-    starter = await asyncio.create_subprocess_exec(
+    python_path = os.pathsep.join([str(ROOT), *filter(None, [os.environ.get("PYTHONPATH")])])
+    process = await asyncio.create_subprocess_exec(
         *(sys.executable, "-P", "-m", "cluster.engine.wire", os.fspath(path)),
-        env={**os.environ, "PYTHONPATH": found_in},
+        env={**os.environ, "PYTHONPATH": python_path},
         stdin=asyncio.subprocess.DEVNULL,
         stdout=asyncio.subprocess.DEVNULL,
         stderr=asyncio.subprocess.PIPE,
@@ -163,20 +156,13 @@ async def _start_wire(path: Path) -> None:
     )
     try:
         async with time_limit(SPAWN_TIMEOUT_S):
-            _, said = await starter.communicate()
+            _, stderr = await process.communicate()
     except TimeoutError:
         raise Unavailable("The wire could not be started in time.") from None
     finally:
-        if starter.returncode is None:
-            starter.kill()
-            await starter.wait()
-    if starter.returncode != 0:
-        *_, last = ["no reason given", *said.decode(errors="replace").split("\n")[:-1]]
+        if process.returncode is None:
+            process.kill()
+            await process.wait()
+    if process.returncode != 0:
+        *_, last = ["no reason given", *stderr.decode(errors="replace").split("\n")[:-1]]
         raise Unavailable(f"The wire could not be started: {last}.")
-
-
-async def _close(writer: asyncio.StreamWriter) -> None:
-    writer.transport.abort()
-    with contextlib.suppress(OSError, TimeoutError):
-        async with time_limit(CLOSE_TIMEOUT_S):
-            await writer.wait_closed()

@@ -1,4 +1,4 @@
-"""Asks the corosync of the node it runs in for figures, and prints what came: a line of JSON each."""
+"""Queries the statistics of the lab node's corosync, and prints each result as a line of JSON."""
 
 from __future__ import annotations
 
@@ -14,41 +14,40 @@ from lab.kernel import until
 
 KEYS = ("stats.knet.node2.link0.connected", "stats.knet.node2.link0.mtu", "stats.srp.memb_ring_id.seq", "stats.no.such")
 REFUSED = "CS_ERR_TRY_AGAIN"
-FULL_S, WELL_AGAIN_S = 4.0, 20.0  # the first: within the token's time-out
+FULL_S, RECOVERY_S = 4.0, 20.0  # the first: within the token's time-out
 
 
 def compare() -> list[list[object]]:
-    """Key, as libcmap tells it, as `Statistics` does."""
+    """Each key with its value from libcmap and from `Statistics`."""
     with closing(Cmap(Map.STATISTICS)) as theirs, closing(Statistics()) as ours:
         return [[key, theirs.number(key), ours.number(key)] for key in KEYS]
 
 
-def ask_while_full() -> None:
-    """What a question comes to while corosync's queue is full, and after. A line is awaited before each, and printed
-    before the first: then the peer's corosync shall stand still, and then go on."""
+def query_while_full() -> None:
+    """Query while corosync's queue is full, and afterwards. A line on stdin means that the peer stopped or resumed."""
     with closing(Statistics()) as statistics, closing(Cpg()) as group:
         group.join("asking")
-        tell("ready")
+        report("ready")
         sys.stdin.readline()
         until(lambda: _is_full(group, statistics), FULL_S, "corosync takes more and more")
-        tell(_asked(statistics))
+        report(_query(statistics))
         sys.stdin.readline()
-        until(lambda: _asked(statistics) != REFUSED, WELL_AGAIN_S, "corosync takes no questions")
-        tell(_asked(statistics))
+        until(lambda: _query(statistics) != REFUSED, RECOVERY_S, "corosync takes no questions")
+        report(_query(statistics))
 
 
-def tell(what: object) -> None:
-    print(json.dumps(what), flush=True)
+def report(result: object) -> None:
+    print(json.dumps(result), flush=True)
 
 
 def _is_full(group: Cpg, statistics: Statistics) -> bool:
-    """After all that the group takes now; it has a bound of its own, and after a moment it may take more."""
+    """Send until the group refuses. It has its own limit, and may accept more later."""
     while group.multicast(b"." * 1000):
         pass
-    return _asked(statistics) == REFUSED
+    return _query(statistics) == REFUSED
 
 
-def _asked(statistics: Statistics) -> str:
+def _query(statistics: Statistics) -> str:
     try:
         return type(statistics.number("stats.srp.mcast_retx")).__name__
     except CorosyncError as error:
@@ -56,4 +55,4 @@ def _asked(statistics: Statistics) -> str:
 
 
 if __name__ == "__main__":
-    tell(compare()) if sys.argv[1] == "compare" else ask_while_full()
+    report(compare()) if sys.argv[1] == "compare" else query_while_full()
