@@ -101,7 +101,9 @@ def test_a_guests_config_is_written_only_after_the_admission_check():
 
 
 def test_few_modules_that_write_to_the_store_know_the_path_of_a_config():
-    knows = re.compile(r"(kind|Kind\.\w+)\.folder|qemu-server|guests\.files import .*\bpath_of|found\.path|\.guests\[")
+    knows = re.compile(
+        r"(kind|Kind\.\w+)\.folder|qemu-server|\bconfig_path\(|guests\.files import .*\bpath_of|found\.path|\.guests\["
+    )
     texts = {name_of(path): path.read_text() for path in below("cluster")}
     found = {name for name, text in texts.items() if knows.search(text) and re.search(r"\b(Write|Rename)\(", text)}
     assert sorted(found) == sorted(KNOW_THE_PATH)

@@ -1,5 +1,4 @@
-"""High availability, decided without a clock or any I/O: who runs where when nodes die.
+"""High availability as a state machine without a clock or I/O. `cluster/node/availability/` drives it.
 
-`member.py` is one node's part, events in and effects out. It has an agent for its own guests (`agent.py`, which may run
-them by `lease.py`), and is at times the master (`mastership.py`, whose round is `master.py`).
+Start with `manager.py`; docs/internals/high-availability.md has the overview and the safety argument.
 """

@@ -1,4 +1,4 @@
-"""`ha/decisions/<serial>`: each round that has moved a guest, with all it depended on, so that it can be made again."""
+"""The decision log, `ha/decisions/<serial>`: every round that moved a guest, with its inputs for a replay."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import FILE_SIZE_MAX, Tree
 
 FOLDER = "ha/decisions"
-KEPT, KEPT_BYTES = 100, 4 << 20
+COUNT_MAX, BYTES_MAX = 100, 4 << 20
 
 
 class Decision(msgspec.Struct, frozen=True):
@@ -23,39 +23,37 @@ class Decision(msgspec.Struct, frozen=True):
     moves: list[Move]
 
 
-class Kept(Decision, frozen=True):
-    """Without `situation` where that is larger than a file may be."""
-
-    situation: Situation | None = None
+class StoredDecision(Decision, frozen=True):
+    situation: Situation | None = None  # omitted if it would exceed the store's file size limit
 
 
-def keeping(tree: Tree, serial: int, now: Situation, moves: list[Move]) -> list[AnyOperation]:
-    """The oldest go."""
-    data = status.render(Kept(serial, now.now_s, now.master, moves, now))
+def record(tree: Tree, serial: int, inputs: Situation, moves: list[Move]) -> list[AnyOperation]:
+    """The operations that store a decision and prune the oldest ones."""
+    data = status.render(StoredDecision(serial, inputs.now_s, inputs.master, moves, inputs))
     if len(data) > FILE_SIZE_MAX:
-        data = status.render(Kept(serial, now.now_s, now.master, moves))
-    size, old = len(data), []
+        data = status.render(StoredDecision(serial, inputs.now_s, inputs.master, moves))
+    size, pruned = len(data), []
     for count, entry in enumerate(sorted(tree.listing(FOLDER) or (), key=lambda each: -each.version), 1):
         size += entry.size
-        if not entry.is_dir and (count >= KEPT or size > KEPT_BYTES):
-            old.append(Remove(f"{FOLDER}/{entry.name}", missing_ok=True))
-    return [Mkdir(FOLDER, parents=True), *old, Write(f"{FOLDER}/{serial}", data)]
+        if not entry.is_dir and (count >= COUNT_MAX or size > BYTES_MAX):
+            pruned.append(Remove(f"{FOLDER}/{entry.name}", missing_ok=True))
+    return [Mkdir(FOLDER, parents=True), *pruned, Write(f"{FOLDER}/{serial}", data)]
 
 
-def listed(tree: Tree) -> list[Decision]:
-    """The newest first."""
+def history(tree: Tree) -> list[Decision]:
+    """The stored decisions, newest first."""
     entries = sorted(tree.listing(FOLDER) or (), key=lambda each: -each.version)
     return [found for each in entries if (found := status.read(tree.read(f"{FOLDER}/{each.name}"), Decision))]
 
 
-def replayed(tree: Tree, serial: int) -> tuple[Kept, list[Move]]:
-    """→ the decision, and what the same inputs give now. Raises NotFound."""
-    kept = status.read(tree.read(f"{FOLDER}/{serial}"), Kept)
-    if kept is None or kept.situation is None:
+def replay(tree: Tree, serial: int) -> tuple[StoredDecision, list[Move]]:
+    """A stored decision, and the moves that this release derives from its inputs. Raises NotFound."""
+    stored = status.read(tree.read(f"{FOLDER}/{serial}"), StoredDecision)
+    if stored is None or stored.situation is None:
         raise NotFound(Message("The inputs of decision {serial} are not stored.", serial=serial))
-    return kept, master.decide(kept.situation).moves
+    return stored, master.decide(stored.situation).moves
 
 
-def sentence(move: Move) -> str:
+def describe(move: Move) -> str:
     moved = Message("{sid} moves from {source} to {target}.", sid=move.sid, source=move.source, target=move.target)
     return joined((moved, move.cause, move.reason))

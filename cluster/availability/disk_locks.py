@@ -22,14 +22,12 @@ _TIMEOUT = re.compile(r"The storage is not responding|libvirt did not answer wit
 
 @dataclass(slots=True)
 class LockWait:
-    """`began_s` (monotonic) and `since_s` (unix) are the time of the first failed start."""
-
-    began_s: float
-    since_s: int
+    began_s: float  # of the first failed start, on the monotonic clock
+    since_s: int  # the same instant as Unix time
     _extended_s: float = 0.0
 
-    def excuses(self, error: str, clock_s: float, *, holder_is_online: bool) -> bool:
-        """Whether this failed start is put down to the failed node's locks. NFSv3 keeps them while it is offline."""
+    def should_retry(self, error: str, clock_s: float, *, holder_is_online: bool) -> bool:
+        """Whether the failed node's locks explain this start failure. NFSv3 keeps them while the node is offline."""
         if _CONFLICT.search(error):
             if not holder_is_online:
                 self._extended_s = clock_s - self.began_s

@@ -1,9 +1,10 @@
-"""What a member is told of its surroundings, what it asks for, and how it hears of the end of that."""
+"""The interface between the HA state machine and its driver: observations in, effects out, completions back."""
 
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
+from typing import Literal
 
 from cluster.availability.situation import Guest, Host
 from cluster.availability.timing import Timing
@@ -12,95 +13,83 @@ from cluster.replica.operations import AnyOperation
 
 @dataclass(slots=True)
 class Sight:
-    """`clock_s` never goes back, and is the one of this host's watchdog; `wall_s` is only written down.
+    """The state of this node and its guests at one step. Guests are identified by their resource IDs."""
 
-    `online` nodes are in the store's group; `in_ring` ones are known to corosync, and may only lack their daemon.
-    `switchable` ones have a fence device. Of guests: `busy` ones are being worked on, `arriving` ones come by a
-    migration, of `unseen` kinds nobody can tell whether they run. `tied` ones can run on no other node.
-    `answering` are guests and their ports.
-
-    A node that is `indispensable` is part of every majority. With a witness, `witnessed` says whether it has its vote.
-    `survey` is asked by the master alone."""
-
-    clock_s: float
-    wall_s: int
+    clock_s: float  # monotonic, and shared with the watchdog process
+    wall_s: int  # only for timestamps
     timing: Timing
     writable: bool
-    online: frozenset[str]
-    survey: Callable[[], tuple[dict[str, Host], dict[str, Guest]]]
-    in_ring: frozenset[str] = frozenset()
-    switchable: frozenset[str] = frozenset()
+    online: frozenset[str]  # the nodes whose daemon responds in the store's group
+    inventory: Callable[[], tuple[dict[str, Host], dict[str, Guest]]]  # expensive; only the master calls it
+    in_ring: frozenset[str] = frozenset()  # corosync's members, including those without a daemon
+    fenceable: frozenset[str] = frozenset()  # the nodes with a fence device
     running: frozenset[str] = frozenset()
-    busy: frozenset[str] = frozenset()
-    arriving: frozenset[str] = frozenset()
-    unseen: frozenset[str] = frozenset()
-    tied: frozenset[str] = frozenset()
-    answering: frozenset[tuple[int, int]] = frozenset()
-    orders: Mapping[str, int] = field(default_factory=dict)
-    indispensable: bool = False
-    witnessed: bool | None = None
+    busy: frozenset[str] = frozenset()  # the guests that a task is working on
+    incoming: frozenset[str] = frozenset()  # the guests that are migrating to this node
+    unknown_kinds: frozenset[str] = frozenset()  # "vm" or "ct", if that hypervisor does not respond
+    pinned: frozenset[str] = frozenset()  # the guests that cannot run on any other node
+    ready: frozenset[tuple[int, int]] = frozenset()  # the start dependencies that are up, as (guest ID, port)
+    start_order: Mapping[str, int] = field(default_factory=dict)
+    quorum_critical: bool = False  # every majority includes this node
+    qdevice_quorate: bool | None = None  # None without a QDevice
 
     def may_be_running(self, sid: str) -> bool:
-        return sid in self.running or self.is_open(sid)
+        return sid in self.running or self.may_be_busy(sid)
 
-    def is_open(self, sid: str) -> bool:
-        """Something may be under way that makes it run, or writes its disks."""
-        return sid in self.busy or sid in self.arriving or sid[:2] in self.unseen
+    def may_be_busy(self, sid: str) -> bool:
+        """Whether an operation may be in progress that starts the guest or writes to its disks."""
+        return sid in self.busy or sid in self.incoming or sid[:2] in self.unknown_kinds
 
 
 @dataclass(frozen=True, slots=True)
-class Renew:
-    """Ends when the tree has all that any node was acknowledged before it began."""
+class RenewLease:
+    """A consistent read. It completes when the local tree has every write acknowledged before `began_s`."""
 
     began_s: float
 
 
 @dataclass(frozen=True, slots=True)
-class Guard:
-    """To the watchdog's process: at `until_s` these guests are killed. The host is reset unless they are gone then;
-    with `reset` in any case. Without `until_s` it stands down. It answers the watchdog's time, 0 without one."""
+class SetWatchdog:
+    """Set the deadline at which the watchdog process kills `guests`. If one survives, the host is reset."""
 
-    until_s: float | None = None
+    until_s: float | None = None  # None disarms the watchdog
     guests: frozenset[str] = frozenset()
-    reset: bool = False
+    reset: bool = False  # reset the host even if all guests are gone
 
 
 @dataclass(frozen=True, slots=True)
 class Propose:
-    """`by`: agent or master. `said` goes into the cluster's log once it is committed."""
+    """Commit `operations` to the store atomically."""
 
-    by: str
+    by: Literal["agent", "master"]
     operations: tuple[AnyOperation, ...]
-    said: tuple[str, ...] = ()
+    log_lines: tuple[str, ...] = ()  # for the cluster log, after the commit
 
 
 @dataclass(frozen=True, slots=True)
 class Work:
-    """`action`: start, stop, migrate or relocate. `timeout_s` 0 pulls the plug; None is the guest's own time.
-    `recovered`: it has come from a dead node. `reason` is why it moves."""
-
     sid: str
-    uid: str
-    action: str
+    uid: str  # of the master's request; empty if the agent acts on its own
+    kind: str  # start, stop, migrate or relocate
     target: str = ""
-    timeout_s: int | None = None
-    recovered: bool = False
+    timeout_s: int | None = None  # 0 is a hard stop; None is the guest's shutdown timeout
+    recovered: bool = False  # the guest has just failed over to this node
     reason: str = ""
 
 
 @dataclass(frozen=True, slots=True)
-class SwitchOff:
+class PowerOff:
     node: str
-    serial: int
+    serial: int  # of the node's `Fence`
 
 
-Effect = Renew | Guard | Propose | Work | SwitchOff
+Effect = RenewLease | SetWatchdog | Propose | Work | PowerOff
 
 
 @dataclass(frozen=True, slots=True)
-class Ended:
-    """`error` is empty where the effect was done. One that failed may have been done all the same."""
+class Completed:
+    """The result of an effect. One that failed may still have taken effect."""
 
     effect: Effect
     error: str = ""
-    watchdog_s: float = 0.0
+    watchdog_s: float = 0.0  # for `SetWatchdog`: the device's timeout, or 0 without a device

@@ -1,7 +1,6 @@
-"""How each node stands in the master's eyes, and when it is proven that a guest runs there no more.
+"""Derives each node's state, and decides when a guest provably no longer runs on a failed node.
 
-A lease is renewed by a read that a majority confirms, and not while the status has a `Fence` for the node. So once
-that is committed, the lease ends by itself. Reasons: docs/decisions/high-availability.md.
+A lease cannot be renewed while the status has a `Fence` for its node, so a committed fence makes the lease expire.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 from msgspec.structs import replace
 
 from cluster.availability.situation import Situation
-from cluster.availability.status import UNHEARD, Fence, Status
+from cluster.availability.status import Fence, Status
 from cluster.message import Message
 
 RELEASED, WATCHDOG, DEVICE, CONFIRMED, GONE = "released", "watchdog", "device", "confirmed", "gone"
@@ -25,45 +24,42 @@ def explain(proof: str, node: str) -> str:
     }.get(proof, "")
 
 
-def is_online(now: Situation, node: str) -> bool:
-    return node in now.hosts and now.hosts[node].online
-
-
-def node_states(now: Situation, status: Status) -> dict[str, str]:
-    """As Proxmox VE names them. A node that is no member any more is named while it has resources."""
+def node_states(inputs: Situation, status: Status) -> dict[str, str]:
+    """The state of each node, in Proxmox VE's terms. A removed node is listed while it has resources."""
     fenced = {each.node for each in status.service_status.values() if each.state == "fence"}
-    found = {each.node: "gone" for each in status.service_status.values() if each.node not in now.hosts}
-    for node, host in now.hosts.items():
-        is_away = status.wants_maintenance(node) or now.agents.get(node, UNHEARD).mode == "maintenance"
-        found[node] = "unknown" if not host.online else "maintenance" if is_away else "online"
-    return found | {node: "fence" for node in fenced if not is_online(now, node)}
+    states = {each.node: "gone" for each in status.service_status.values() if each.node not in inputs.hosts}
+    for node, host in inputs.hosts.items():
+        in_maintenance = status.wants_maintenance(node) or inputs.agent(node).mode == "maintenance"
+        states[node] = "unknown" if not host.online else "maintenance" if in_maintenance else "online"
+    return states | {node: "fence" for node in fenced if not inputs.is_online(node)}
 
 
-def standing(now: Situation, confirmed: set[str]) -> dict[str, Fence]:
-    """The fences of nodes that are still silent, with what is proven by now. One that is back has its lease again."""
-    return {
-        node: replace(fence, proof=_proof(now, node, confirmed) or fence.proof, trouble=now.troubles.get(node, ""))
-        for node, fence in now.status.fences.items()
-        if not is_online(now, node)
-    }
+def current_fences(inputs: Situation, confirmed: set[str]) -> dict[str, Fence]:
+    """The fences of the nodes that are still offline, with updated proofs. A node that returns may renew again."""
+    fences = {}
+    for node, fence in inputs.status.fences.items():
+        if not inputs.is_online(node):
+            proof = _proof(inputs, node, confirmed) or fence.proof
+            fences[node] = replace(fence, proof=proof, trouble=inputs.troubles.get(node, ""))
+    return fences
 
 
-def has_ended(now: Situation, fence: Fence, sid: str, node: str, confirmed: set[str]) -> bool:
-    """A lease speaks only for the guests that the node has pledged. That a node is off holds only for that moment."""
-    if node in confirmed or node in now.off:
+def is_fenced(inputs: Situation, fence: Fence, sid: str, node: str, confirmed: set[str]) -> bool:
+    """An expired lease covers only guarded guests. A power-off covers all, but only in the round that sees it."""
+    if node in confirmed or node in inputs.off:
         return True
-    agent = now.agents.get(node, UNHEARD)
+    agent = inputs.agent(node)
     return bool(fence.proof) and (sid in agent.guards or (fence.proof == WATCHDOG and agent.resets))
 
 
-def _proof(now: Situation, node: str, confirmed: set[str]) -> str:
-    agent = now.agents.get(node, UNHEARD)
-    if node in confirmed or node in now.off:
+def _proof(inputs: Situation, node: str, confirmed: set[str]) -> str:
+    agent = inputs.agent(node)
+    if node in confirmed or node in inputs.off:
         return CONFIRMED if node in confirmed else DEVICE
-    if now.status.fences[node].proof:
+    if inputs.status.fences[node].proof:
         return ""
     if not agent.is_active:
         return RELEASED if agent.guards else ""
-    if node not in now.lapsed:
+    if node not in inputs.lapsed:
         return ""
-    return WATCHDOG if agent.watchdog_s else "" if node in now.hosts else GONE
+    return WATCHDOG if agent.watchdog_s else "" if node in inputs.hosts else GONE

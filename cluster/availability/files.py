@@ -1,4 +1,4 @@
-"""The files of high availability as a tree has them now; each is read again only when it has changed."""
+"""Parsed views of the HA files in the store, cached until a file changes."""
 
 from __future__ import annotations
 
@@ -18,7 +18,7 @@ T = TypeVar("T")
 class Files:
     def __init__(self, tree: Callable[[], Tree]) -> None:
         self._tree = tree
-        self._read: dict[str, tuple[bytes | None, Any]] = {}
+        self._cache: dict[str, tuple[bytes | None, Any]] = {}
 
     @property
     def tree(self) -> Tree:
@@ -51,12 +51,12 @@ class Files:
         return bool(self.resources or self.status.service_status or self.commands or self.status.disarm)
 
     def sid(self, guest_id: int) -> str | None:
-        """Of any guest, protected or not."""
+        """The resource ID of a guest, whether or not HA manages it."""
         guest = self.tree.guests.get(guest_id)
         return f"{KINDS[guest.kind]}:{guest_id}" if guest and guest.kind in KINDS else None
 
     def owner(self, sid: str) -> str | None:
-        """The node that has the guest's file."""
+        """The node whose directory holds the guest's config."""
         guest_id = resources.guest_of(sid)
         return self.tree.guests[guest_id].node if self.sid(guest_id) == sid else None
 
@@ -66,17 +66,20 @@ class Files:
     def manages(self, guest_id: int) -> bool:
         return self.is_managed(self.sid(guest_id))
 
+    def read(self, path: str) -> bytes:
+        return self.tree.read(path) or b""
+
     def unchanged(self, path: str) -> Expect:
         data = self.tree.read(path)
         return Expect(path, "" if data is None else digest_of(data))
 
-    def writing(self, path: str, data: bytes) -> list[AnyOperation]:
-        """Refused where somebody has written the file meanwhile."""
+    def replace(self, path: str, data: bytes) -> list[AnyOperation]:
+        """The operations that write a file unless another writer changes it first."""
         return [self.unchanged(path), Mkdir(path.rpartition("/")[0], parents=True), Write(path, data)]
 
     def _parsed(self, path: str, parse: Callable[[bytes], T]) -> T:
-        data, known = self.tree.read(path), self._read.get(path)
-        if known is None or known[0] != data:
-            known = self._read[path] = data, parse(data or b"")
-        found: T = known[1]
-        return found
+        data, cached = self.tree.read(path), self._cache.get(path)
+        if cached is None or cached[0] != data:
+            cached = self._cache[path] = data, parse(data or b"")
+        parsed: T = cached[1]
+        return parsed

@@ -54,7 +54,7 @@ def changed(data: bytes, name: str, values: Mapping[str, str | None] | None) -> 
     """Like `rules.changed`, with the keys of a group."""
     if values is not None:
         values = {"group": name} | {"strict" if key == "restricted" else key: text for key, text in values.items()}
-    return rules.changed(data, rules.GROUP_PREFIX + name, rules.OF_NODES, values)
+    return rules.changed(data, rules.GROUP_PREFIX + name, rules.NODE_AFFINITY, values)
 
 
 def with_member(data: bytes, sid: str, name: str | None) -> bytes:

@@ -1,186 +1,209 @@
-"""Who is the master, what it has waited for, and its round as one change of the store.
+"""Elects the master, times the fences, and turns each round into one store transaction.
 
-Nothing rests on there being one master: a change names the files that it was decided on, and is refused where one of
-them is another by now. So the next master begins at once.
+Safety does not depend on a single master: a transaction is conditional on the files that its round has read. A new
+master can therefore take over immediately.
 """
 
 from __future__ import annotations
 
 import math
+from collections.abc import Iterator
+from dataclasses import dataclass
 
 from cluster.availability import decisions, master, resources, rules, status
 from cluster.availability.affinities import affinities
-from cluster.availability.effects import Effect, Ended, Propose, Sight, SwitchOff
+from cluster.availability.effects import Completed, Effect, PowerOff, Propose, Sight
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.master import Move
 from cluster.availability.reservations import unchanged_guests
+from cluster.availability.resources import config_path, kind_of
 from cluster.availability.situation import Situation
-from cluster.availability.status import UNHEARD
-from cluster.availability.timing import AGAIN_S, GREETING_S, ROUND_S, SWITCH_OFF_AGAIN_S, certain_after_s
+from cluster.availability.status import NO_REPORT
+from cluster.availability.timing import POWER_OFF_RETRY_S, RETRY_S, ROUND_S, STARTUP_GRACE_S, fence_delay_s
 from cluster.guests import config, unfinished
-from cluster.guests.keys import Kind
 from cluster.replica.operations import AnyOperation, Expire, Mkdir, Remove, Rename, Write
 
-# Of work that died with its node, and leaves the guest whole.
-DEAD_LOCKS = (
+# The locks of operations that leave the guest intact when their node fails.
+STALE_LOCKS = (
     "backup", "mounted", "migrate", "clone", "rollback", "snapshot", "snapshot-delete", "suspending", "suspended",
 )  # fmt: skip
+
+
+@dataclass(slots=True)
+class _FenceProgress:
+    serial: int
+    seen_s: float  # when this node first saw the fence committed
+    retry_s: float = -math.inf  # the earliest time for the next power-off attempt
+    is_off: bool = False
+    error: str = ""
 
 
 class Mastership:
     def __init__(self, node: str, files: Files) -> None:
         self._node, self._files = node, files
-        self._seen: dict[tuple[str, int], float] = {}  # by fence, since when this node knows it to be committed
-        self._switching: dict[tuple[str, int], float] = {}  # when it may be tried next
-        self._off: set[tuple[str, int]] = set()
-        self._troubles: dict[tuple[str, int], str] = {}
+        self._fences: dict[str, _FenceProgress] = {}  # by node
         self._is_writing, self._failed_s = False, -math.inf
-        self._uneven_s: float | None = None
-        self._first_s = math.inf
-        self._round_of: object = None
-        self.outcome: master.Outcome | None = None  # of its last round
+        self._imbalanced_since_s: float | None = None
+        self._elected_s = math.inf
+        self._last_trigger: object = None
+        self.outcome: master.Outcome | None = None  # of the last round
 
-    def master(self, sight: Sight) -> str | None:
-        """The one before if it is there, else the first by name."""
-        able = [node for node in sorted(sight.online) if self._files.agent(node) is not None]
-        return self._files.status.master_node if self._files.status.master_node in able else next(iter(able), None)
+    def master(self, observed: Sight) -> str | None:
+        """The previous master while it is online, or else the first online node by name."""
+        candidates = [node for node in sorted(observed.online) if self._files.agent(node) is not None]
+        previous = self._files.status.master_node
+        return previous if previous in candidates else next(iter(candidates), None)
 
-    def certain_in_s(self, node: str, clock_s: float) -> float | None:
-        """Until its revoked lease is over; None for one that is not revoked."""
-        fence, agent = self._files.status.fences.get(node), self._files.agent(node) or UNHEARD
-        if fence is None:
+    def fence_remaining_s(self, node: str, clock_s: float) -> float | None:
+        """The time until the node's revoked lease and its watchdog have expired. None if it has no fence."""
+        if node not in self._files.status.fences:
             return None
-        return (
-            self._seen.get((node, fence.serial), clock_s) + certain_after_s(agent.lease_s, agent.watchdog_s) - clock_s
-        )
+        agent = self._files.agent(node) or NO_REPORT
+        return self._progress(node, clock_s).seen_s + fence_delay_s(agent.lease_s, agent.watchdog_s) - clock_s
 
-    def ended(self, ended: Ended, sight: Sight) -> None:
-        if isinstance(ended.effect, SwitchOff):
-            key = ended.effect.node, ended.effect.serial
-            self._switching[key], self._troubles[key] = sight.clock_s + SWITCH_OFF_AGAIN_S, ended.error
-            if not ended.error:
-                self._off.add(key)
-        else:
-            self._is_writing, self._failed_s = False, sight.clock_s if ended.error else -math.inf
+    def on_completed(self, completed: Completed, observed: Sight) -> None:
+        effect = completed.effect
+        if not isinstance(effect, PowerOff):
+            self._is_writing, self._failed_s = False, observed.clock_s if completed.error else -math.inf
+        elif (progress := self._fences.get(effect.node)) and progress.serial == effect.serial:
+            progress.retry_s, progress.error = observed.clock_s + POWER_OFF_RETRY_S, completed.error
+            if not completed.error:
+                progress.is_off = True
 
-    def step(self, sight: Sight) -> list[Effect]:
+    def step(self, observed: Sight) -> list[Effect]:
         fences = self._files.status.fences
-        keys = [(node, fence.serial) for node, fence in fences.items()]
-        self._seen = {key: self._seen.get(key, sight.clock_s) for key in keys}
-        self._switching = {key: at_s for key, at_s in self._switching.items() if key in self._seen}
-        self._troubles = {key: error for key, error in self._troubles.items() if key in self._seen and error}
-        self._off = {key for key in self._off if key in self._seen and not fences[key[0]].proof}
-        if not sight.writable or self.master(sight) != self._node:
-            self._uneven_s = None
+        self._fences = {node: self._progress(node, observed.clock_s) for node in fences}
+        for node, fence in fences.items():
+            if fence.proof:  # a power-off counts once: the node may have booted since
+                self._fences[node].is_off = False
+        if not observed.writable or self.master(observed) != self._node:
+            self._imbalanced_since_s = None
             return []
-        self._first_s = min(self._first_s, sight.clock_s)
-        if sight.clock_s < self._first_s + GREETING_S and None in map(self._files.agent, sight.online):
+        self._elected_s = min(self._elected_s, observed.clock_s)
+        if observed.clock_s < self._elected_s + STARTUP_GRACE_S and None in map(self._files.agent, observed.online):
             return []
-        effects: list[Effect] = [SwitchOff(*key) for key in keys if self._is_to_switch_off(key, sight)]
-        self._switching |= {(each.node, each.serial): math.inf for each in effects if isinstance(each, SwitchOff)}
-        if self._is_due(sight) and (proposal := self._without_groups() or self._round(sight)):
-            self._is_writing, self._round_of = True, None
+        effects: list[Effect] = []
+        for node, progress in self._fences.items():
+            if self._should_power_off(node, observed):
+                progress.retry_s = math.inf
+                effects.append(PowerOff(node, progress.serial))
+        if self._is_due(observed) and (proposal := self._convert_groups() or self._round(observed)):
+            self._is_writing, self._last_trigger = True, None
             effects.append(proposal)
         return effects
 
-    def _is_due(self, sight: Sight) -> bool:
-        """When the store, the nodes or a proof have changed; for loads, now and then."""
-        if self._is_writing or sight.clock_s < self._failed_s + AGAIN_S:
+    def _is_due(self, observed: Sight) -> bool:
+        """A round runs when the store, the membership or a fence has changed, and periodically for the loads."""
+        if self._is_writing or observed.clock_s < self._failed_s + RETRY_S:
             return False
-        lapsed = [self._has_lapsed(node, sight) for node in self._files.status.fences]
-        now = self._files.tree.version, sight.online, lapsed, {*self._off}, {**self._troubles}, sight.clock_s // ROUND_S
-        before, self._round_of = self._round_of, now
-        return now != before
+        fences = [(self._has_expired(node, observed), each.is_off, each.error) for node, each in self._fences.items()]
+        trigger = self._files.tree.version, observed.online, fences, observed.clock_s // ROUND_S
+        previous, self._last_trigger = self._last_trigger, trigger
+        return trigger != previous
 
-    def situation(self, sight: Sight) -> Situation:
-        files, (hosts, guests) = self._files, sight.survey()
+    def situation(self, observed: Sight) -> Situation:
+        files, (hosts, guests) = self._files, observed.inventory()
         nodes = {*hosts, *(guest.node for guest in guests.values())}
         return Situation(
-            self._node, sight.wall_s, files.status, hosts, guests, files.resources,
-            {node: agent for node in sorted(nodes) if (agent := files.agent(node))}, files.rules, files.settings,
-            files.commands, tuple(node for node in files.status.fences if self._has_lapsed(node, sight)),
-            tuple(sorted(node for node, _ in self._off)), {key[0]: error for key, error in self._troubles.items()},
-            0.0 if self._uneven_s is None else sight.clock_s - self._uneven_s,
-        )  # fmt: skip
+            master=self._node,
+            now_s=observed.wall_s,
+            status=files.status,
+            hosts=hosts,
+            guests=guests,
+            resources=files.resources,
+            agents={node: agent for node in sorted(nodes) if (agent := files.agent(node))},
+            rules=files.rules,
+            settings=files.settings,
+            commands=files.commands,
+            lapsed=tuple(node for node in files.status.fences if self._has_expired(node, observed)),
+            off=tuple(sorted(node for node, each in self._fences.items() if each.is_off)),
+            troubles={node: each.error for node, each in self._fences.items() if each.error},
+            uneven_s=0.0 if self._imbalanced_since_s is None else observed.clock_s - self._imbalanced_since_s,
+        )
 
-    def _has_lapsed(self, node: str, sight: Sight) -> bool:
-        left_s = self.certain_in_s(node, sight.clock_s)
+    def _progress(self, node: str, clock_s: float) -> _FenceProgress:
+        """A new fence restarts the wait, because the node may have renewed its lease since the previous one."""
+        serial, known = self._files.status.fences[node].serial, self._fences.get(node)
+        return known if known and known.serial == serial else _FenceProgress(serial, clock_s)
+
+    def _has_expired(self, node: str, observed: Sight) -> bool:
+        left_s = self.fence_remaining_s(node, observed.clock_s)
         return left_s is not None and left_s <= 0
 
-    def _is_to_switch_off(self, key: tuple[str, int], sight: Sight) -> bool:
-        """A node that only lacks its daemon has until its lease ends to bring it back."""
-        node, now = key[0], self._files.status
-        if node not in sight.switchable or node in sight.online or key in self._off or now.fences[node].proof:
+    def _should_power_off(self, node: str, observed: Sight) -> bool:
+        """A node that has lost only its daemon gets until its lease expires to restart it."""
+        current, progress = self._files.status, self._fences[node]
+        if node not in observed.fenceable or node in observed.online or progress.is_off or current.fences[node].proof:
             return False
-        if now.node_status.get(node) != "fence" or now.disarm or sight.clock_s < self._switching.get(key, -math.inf):
+        if current.node_status.get(node) != "fence" or current.disarm or observed.clock_s < progress.retry_s:
             return False
-        agent = self._files.agent(node) or UNHEARD
+        agent = self._files.agent(node) or NO_REPORT
         if not agent.is_active:
-            return False  # it holds no lease, and has nothing to do with high availability now
-        return node not in sight.in_ring or (self._has_lapsed(node, sight) and not agent.watchdog_s)
+            return False  # without a lease, it runs no guarded guest
+        return node not in observed.in_ring or (self._has_expired(node, observed) and not agent.watchdog_s)
 
-    def _round(self, sight: Sight) -> Propose | None:
-        files, now = self._files, self.situation(sight)
-        outcome = self.outcome = master.decide(now)
-        if not outcome.is_uneven:
-            self._uneven_s = None
-        elif self._uneven_s is None:
-            self._uneven_s = sight.clock_s
-        if outcome.status == now.status and not now.commands:
+    def _round(self, observed: Sight) -> Propose | None:
+        files, inputs = self._files, self.situation(observed)
+        outcome = self.outcome = master.decide(inputs)
+        if not outcome.is_imbalanced:
+            self._imbalanced_since_s = None
+        elif self._imbalanced_since_s is None:
+            self._imbalanced_since_s = observed.clock_s
+        if outcome.status == inputs.status and not inputs.commands:
             return None
-        operations = [files.unchanged(resources.PATH), *files.writing(status.PATH, status.render(outcome.status))]
-        if now.commands:
+        operations = [files.unchanged(resources.PATH), *files.replace(status.PATH, status.render(outcome.status))]
+        if inputs.commands:
             operations += [files.unchanged(COMMANDS), Remove(COMMANDS)]
         if outcome.stopped:
-            data = files.tree.read(resources.PATH) or b""
+            data = files.read(resources.PATH)
             for sid in outcome.stopped:
                 data = resources.changed(data, sid, {"state": "stopped"})
             operations.append(Write(resources.PATH, data))
         for node, fence in outcome.status.fences.items():
-            operations.append(files.unchanged(status.agent_path(node)))
+            operations.append(files.unchanged(status.agent_path(node)))  # the proof depends on the node's status
             if fence.proof and (lock := files.tree.find(status.lock_path(node))) is not None:
                 operations.append(Expire(status.lock_path(node), lock.version))
         if outcome.moves:
-            apart = affinities(now.rules, now.hosts).apart
+            apart = affinities(inputs.rules, inputs.hosts).apart
             operations += unchanged_guests(files, {each for move in outcome.moves for each in apart.get(move.sid, ())})
-        for move in outcome.moves:
-            operations += self._taking(move) if move.how == "recover" else ()
-        if outcome.moves:
-            operations += decisions.keeping(files.tree, outcome.status.serial, now, outcome.moves)
-        said = [
-            *(
-                f"{node} is not responding, so its HA lease is revoked."
-                for node in outcome.status.fences.keys() - now.status.fences
-            ),
-            *map(decisions.sentence, outcome.moves),
-            *(f"{sid} is in the error state. {each.reason}" for sid, each in outcome.steps if each.state == "error"),
-            *(f"The HA command '{command[:80]}' was refused." for command in outcome.refused),
-        ]
-        return Propose("master", tuple(operations), tuple(said))
+            for move in outcome.moves:
+                operations += self._reassign(move) if move.how == "recover" else ()
+            operations += decisions.record(files.tree, outcome.status.serial, inputs, outcome.moves)
+        return Propose("master", tuple(operations), tuple(_log_lines(inputs.status, outcome)))
 
-    def _taking(self, move: Move) -> list[AnyOperation]:
-        kind = Kind.MACHINE if move.sid.startswith("vm:") else Kind.CONTAINER
-        name = f"{kind.folder}/{resources.guest_of(move.sid)}.conf"
-        old, new = f"nodes/{move.source}/{name}", f"nodes/{move.target}/{name}"
+    def _reassign(self, move: Move) -> list[AnyOperation]:
+        """Move a recovered guest's config to its new node, and clear a lock that died with the old one."""
+        old, new = config_path(move.source, move.sid), config_path(move.target, move.sid)
         folder = Mkdir(new.rpartition("/")[0], parents=True)
-        moving: list[AnyOperation] = [self._files.unchanged(old), folder, Rename(old, new)]
-        found = config.parse(self._files.tree.read(old) or b"", kind)
-        if found.main.get("lock") not in DEAD_LOCKS:
-            return moving
-        if found.main["lock"] == "migrate" or unfinished.read(found) is None:
-            unfinished.end(found)  # other work that is noted is settled by the node that has the guest next
-        return [*moving, Write(new, config.render(found))]
+        operations: list[AnyOperation] = [self._files.unchanged(old), folder, Rename(old, new)]
+        guest = config.parse(self._files.read(old), kind_of(move.sid))
+        if guest.main.get("lock") not in STALE_LOCKS:
+            return operations
+        if guest.main["lock"] == "migrate" or unfinished.read(guest) is None:
+            unfinished.end(guest)  # the new owner finishes or undoes any other pending operation
+        return [*operations, Write(new, config.render(guest))]
 
-    def _without_groups(self) -> Propose | None:
+    def _convert_groups(self) -> Propose | None:
         files = self._files
         if (groups := files.tree.read(rules.GROUPS_PATH)) is None:
             return None
-        old = [files.tree.read(path) or b"" for path in (resources.PATH, rules.PATH)]
-        of_resources, of_rules = rules.from_groups(groups, *old)
-        operations = [*files.writing(resources.PATH, of_resources), *files.writing(rules.PATH, of_rules)]
-        kept = Rename(rules.GROUPS_PATH, f"{rules.GROUPS_PATH}.old")
-        return Propose(
-            "master",
-            (files.unchanged(rules.GROUPS_PATH), *operations, kept),
-            ("The HA groups were converted to rules.",),
+        old = [files.read(path) for path in (resources.PATH, rules.PATH)]
+        resources_cfg, rules_cfg = rules.from_groups(groups, *old)
+        operations = (
+            files.unchanged(rules.GROUPS_PATH),
+            *files.replace(resources.PATH, resources_cfg),
+            *files.replace(rules.PATH, rules_cfg),
+            Rename(rules.GROUPS_PATH, f"{rules.GROUPS_PATH}.old"),
         )
+        return Propose("master", operations, ("The HA groups were converted to rules.",))
+
+
+def _log_lines(before: status.Status, outcome: master.Outcome) -> Iterator[str]:
+    for node in outcome.status.fences.keys() - before.fences:
+        yield f"{node} is not responding, so its HA lease is revoked."
+    yield from map(decisions.describe, outcome.moves)
+    for sid, service in outcome.transitions:
+        if service.state == "error":
+            yield f"{sid} is in the error state. {service.reason}"
+    for command in outcome.refused:
+        yield f"The HA command '{command[:80]}' was refused."

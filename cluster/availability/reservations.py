@@ -15,11 +15,11 @@ from cluster.availability import resources, rules, status
 from cluster.availability.affinities import affinities
 from cluster.availability.files import Files
 from cluster.availability.loads import nodes_of
-from cluster.availability.placing import highest, requested_node
+from cluster.availability.placement import first_unmet, highest, requested_node
+from cluster.availability.resources import kind_of
 from cluster.availability.status import Service
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig, parse
-from cluster.guests.keys import Kind
 from cluster.guests.migration import Host
 from cluster.guests.requirements import unmet_for
 from cluster.message import Message
@@ -68,16 +68,17 @@ class Reservations:
             return ""
         for other in self._related(guest_id, self._rules.apart):
             if target in self._occupied(other):
-                named = {"rule": self._rules.separating(sid, other), "sid": sid, "other": other, "node": target}
+                rule = self._rules.anti_affinity_rule(sid, other)
+                params = {"rule": rule, "sid": sid, "other": other, "node": target}
                 if self._files.owner(other) == target:
-                    return Message("HA rule {rule} separates {sid} from {other}, which is on {node}.", **named)
-                return Message("HA rule {rule} separates {sid} from {other}, which is migrating to {node}.", **named)
+                    return Message("HA rule {rule} separates {sid} from {other}, which is on {node}.", **params)
+                return Message("HA rule {rule} separates {sid} from {other}, which is migrating to {node}.", **params)
         for other in self._related(guest_id, self._rules.together):
             if (node := self._reserved(other)) not in ("", target):
-                named = {"rule": self._rules.joining(sid), "sid": sid, "other": other, "node": node}
-                return Message("HA rule {rule} keeps {sid} with {other}, which is migrating to {node}.", **named)
-        if sid in self._rules.homes and not self._allows(sid, target):
-            rule = self._rules.homes[sid].name
+                params = {"rule": self._rules.affinity_rule(sid), "sid": sid, "other": other, "node": node}
+                return Message("HA rule {rule} keeps {sid} with {other}, which is migrating to {node}.", **params)
+        if sid in self._rules.node_rules and not self._allows(sid, target):
+            rule = self._rules.node_rules[sid].name
             return Message("HA rule {rule} does not allow {sid} on {node}.", rule=rule, sid=sid, node=target)
         return ""
 
@@ -86,11 +87,10 @@ class Reservations:
         files = self._files
         if files.status.disarm or not files.manages(guest_id):
             return ""
-        for each in (guest_id, *sorted(self.companions(guest_id))):
-            sid, reason = files.sid(each) or "", unmet_for(each, target.lacks_cpu_for, target.unmet)
-            if reason and files.owner(sid) != target.name:
-                return Message("{sid} cannot run on {node}: {reason}", sid=sid, node=target.name, reason=reason)
-        return ""
+        sids = {each: files.sid(each) or "" for each in (guest_id, *sorted(self.companions(guest_id)))}
+        moving = {each: sid for each, sid in sids.items() if files.owner(sid) != target.name}
+        reasons = {sid: unmet_for(each, target.lacks_cpu_for, target.unmet) for each, sid in moving.items()}
+        return first_unmet(target.name, reasons)
 
     def conditions(self, guest_id: int) -> list[Expect]:
         """For the store change that reserves the target: it fails if a related guest was placed in the meantime."""
@@ -114,7 +114,7 @@ class Reservations:
         service = self._files.status.service_status.get(sid)
         if service is not None and service.state == "recovery":  # the migration has died with its source
             return ""
-        return reserved_node(parse(self._files.tree.read(_config_path(self._files, sid)) or b"", _kind(sid)))
+        return reserved_node(parse(self._files.read(_config_path(self._files, sid)), kind_of(sid)))
 
     def _allows(self, sid: str, target: str) -> bool:
         """With failback, HA would undo a migration to a node with a lower priority than an available one."""
@@ -126,9 +126,5 @@ class Reservations:
         return target in (highest(allowed) if fails_back else allowed)
 
 
-def _kind(sid: str) -> Kind:
-    return Kind.MACHINE if sid.startswith("vm:") else Kind.CONTAINER
-
-
 def _config_path(files: Files, sid: str) -> str:
-    return f"nodes/{files.owner(sid)}/{_kind(sid).folder}/{resources.guest_of(sid)}.conf"
+    return resources.config_path(files.owner(sid) or "", sid)

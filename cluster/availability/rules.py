@@ -1,4 +1,4 @@
-"""`ha/rules.cfg`: where guests should be, and with whom. What they mean together is `affinities.py`."""
+"""Parses and edits `ha/rules.cfg`: the node affinity and resource affinity rules."""
 
 from __future__ import annotations
 
@@ -15,36 +15,34 @@ from cluster.formats.sections import Section
 from cluster.message import Message
 
 PATH, GROUPS_PATH = "ha/rules.cfg", "ha/groups.cfg"
-OF_NODES, OF_GUESTS = "node-affinity", "resource-affinity"
+NODE_AFFINITY, RESOURCE_AFFINITY = "node-affinity", "resource-affinity"
 GROUP_PREFIX = "ha-group-"
-REQUIRED = {OF_NODES: ("nodes", "resources"), OF_GUESTS: ("affinity", "resources")}
+REQUIRED = {NODE_AFFINITY: ("nodes", "resources"), RESOURCE_AFFINITY: ("affinity", "resources")}
 _NODE = re.compile(r"([a-zA-Z0-9][a-zA-Z0-9.-]*)(?::([0-9]{1,9}))?")
 _PLAIN = "".join(chr(code) for code in range(0x20, 0x7F) if chr(code) not in "%:")
 
 
 class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
-    """`nodes` have a priority each, the highest first; `affinity` is positive or negative, of a rule among guests."""
-
     name: str
     type: str
     resources: tuple[str, ...]
-    nodes: dict[str, int] = {}
+    nodes: dict[str, int] = {}  # with their priorities; the highest is preferred
     strict: bool = False
-    affinity: str = ""
+    affinity: str = ""  # of a resource affinity rule: positive or negative
     disable: bool = False
     comment: str = ""
 
 
 def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
-    """→ the rules, and what was passed over."""
-    read = sections.parse(data)
-    found, notes = [], [str(note) for note in read.notes]
-    for section in read.sections:
+    """The rules, and warnings about invalid entries."""
+    parsed = sections.parse(data)
+    found, notes = [], [str(note) for note in parsed.notes]
+    for section in parsed.sections:
         if is_group(section) and not section.listed("resources"):
             continue
-        if lacking := _lacking(section):
+        if invalid := _invalid_key(section):
             notes.append(
-                Message("Rule {name} is ignored: {key} is missing or invalid.", name=section.name[:64], key=lacking[0])
+                Message("Rule {name} is ignored: {key} is missing or invalid.", name=section.name[:64], key=invalid[0])
             )
         else:
             found.append(_rule(section))
@@ -54,14 +52,14 @@ def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
 def is_group(section: Section) -> bool:
     """Whether the rule stores an HA group (`groups.py`). Such a rule may have no resources."""
     return (
-        section.kind == OF_NODES
+        section.kind == NODE_AFFINITY
         and "group" in section.properties
         and section.name == GROUP_PREFIX + section.properties["group"]
     )
 
 
 def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None] | None) -> bytes:
-    """With these keys of one rule set, or gone where None; without the rule for None. Raises InvalidInput."""
+    """The file with one rule updated. None deletes a key, or the whole rule. Raises InvalidInput."""
     if values is None:
         return sections.replaced(data, type_, name, None)
     old = next((each for each in sections.parse(data).sections if (each.kind, each.name) == (type_, name)), None)
@@ -77,8 +75,8 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
         section.properties["disable"] = ""
     if values.get("comment") == "":
         del section.properties["comment"]
-    if lacking := _lacking(section):
-        raise wrong_field(*lacking)
+    if invalid := _invalid_key(section):
+        raise wrong_field(*invalid)
     return sections.replaced(data, type_, name, section, REQUIRED)
 
 
@@ -87,16 +85,16 @@ def without_resource(data: bytes, sid: str) -> bytes:
     groups = {each.name for each in sections.parse(data).sections if is_group(each)}
     for rule in parse(data)[0]:
         if sid in rule.resources:
-            left = [each for each in rule.resources if each != sid]
-            is_empty = len(left) < (1 if rule.type == OF_NODES else 2) and rule.name not in groups
-            data = changed(data, rule.name, rule.type, None if is_empty else {"resources": ",".join(left) or None})
+            remaining = [each for each in rule.resources if each != sid]
+            is_empty = len(remaining) < (1 if rule.type == NODE_AFFINITY else 2) and rule.name not in groups
+            data = changed(data, rule.name, rule.type, None if is_empty else {"resources": ",".join(remaining) or None})
     return data
 
 
-def from_groups(groups: bytes, of_resources: bytes, of_rules: bytes) -> tuple[bytes, bytes]:
-    """The two files with the groups of an older Proxmox VE as rules."""
+def from_groups(groups: bytes, resources_cfg: bytes, rules_cfg: bytes) -> tuple[bytes, bytes]:
+    """Convert an older Proxmox VE's `ha/groups.cfg` to rules. Returns the new resources and rules files."""
     members: dict[str, list[str]] = {}
-    for section in sections.parse(of_resources).sections:
+    for section in sections.parse(resources_cfg).sections:
         if (sid := resources.sid_of(section)) and "group" in section.properties:
             members.setdefault(section.properties["group"], []).append(sid)
     for group in sections.parse(groups).sections:
@@ -106,24 +104,25 @@ def from_groups(groups: bytes, of_resources: bytes, of_rules: bytes) -> tuple[by
                 "resources": ",".join(sids), "nodes": ",".join(nodes), "comment": group.properties.get("comment"),
                 "strict": "1" if group.is_on("restricted") else None,
             }  # fmt: skip
-            of_rules = changed(of_rules, GROUP_PREFIX + group.name, OF_NODES, values)
-        stays = {"failback": "0"} if group.is_on("nofailback") else {}
+            rules_cfg = changed(rules_cfg, GROUP_PREFIX + group.name, NODE_AFFINITY, values)
+        failback = {"failback": "0"} if group.is_on("nofailback") else {}
         for sid in sids:
-            of_resources = resources.changed(of_resources, sid, {"group": None, **stays})
-    return of_resources, of_rules
+            resources_cfg = resources.changed(resources_cfg, sid, {"group": None, **failback})
+    return resources_cfg, rules_cfg
 
 
 def nodes_text(rule: Rule) -> str:
     return ",".join(f"{node}:{priority}" if priority else node for node, priority in sorted(rule.nodes.items()))
 
 
-def _lacking(section: Section) -> tuple[str, str] | None:
-    """The key that is not as it must be, and why."""
+def _invalid_key(section: Section) -> tuple[str, str] | None:
+    """The first missing or invalid key, with the error."""
     if section.kind not in REQUIRED:
-        return "type", Message("Must be {of_nodes} or {of_guests}.", of_nodes=OF_NODES, of_guests=OF_GUESTS)
+        error = Message("Must be {of_nodes} or {of_guests}.", of_nodes=NODE_AFFINITY, of_guests=RESOURCE_AFFINITY)
+        return "type", error
     if not section.listed("resources") and not is_group(section):
         return "resources", Message("Name at least one guest.")
-    if section.kind == OF_GUESTS:
+    if section.kind == RESOURCE_AFFINITY:
         is_known = section.properties.get("affinity", "").lower() in ("positive", "negative")
         return None if is_known else ("affinity", Message("Must be positive or negative."))
     nodes = section.listed("nodes")

@@ -1,4 +1,4 @@
-"""What `datacenter.cfg` says of high availability. A value that cannot be read is the default."""
+"""Parses the HA options in `datacenter.cfg`. An invalid value falls back to the default."""
 
 from __future__ import annotations
 
@@ -11,17 +11,15 @@ from cluster.formats.sections import is_true
 
 PATH = "datacenter.cfg"
 POLICIES = ("conditional", "freeze", "failover", "migrate")
-HOLD_STEP_S = 10.0  # `ha-auto-rebalance-hold-duration` counts these
+HOLD_STEP_S = 10.0  # the unit of `ha-auto-rebalance-hold-duration`
 
 
 class Settings(msgspec.Struct, frozen=True, omit_defaults=True):
-    """`threshold` and `margin` are shares of 1."""
-
     shutdown_policy: str = "conditional"
     scheduler: str = "basic"
     rebalance_on_start: bool = False
     rebalance: bool = False
-    threshold: float = 0.3
+    threshold: float = 0.3  # a fraction, like `margin`
     margin: float = 0.1
     method: str = "bruteforce"
     hold_s: float = 3 * HOLD_STEP_S
@@ -32,15 +30,15 @@ def parse(data: bytes) -> Settings:
     values = {key: before_comment(text).lower() for key, text in read_key_values(data).values.items()}
     policy, crs = _properties(values.get("ha", "")).get("shutdown_policy"), _properties(values.get("crs", ""))
 
-    def share(name: str, default: float) -> float:
-        given = _number(crs.get(f"ha-auto-rebalance-{name}"), default)
-        return given / 100 if given >= 1 else given  # both are written: percent, and a share
+    def fraction(name: str, default: float) -> float:
+        value = _number(crs.get(f"ha-auto-rebalance-{name}"), default)
+        return value / 100 if value >= 1 else value  # accepts a percentage or a fraction
 
     return Settings(
         policy if policy in POLICIES else "conditional",
         crs["ha"] if crs.get("ha") in ("static", "dynamic") else "basic",
         is_true(crs.get("ha-rebalance-on-start", "0")), is_true(crs.get("ha-auto-rebalance", "0")),
-        share("threshold", 0.3), share("margin", 0.1), crs.get("ha-auto-rebalance-method", "bruteforce"),
+        fraction("threshold", 0.3), fraction("margin", 0.1), crs.get("ha-auto-rebalance-method", "bruteforce"),
         _number(crs.get("ha-auto-rebalance-hold-duration"), 3) * HOLD_STEP_S,
         max(int(_number(values.get("max_workers"), 4)), 1),
     )  # fmt: skip

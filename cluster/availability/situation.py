@@ -1,4 +1,4 @@
-"""Everything that one round of the master depends on. It is kept with each decision, which can so be made again."""
+"""The complete inputs of a master's round. Decisions store them, so the field names are a file format."""
 
 from __future__ import annotations
 
@@ -7,18 +7,16 @@ import msgspec
 from cluster.availability.resources import Resource
 from cluster.availability.rules import Rule
 from cluster.availability.settings import Settings
-from cluster.availability.status import AgentStatus, Status
+from cluster.availability.status import NO_REPORT, AgentStatus, Status
 
-LAST = 1 << 31  # the start order of a guest that names none
+LAST = 1 << 31  # the startup order of a guest that has none
 
 
 class Host(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A member of the cluster. One that is `closed` gets no guest. Memory is in bytes, and 0 where it is not known."""
-
     online: bool = True
-    closed: bool = False
+    closed: bool = False  # accepts no guests
     cores: float = 0.0
-    memory: int = 0
+    memory: int = 0  # in bytes; 0 if unknown
     cores_used: float = 0.0
     memory_used: int = 0
     memory_free: int | None = None
@@ -27,9 +25,6 @@ class Host(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
-    """`node` has its file. `places` are the nodes that could start it without that one, None for all; `tie` says what
-    keeps it from the others. `copies` are those of them that have only a copy of its disks, and of when (unix)."""
-
     node: str
     locked: bool = False
     order: int = LAST
@@ -37,17 +32,14 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
     memory: int = 0
     cores_used: float = 0.0
     memory_used: int = 0
-    places: tuple[str, ...] | None = None
-    tie: str = ""
-    copies: dict[str, int] = {}
+    places: tuple[str, ...] | None = None  # the nodes that it can fail over to; None for all
+    tie: str = ""  # why `places` is restricted
+    copies: dict[str, int] = {}  # the Unix time of each node's replica
     migrating_to: str = ""  # the target that its config reserves
     unfit: dict[str, str] = {}  # the other nodes that lack its CPU, a network or a device, each with the reason
 
 
 class Situation(msgspec.Struct, frozen=True, omit_defaults=True):
-    """`lapsed` are nodes whose revoked lease is over, `off` those that a fence device has switched off, and `troubles`
-    why one could not. `uneven_s` is how long the load has been uneven."""
-
     master: str
     now_s: int
     status: Status
@@ -58,7 +50,13 @@ class Situation(msgspec.Struct, frozen=True, omit_defaults=True):
     rules: tuple[Rule, ...] = ()
     settings: Settings = Settings()
     commands: tuple[str, ...] = ()
-    lapsed: tuple[str, ...] = ()
-    off: tuple[str, ...] = ()
-    troubles: dict[str, str] = {}
-    uneven_s: float = 0.0
+    lapsed: tuple[str, ...] = ()  # the nodes whose revoked lease and watchdog have expired
+    off: tuple[str, ...] = ()  # the nodes that a fence device has just powered off
+    troubles: dict[str, str] = {}  # the error of each node's fence device
+    uneven_s: float = 0.0  # how long the load has been imbalanced
+
+    def is_online(self, node: str) -> bool:
+        return node in self.hosts and self.hosts[node].online
+
+    def agent(self, node: str) -> AgentStatus:
+        return self.agents.get(node, NO_REPORT)

@@ -1,6 +1,6 @@
-"""`ha/manager_status` and `nodes/<node>/lrm_status`: what the master has decided, and what each agent says.
+"""The formats of `ha/manager_status` (the master's decisions) and `nodes/<node>/lrm_status` (an agent's report).
 
-Both are Proxmox VE's JSON with fields of our own beside, and are written only when something in them changes.
+Both are Proxmox VE's JSON with additional fields, and are written only when their content changes.
 """
 
 from __future__ import annotations
@@ -13,39 +13,35 @@ from cluster import codec
 
 PATH = "ha/manager_status"
 MOVING = ("migrate", "relocate", "request_start_balance")
-OK, FAILED, RUNS_ALREADY = 0, 1, 8
+OK, FAILED, ALREADY_RUNNING = 0, 1, 8
 Sid = Annotated[str, msgspec.Meta(pattern=r"\A(vm|ct):[0-9]{1,10}\Z")]
 T = TypeVar("T")
 
 
 class Service(msgspec.Struct, omit_defaults=True):
-    """A resource as the master keeps it. `uid` is new with each thing asked of its agent, who answers by it.
-
-    `reason` says why it is in this state; `source` is the dead node it was recovered from, until its agent has
-    answered; `moves_s` (unix) is before when it is not moved unasked."""
+    """The master's state of one resource."""
 
     state: str
     node: str
-    uid: str = ""
+    uid: str = ""  # changes with each request to the agent, which reports its result under this key
     target: str = ""
     running: int = 0
     failed_nodes: tuple[str, ...] = ()
     maintenance_node: str = ""
     cmd: tuple[str, ...] = ()
     timeout: int | None = None
-    reason: str = ""
-    source: str = ""
-    moves_s: int = 0
+    reason: str = ""  # why it is in this state
+    source: str = ""  # the failed node that it was recovered from, until the new node's agent reports
+    moves_s: int = 0  # no automatic migration before this Unix time
 
 
 class Fence(msgspec.Struct, frozen=True, omit_defaults=True):
-    """A silent node's lease is revoked: while this stands it cannot be renewed. `proof` says how it is known to be
-    over; `trouble`, why a fence device did not switch the node off."""
+    """Revokes an offline node's lease: the node cannot renew while this record exists."""
 
     serial: int
     since_s: int
-    proof: str = ""
-    trouble: str = ""
+    proof: str = ""  # how the node is known to be fenced; see `fencing.explain`
+    trouble: str = ""  # the fence device's error
 
 
 class Disarm(msgspec.Struct, frozen=True):
@@ -54,11 +50,9 @@ class Disarm(msgspec.Struct, frozen=True):
 
 
 class Status(msgspec.Struct, omit_defaults=True):
-    """`serial` rises with every change."""
-
     master_node: str = ""
     timestamp: int = 0
-    serial: int = 0
+    serial: int = 0  # incremented with every change
     node_status: dict[str, str] = {}
     service_status: dict[str, Service] = {}
     node_request: dict[str, dict[str, int]] = {}
@@ -77,11 +71,7 @@ class Result(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 class AgentStatus(msgspec.Struct, frozen=True, omit_defaults=True):
-    """The node's pledge: its `guards` run only within `lease_s` of a renewal, and at worst `watchdog_s` longer. With
-    `watchdog_s` 0 it means to stop them, and cannot vouch for it. With `resets` every guest of the node ends then.
-
-    `answers` are guests that answer on a port, as `101:5432`. `lock_waits` has, by uid, since when (unix) a
-    recovered guest waits for its former node's disk locks."""
+    """Guarantees that the guests in `guards` stop within `lease_s` + `watchdog_s` of the node's last renewal."""
 
     state: str
     mode: str
@@ -90,10 +80,10 @@ class AgentStatus(msgspec.Struct, frozen=True, omit_defaults=True):
     results: dict[str, Result] = {}
     guards: tuple[Sid, ...] = ()
     lease_s: float = 0.0
-    watchdog_s: float = 0.0
-    resets: bool = False
-    answers: tuple[str, ...] = ()
-    lock_waits: dict[str, int] = {}
+    watchdog_s: float = 0.0  # 0 voids the guarantee: stopping the guests is then best effort
+    resets: bool = False  # expiry resets the host, which also stops unguarded guests
+    answers: tuple[str, ...] = ()  # the start dependencies that are up, as `101:5432`
+    lock_waits: dict[str, int] = {}  # by uid: the Unix time since which a start waits for disk locks
 
     @property
     def is_active(self) -> bool:
@@ -101,7 +91,7 @@ class AgentStatus(msgspec.Struct, frozen=True, omit_defaults=True):
 
 
 ACTIVE, IDLE = "active", "wait_for_agent_lock"
-UNHEARD = AgentStatus(IDLE, "active")
+NO_REPORT = AgentStatus(IDLE, "active")
 
 
 def agent_path(node: str) -> str:
@@ -113,7 +103,7 @@ def lock_path(node: str) -> str:
 
 
 def read(data: bytes | None, kind: type[T]) -> T | None:
-    """None as well for what cannot be read: it is written anew."""
+    """None for a missing or corrupt file, which its owner then rewrites."""
     try:
         return codec.unpack_json(data, kind, strict=False) if data else None
     except (msgspec.MsgspecError, ValueError, RecursionError):

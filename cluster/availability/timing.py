@@ -1,30 +1,25 @@
-"""How long a lease lasts, and when its end is certain. All of it follows corosync's token.
-
-See docs/decisions/high-availability.md.
-"""
+"""HA's timeouts. The lease time follows corosync's token timeout; see docs/decisions/high-availability.md."""
 
 from __future__ import annotations
 
 from dataclasses import dataclass
 
-LEASE_S_MIN = 12.0  # a daemon that has crashed is back within it
-WATCHDOG_S = 4  # asked of the device, which may take longer and says so
-DRIFT, SLACK_S = 1.02, 0.5  # between two nodes' clocks; from a watchdog's end until nothing runs
-AGAIN_S = 0.25  # after a renewal or a write that failed
-GREETING_S = 2.0  # that a first master waits for every agent's first word
-ROUND_S = 5.0  # between two rounds of the master when nothing but loads has changed
-IDLE_S = 30.0  # a lease is kept after the last guest has gone
+LEASE_S_MIN = 12.0  # long enough to restart a crashed daemon
+WATCHDOG_S = 4  # requested from the device, which may report a longer timeout
+DRIFT, SLACK_S = 1.02, 0.5  # the ratio of two nodes' clock rates; the time that a reset takes
+RETRY_S = 0.25  # after a failed renewal or write
+STARTUP_GRACE_S = 2.0  # how long a new master waits for every agent's first status
+ROUND_S = 5.0  # between rounds if only the loads change
+IDLE_S = 30.0  # how long the lease is kept after the last guest has stopped
 RESTART_S = 5.0  # between two starts of one guest
-MOVE_AGAIN_S = 60.0  # after a move that failed
-SWITCH_OFF_AGAIN_S = 10.0
-AFTER_S = 300.0  # that a guest waits for those it starts after
+MOVE_RETRY_S = 60.0  # after a failed migration
+POWER_OFF_RETRY_S = 10.0
+DEPENDENCY_TIMEOUT_S = 300.0  # how long a guest waits for its start dependencies
 
 
 @dataclass(frozen=True, slots=True)
 class Timing:
-    """`change_s`: what corosync takes to go on without a node, token and consensus. Nobody can renew meanwhile."""
-
-    change_s: float
+    change_s: float  # of a membership change (token + consensus timeouts), during which no node can renew
 
     @property
     def lease_s(self) -> float:
@@ -35,6 +30,6 @@ class Timing:
         return self.lease_s / 8
 
 
-def certain_after_s(lease_s: float, watchdog_s: float) -> float:
-    """From when a node's lease is seen to be revoked until none of its guests can run."""
+def fence_delay_s(lease_s: float, watchdog_s: float) -> float:
+    """The time from seeing a node's fence committed until none of its guarded guests can be running."""
     return (lease_s + watchdog_s) * DRIFT + SLACK_S

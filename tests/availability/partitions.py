@@ -1,4 +1,4 @@
-"""Stories with partial partitions, the real withdrawal policy, and guests that are started without quorum.
+"""Scenarios with partial partitions, the real withdrawal policy, and guests that are started without quorum.
 
 While some running corosyncs reach only part of the others, the membership changes at random every few seconds.
 """
@@ -17,7 +17,7 @@ from cluster.node.guests.files import Found
 from cluster.node.store.quorum import StoreQuorum
 from cluster.replica.events import ReadAsked, ReadGivenUp
 from cluster.replica.operations import Mkdir, Rename
-from tests.availability.story import FAULTS_S, Story
+from tests.availability.scenario import FAULTS_S, FaultScenario
 from tests.availability.world import conf_path
 
 TICK_S = 0.25
@@ -26,15 +26,15 @@ CONFIGS = {SHARED: b"scsi0: nas:200/vm-200-disk-0.raw\n", LOCAL: b"scsi0: local:
 LOCK = b"lock: migrate\n"
 
 
-class PartitionStory(Story):
+class PartitionScenario(FaultScenario):
     other_files = {conf_path("alpha", sid): config for sid, config in CONFIGS.items()}
 
-    def __init__(self, seed, told=None):
-        super().__init__(seed, told)
+    def __init__(self, seed, trace=None):
+        super().__init__(seed, trace)
         self.cuts, self.policies, self.reach, self.reform_at_s = set(), {}, {}, 0.0
-        self.spite, self.gap_s = 0.0, self.dice.choice((3.0, 8.0))
+        self.ambush_rate, self.gap_s = 0.0, self.dice.choice((3.0, 8.0))
         self.kinds = [self.cut_link, self.cut_link, self.flap, self.isolate, self.misjudge, self.cut_power, self.kill]
-        self.kinds += [self.start_by_hand, self.take_stopped_guest, self.migrate_offline]
+        self.kinds += [self.start_manually, self.take_stopped_guest, self.migrate_offline]
         self.tick()
         self.use_guests()
 
@@ -154,14 +154,14 @@ class PartitionStory(Story):
                 cluster.clock.after(1.0, cluster.change, hand_over)
 
         def hand_over(files):
-            return [*files.writing(path, CONFIGS[LOCAL]), *moving(LOCAL, owner, name)]
+            return [*files.replace(path, CONFIGS[LOCAL]), *moving(LOCAL, owner, name)]
 
         if owner != name and source in cluster.daemons() and source.files.tree.read(path) == CONFIGS[LOCAL]:
             source.machine.running.discard(LOCAL)
             source.busy.add(LOCAL)
-            source.propose(source.files.writing(path, CONFIGS[LOCAL] + LOCK), locked)
+            source.propose(source.files.replace(path, CONFIGS[LOCAL] + LOCK), locked)
 
-    # --- the end ------------------------------------------------------------------------------------------------------
+    # --- recovery -----------------------------------------------------------------------------------------------------
 
     def heal(self):
         self.cuts.clear()
@@ -176,7 +176,7 @@ class PartitionStory(Story):
             self.heal()
             cluster.run(15.0)
             self.cuts.update(self.random_link(cluster.newest().owner("vm:100")))
-            cluster.switchable = frozenset()
+            cluster.fenceable = frozenset()
             cluster.run(30.0)
             withdrawn = {name for name in self.names if self.policy(self.number(name)).is_active}
             assert len(withdrawn) == 1, "the majority has not settled"

@@ -33,8 +33,8 @@ class Failover(Cluster):
         self.run(20)
         assert self.where(SID) == ["alpha"]
 
-    def refusal(self, node, work):
-        if work.action == "start" and self.error:
+    def refusal(self, node, action):
+        if action.kind == "start" and self.error:
             self.tried_on.append(node)
             return self.error
         return ""
@@ -46,7 +46,7 @@ class Failover(Cluster):
 
     def raises_alert(self):
         daemon = self.daemons()[0]
-        return is_stuck(daemon.member.mastership.situation(daemon.sight()), self.service)
+        return is_stuck(daemon.manager.mastership.situation(daemon.observe()), self.service)
 
     @property
     def service(self):
@@ -96,13 +96,17 @@ def test_a_lock_counts_as_a_failure_without_a_failover() -> None:
 @pytest.mark.parametrize(("error", "online"), [(LOCKED, True), (SILENT, False)])
 def test_the_wait_ends_when_the_failed_node_cannot_be_the_cause(error, online) -> None:
     wait = LockWait(1000, 0)
-    assert [wait.excuses(error, at_s, holder_is_online=online) for at_s in (1000, 1170, 1190)] == [True, True, False]
+    assert [wait.should_retry(error, at_s, holder_is_online=online) for at_s in (1000, 1170, 1190)] == [
+        True,
+        True,
+        False,
+    ]
 
 
-def is_excused(action) -> bool:
+def is_lock_error(action) -> bool:
     with pytest.raises(QuireError) as failed:
         action()
-    return LockWait(0, 0).excuses(failed.value.message, 0, holder_is_online=False)
+    return LockWait(0, 0).should_retry(failed.value.message, 0, holder_is_online=False)
 
 
 def test_the_message_of_qemu_for_a_locked_image_is_recognized(tmp_path) -> None:
@@ -110,8 +114,8 @@ def test_the_message_of_qemu_for_a_locked_image_is_recognized(tmp_path) -> None:
     images.create(image, format, 1 << 20)
     with subprocess.Popen(["qemu-io", "-f", format, image], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
         assert holder.stdout.read(1)  # its prompt: the image is open
-        assert is_excused(lambda: images.resize(image, format, 2 << 20))
-    assert not is_excused(lambda: images.resize(tmp_path / "missing", format, 2 << 20))
+        assert is_lock_error(lambda: images.resize(image, format, 2 << 20))
+    assert not is_lock_error(lambda: images.resize(tmp_path / "missing", format, 2 << 20))
 
 
 def test_the_message_of_qemu_for_an_exclusive_lock_is_recognized(tmp_path) -> None:
@@ -119,11 +123,11 @@ def test_the_message_of_qemu_for_an_exclusive_lock_is_recognized(tmp_path) -> No
     images.create(image, "raw", 1 << 20)
     with image.open("r+b") as holder:
         fcntl.fcntl(holder, fcntl.F_OFD_SETLK, struct.pack("hhqqi0q", fcntl.F_WRLCK, os.SEEK_SET, 0, 0, 0))
-        assert is_excused(lambda: images.resize(image, "raw", 2 << 20))
+        assert is_lock_error(lambda: images.resize(image, "raw", 2 << 20))
 
 
 def test_the_message_for_a_locked_container_image_is_recognized(tmp_path, monkeypatch) -> None:
     monkeypatch.setattr(file_systems, "RELEASE_S", 0)
     (tmp_path / "disk").touch()
     with file_systems.locked(str(tmp_path / "disk")):
-        assert is_excused(lambda: file_systems.locked(str(tmp_path / "disk")))
+        assert is_lock_error(lambda: file_systems.locked(str(tmp_path / "disk")))

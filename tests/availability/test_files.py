@@ -1,10 +1,10 @@
-"""The files of high availability as people save them, and the times that follow from corosync's."""
+"""Parsing and editing the HA files, and the timeouts that follow from corosync's."""
 
 import pytest
 
 from cluster.availability import resources, rules, settings, status
 from cluster.availability.resources import Resource
-from cluster.availability.timing import certain_after_s
+from cluster.availability.timing import fence_delay_s
 from cluster.corosync import conf
 from cluster.model import Link, Node
 from cluster.node.availability.membership import timing_of
@@ -22,7 +22,7 @@ SAVED = {
 
 
 @pytest.mark.parametrize("how", SAVED)
-def test_files_are_read_however_they_were_saved(how: str) -> None:
+def test_files_are_parsed_in_any_encoding(how: str) -> None:
     assert resources.parse(SAVED[how](RESOURCES)) == (
         {"vm:100": Resource(max_restart=2, comment="Büro"), "ct:101": Resource(failback=False, after=((100, 5432),))},
         [],
@@ -31,12 +31,12 @@ def test_files_are_read_however_they_were_saved(how: str) -> None:
     assert rules.parse(SAVED[how](RULES)) == ((rule,), [])
 
 
-def test_a_state_that_nobody_knows_leaves_the_guest_alone_and_is_told() -> None:
+def test_an_unknown_state_is_ignored_with_a_warning() -> None:
     found, notes = resources.parse(b"vm: 100\n\tstate stoped\n\nvm: web\n")
     assert found == {"vm:100": Resource("ignored")} and len(notes) == 2
 
 
-def test_a_change_keeps_what_it_does_not_know() -> None:
+def test_an_edit_preserves_unknown_keys_and_comments() -> None:
     changed = resources.changed(b"# ours\nvm: 100\n\tcolour red\n\nvm: 101\n", "vm:100", {"state": "Stopped"})
     assert changed == b"# ours\nvm: 100\n\tcolour red\n\tstate stopped\n\nvm: 101\n"
 
@@ -50,21 +50,21 @@ def test_a_rule_is_written_as_proxmox_ve_writes_it() -> None:
 
 def test_groups_become_rules() -> None:
     groups = b"group: east\n\tnodes alpha:2,beta\n\trestricted 1\n\tnofailback 1\n\ngroup: unused\n\tnodes beta\n"
-    of_resources, of_rules = rules.from_groups(groups, b"vm: 100\n\tgroup east\n", b"")
-    assert of_resources == b"vm: 100\n\tfailback 0\n"
-    assert rules.parse(of_rules)[0] == (
+    resources_cfg, rules_cfg = rules.from_groups(groups, b"vm: 100\n\tgroup east\n", b"")
+    assert resources_cfg == b"vm: 100\n\tfailback 0\n"
+    assert rules.parse(rules_cfg)[0] == (
         rules.Rule("ha-group-east", "node-affinity", ("vm:100",), {"alpha": 2, "beta": 0}, True),
     )
 
 
 @pytest.mark.parametrize("threshold", ["25", "0.25"])
-def test_a_threshold_is_percent_or_a_share(threshold: str) -> None:
+def test_a_threshold_is_a_percentage_or_a_fraction(threshold: str) -> None:
     read = settings.parse(f"crs: ha=Static,ha-auto-rebalance-threshold={threshold}\nha: shutdown_policy=odd\n".encode())
     assert read == settings.Settings(scheduler="static", threshold=0.25)
 
 
 @pytest.mark.parametrize("data", [b"", b"{", b"[]", b'{"service_status": 5}', b"\xff"])
-def test_a_damaged_status_is_none(data: bytes) -> None:
+def test_a_corrupt_status_reads_as_none(data: bytes) -> None:
     assert status.read(data, status.Status) is None
 
 
@@ -76,4 +76,4 @@ def test_a_lease_outlasts_a_change_of_membership_and_its_next_renewal(count: int
     timing = timing_of(document)
     assert timing.change_s == pytest.approx(2.2 * (3 + 0.125 * (count - 2)))
     assert timing.lease_s > timing.renew_s + timing.change_s + 4
-    assert count > 3 or timing.change_s + certain_after_s(timing.lease_s, 4) < 27
+    assert count > 3 or timing.change_s + fence_delay_s(timing.lease_s, 4) < 27

@@ -1,4 +1,4 @@
-"""The master's round and its foresight: where guests go, why, and on which proof."""
+"""The master's round and the failure simulation: placements, their reasons, and proofs of fencing."""
 
 import pytest
 from msgspec.structs import replace
@@ -19,40 +19,40 @@ def running(guests: dict[str, Guest], watchdog_s: float = 4, hosts: dict[str, Ho
         name: AgentStatus(ACTIVE, "active", guards=tuple(guests), lease_s=12, watchdog_s=watchdog_s) for name in hosts
     }
     services = {sid: Service("started", guest.node, sid, running=1) for sid, guest in guests.items()}
-    now = Situation(
+    inputs = Situation(
         "beta", 1000, Status(service_status=services), hosts, guests, dict.fromkeys(guests, Resource()), agents, **more
     )
-    return replace(now, status=decide(now).status)
+    return replace(inputs, status=decide(inputs).status)
 
 
-def told(now: Situation, switchable=frozenset()) -> list[tuple[str, str, str]]:
-    return [(each.sid, each.target, each.reason) for each in predict(now, {"alpha"}, switchable, has_majority=True)]
+def failovers(inputs: Situation, fenceable=frozenset()) -> list[tuple[str, str, str]]:
+    return [(each.sid, each.target, each.reason) for each in predict(inputs, {"alpha"}, fenceable, has_majority=True)]
 
 
-def silent(now: Situation) -> Situation:
-    then = replace(now, hosts=now.hosts | {"alpha": Host(online=False)})
-    return replace(then, status=decide(then).status)
+def with_alpha_offline(inputs: Situation) -> Situation:
+    later = replace(inputs, hosts=inputs.hosts | {"alpha": Host(online=False)})
+    return replace(later, status=decide(later).status)
 
 
 def test_a_round_that_finds_nothing_to_do_changes_nothing() -> None:
-    now = running({"vm:100": Guest("alpha")})
-    assert decide(replace(now, now_s=2000)).status == now.status
+    inputs = running({"vm:100": Guest("alpha")})
+    assert decide(replace(inputs, now_s=2000)).status == inputs.status
 
 
 def test_guests_are_placed_in_their_start_order_until_memory_is_gone() -> None:
     guests = {f"vm:{100 + n}": Guest("alpha", order=3 - n, memory=3 * GIB) for n in range(3)}
-    now = running(guests, hosts=dict.fromkeys(("beta", "gamma"), Host(memory_free=4 * GIB)))
-    assert told(now) == [
+    inputs = running(guests, hosts=dict.fromkeys(("beta", "gamma"), Host(memory_free=4 * GIB)))
+    assert failovers(inputs) == [
         ("vm:102", "beta", "This node has the fewest HA guests."),
         ("vm:101", "gamma", "This is the only eligible node."),
         ("vm:100", "", "No node has enough free memory."),
     ]
 
 
-def test_a_guest_goes_only_where_its_disks_are_and_to_the_newest_copy() -> None:
+def test_a_guest_fails_over_only_to_its_disks_and_prefers_the_newest_replica() -> None:
     copied = Guest("alpha", places=("beta", "gamma"), copies={"beta": 10, "gamma": 20})
-    now = running({"vm:100": Guest("alpha", places=(), tie="Its disk is here."), "vm:101": copied})
-    assert told(now) == [
+    inputs = running({"vm:100": Guest("alpha", places=(), tie="Its disk is here."), "vm:101": copied})
+    assert failovers(inputs) == [
         ("vm:100", "", "Its disk is here."),
         ("vm:101", "gamma", "This node has the newest replica."),
     ]
@@ -61,43 +61,43 @@ def test_a_guest_goes_only_where_its_disks_are_and_to_the_newest_copy() -> None:
 def test_opponents_are_not_put_together() -> None:
     rule = Rule("far", "resource-affinity", ("vm:100", "vm:101"), affinity="negative")
     guests = {"vm:100": Guest("alpha"), "vm:101": Guest("beta"), "vm:102": Guest("gamma"), "vm:103": Guest("gamma")}
-    assert told(running(guests, rules=(rule,)))[0][:2] == ("vm:100", "gamma")
+    assert failovers(running(guests, rules=(rule,)))[0][:2] == ("vm:100", "gamma")
 
 
-def test_without_a_watchdog_only_a_fence_device_or_a_word_proves_it() -> None:
-    now = running({"vm:100": Guest("alpha")}, watchdog_s=0)
-    assert "requires manual confirmation" in told(now)[0][2] and told(now, {"alpha"})[0][1] == "beta"
-    then = replace(silent(now), lapsed=("alpha",))
-    assert decide(then).moves == []
-    serial = then.status.fences["alpha"].serial
-    assert decide(replace(then, commands=(f"node-is-off alpha {serial - 1}",))).moves == []
-    assert decide(replace(then, commands=(f"node-is-off alpha {serial}",))).moves[0].target == "beta"
+def test_without_a_watchdog_failover_needs_a_fence_device_or_a_confirmation() -> None:
+    inputs = running({"vm:100": Guest("alpha")}, watchdog_s=0)
+    assert "requires manual confirmation" in failovers(inputs)[0][2] and failovers(inputs, {"alpha"})[0][1] == "beta"
+    later = replace(with_alpha_offline(inputs), lapsed=("alpha",))
+    assert decide(later).moves == []
+    serial = later.status.fences["alpha"].serial
+    assert decide(replace(later, commands=(f"node-is-off alpha {serial - 1}",))).moves == []
+    assert decide(replace(later, commands=(f"node-is-off alpha {serial}",))).moves[0].target == "beta"
 
 
 def test_a_node_that_returns_before_its_lease_ends_keeps_its_guests() -> None:
-    now = running({"vm:100": Guest("alpha")})
-    outcome = decide(replace(now, status=silent(now).status))
+    inputs = running({"vm:100": Guest("alpha")})
+    outcome = decide(replace(inputs, status=with_alpha_offline(inputs).status))
     assert (outcome.moves, outcome.status.fences, outcome.status.service_status["vm:100"].state) == ([], {}, "started")
 
 
-def test_the_guests_of_a_removed_node_are_taken_over_when_its_lease_is_over() -> None:
-    then = silent(running({"vm:100": Guest("alpha")}, watchdog_s=0))
-    then = replace(then, hosts={"beta": Host()})
-    assert decide(then).moves == [] and decide(replace(then, lapsed=("alpha",))).moves[0].target == "beta"
+def test_the_guests_of_a_removed_node_fail_over_when_its_lease_expires() -> None:
+    later = with_alpha_offline(running({"vm:100": Guest("alpha")}, watchdog_s=0))
+    later = replace(later, hosts={"beta": Host()})
+    assert decide(later).moves == [] and decide(replace(later, lapsed=("alpha",))).moves[0].target == "beta"
 
 
 @pytest.mark.parametrize(
     "command", ["", "migrate", "migrate vm:100 nowhere", "stop vm:100 soon", "stop vm:9 0", "\0 x"]
 )
-def test_a_command_that_means_nothing_changes_nothing(command: str) -> None:
-    now = running({"vm:100": Guest("alpha")})
-    assert decide(replace(now, commands=(command,))).status == now.status
+def test_an_invalid_command_changes_nothing(command: str) -> None:
+    inputs = running({"vm:100": Guest("alpha")})
+    assert decide(replace(inputs, commands=(command,))).status == inputs.status
 
 
 def test_a_guest_with_as_many_companions_here_as_elsewhere_stays() -> None:
     guests = {"vm:100": Guest("beta"), "vm:101": Guest("beta"), "vm:102": Guest("beta")}
-    now = running(guests, rules=(Rule("near", "resource-affinity", tuple(guests), affinity="positive"),))
-    outcome = decide(replace(now, guests=guests | {"vm:100": Guest("alpha", locked=True)}, status=now.status))
+    inputs = running(guests, rules=(Rule("near", "resource-affinity", tuple(guests), affinity="positive"),))
+    outcome = decide(replace(inputs, guests=guests | {"vm:100": Guest("alpha", locked=True)}, status=inputs.status))
     assert outcome.moves == []
 
 
@@ -106,37 +106,37 @@ APART = Rule("far", "resource-affinity", ("vm:100", "vm:101"), affinity="negativ
 
 def test_failover_avoids_the_target_of_an_opponents_migration() -> None:
     guests = {"vm:100": Guest("alpha"), "vm:101": Guest("gamma", locked=True, migrating_to="beta")}
-    assert told(running(guests, hosts={"delta": Host()}, rules=(APART,)))[0][:2] == ("vm:100", "delta")
+    assert failovers(running(guests, hosts={"delta": Host()}, rules=(APART,)))[0][:2] == ("vm:100", "delta")
 
 
 def test_an_opponent_that_has_arrived_since_the_last_round_blocks_a_command() -> None:
     guests = {"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}
-    now = replace(running(guests, rules=(APART,)), guests=guests | {"vm:101": Guest("beta")})
-    assert decide(replace(now, commands=("migrate vm:100 beta",))).moves == []
+    inputs = replace(running(guests, rules=(APART,)), guests=guests | {"vm:101": Guest("beta")})
+    assert decide(replace(inputs, commands=("migrate vm:100 beta",))).moves == []
 
 
 def test_a_guest_is_not_relocated_to_a_node_where_it_cannot_start() -> None:
-    now = running({"vm:100": Guest("alpha", unfit={"beta": "Bridge vmbr7 does not exist."})})
-    outcome = decide(replace(now, commands=("relocate vm:100 beta",)))
+    inputs = running({"vm:100": Guest("alpha", unfit={"beta": "Bridge vmbr7 does not exist."})})
+    outcome = decide(replace(inputs, commands=("relocate vm:100 beta",)))
     assert (outcome.moves, outcome.refused) == ([], ["relocate vm:100 beta"])
 
 
 def test_only_the_first_of_two_queued_commands_gets_the_target() -> None:
-    now = running({"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}, rules=(APART,))
-    outcome = decide(replace(now, commands=("migrate vm:100 beta", "migrate vm:101 beta")))
+    inputs = running({"vm:100": Guest("alpha"), "vm:101": Guest("gamma")}, rules=(APART,))
+    outcome = decide(replace(inputs, commands=("migrate vm:100 beta", "migrate vm:101 beta")))
     assert ([each.sid for each in outcome.moves], outcome.refused) == (["vm:100"], ["migrate vm:101 beta"])
 
 
 @pytest.mark.parametrize("node", ["alpha", "beta"])
 def test_a_guest_stays_while_a_user_migrates_its_companion(node: str) -> None:
-    now = running({"vm:100": Guest(node), "vm:101": Guest("alpha", locked=True, migrating_to="beta")})
-    assert decide(replace(now, rules=(replace(APART, affinity="positive"),))).moves == []
+    inputs = running({"vm:100": Guest(node), "vm:101": Guest("alpha", locked=True, migrating_to="beta")})
+    assert decide(replace(inputs, rules=(replace(APART, affinity="positive"),))).moves == []
 
 
 @pytest.mark.parametrize(
     "rule", [replace(APART, affinity="positive"), Rule("far", "node-affinity", ("vm:100",), {"beta": 0})]
 )
 def test_a_repair_names_its_rule(rule: Rule) -> None:
-    now = running({"vm:100": Guest("alpha"), "vm:101": Guest("beta")})
-    (move,) = decide(replace(now, rules=(rule,))).moves
+    inputs = running({"vm:100": Guest("alpha"), "vm:101": Guest("beta")})
+    (move,) = decide(replace(inputs, rules=(rule,))).moves
     assert move.cause.startswith("Rule far ")

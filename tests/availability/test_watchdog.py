@@ -10,7 +10,7 @@ import sys
 import psutil
 import pytest
 
-from cluster.availability.effects import Guard
+from cluster.availability.effects import SetWatchdog
 from cluster.availability.timing import WATCHDOG_S
 from cluster.node.availability.watchdog import PROGRAM, HostWatchdog, clock_s
 from cluster.watchdog import __main__ as program
@@ -34,7 +34,7 @@ async def host(tmp_path, monkeypatch):
     watchdog = HostWatchdog(tmp_path / "w.sock", str(tmp_path / "device"), lambda sid: name + sid[3:])
     guests = [guest(f"{name}{vmid}") for vmid in (100, 1000)]
     yield watchdog, pipe, guests
-    await watchdog.tell(Guard())
+    await watchdog.configure(SetWatchdog())
     for each in guests:
         each.kill()
         each.wait()
@@ -45,35 +45,35 @@ def fed(pipe: int, wait_s: float = SOON_S) -> bytes:
     return os.read(pipe, 4096) if select.select([pipe], [], [], wait_s)[0] else b""
 
 
-async def test_at_the_end_of_the_lease_its_guests_alone_are_killed_and_the_host_lives(host) -> None:
+async def test_expiry_kills_only_guarded_guests_and_spares_the_host(host) -> None:
     watchdog, pipe, (own, other) = host
-    assert await watchdog.tell(Guard(clock_s() + 600, frozenset({"vm:100"}))) == WATCHDOG_S
+    assert await watchdog.configure(SetWatchdog(clock_s() + 600, frozenset({"vm:100"}))) == WATCHDOG_S
     assert fed(pipe) and own.poll() is None
-    await watchdog.tell(Guard(clock_s(), frozenset({"vm:100"})))
+    await watchdog.configure(SetWatchdog(clock_s(), frozenset({"vm:100"})))
     assert await asyncio.to_thread(own.wait, SOON_S) == -9
     fed(pipe, 0)
     assert fed(pipe) and other.poll() is None
 
 
-async def test_where_a_reset_is_asked_for_it_feeds_no_more_until_it_stands_down(host) -> None:
+async def test_a_requested_reset_stops_feeding_until_disarmed(host) -> None:
     watchdog, pipe, (own, _) = host
-    await watchdog.tell(Guard(clock_s(), frozenset({"vm:100"}), reset=True))
+    await watchdog.configure(SetWatchdog(clock_s(), frozenset({"vm:100"}), reset=True))
     await asyncio.to_thread(own.wait, SOON_S)
-    for _ in range(3):  # each order is a turn of its loop
-        await watchdog.tell(Guard(clock_s(), frozenset({"vm:100"}), reset=True))
-    await watchdog.tell(Guard())
+    for _ in range(3):  # each request is one iteration of its loop
+        await watchdog.configure(SetWatchdog(clock_s(), frozenset({"vm:100"}), reset=True))
+    await watchdog.configure(SetWatchdog())
     assert fed(pipe) == b"V"
 
 
 @pytest.mark.parametrize("device", ["/dev/null", "missing"])
-async def test_what_is_no_watchdog_is_told_and_vouches_for_nothing(tmp_path, monkeypatch, device: str) -> None:
+async def test_an_unusable_device_is_reported_and_has_no_timeout(tmp_path, monkeypatch, device: str) -> None:
     monkeypatch.setattr("cluster.node.availability.watchdog.SYSTEMD", tmp_path / "none")
     watchdog = HostWatchdog(tmp_path / "w.sock", str(tmp_path / device), str)
-    assert await watchdog.tell(Guard(clock_s() + 600)) == 0 and "cannot be used" in watchdog.problem
-    await watchdog.tell(Guard())
+    assert await watchdog.configure(SetWatchdog(clock_s() + 600)) == 0 and "cannot be used" in watchdog.problem
+    await watchdog.configure(SetWatchdog())
 
 
-def test_its_numbers_are_those_of_the_kernels_header(tmp_path) -> None:
+def test_the_ioctl_constants_match_the_kernel_header(tmp_path) -> None:
     names = "WDIOC_GETSUPPORT, WDIOC_SETTIMEOUT, WDIOC_GETTIMEOUT, (long) WDIOF_MAGICCLOSE"
     source = f'#include <linux/watchdog.h>\n#include <stdio.h>\nint main() {{ printf("%lu %lu %lu %lu", {names}); }}'
     subprocess.run(["gcc", "-x", "c", "-o", tmp_path / "a", "-"], input=source, text=True, check=True)
@@ -101,29 +101,29 @@ def start_again(folder) -> None:
 @pytest.mark.parametrize("how", [signal.SIGTERM, signal.SIGKILL])
 async def test_a_restarted_process_feeds_without_a_new_order(host, tmp_path, how) -> None:
     watchdog, pipe, (own, _) = host
-    await watchdog.tell(Guard(clock_s() + 600, frozenset({"vm:100"})))
+    await watchdog.configure(SetWatchdog(clock_s() + 600, frozenset({"vm:100"})))
     end(tmp_path, pipe, how)
     start_again(tmp_path)
     assert fed(pipe).startswith(b".") and own.poll() is None
-    await watchdog.tell(Guard())
+    await watchdog.configure(SetWatchdog())
     assert fed(pipe).endswith(b"V")
 
 
 async def test_the_device_of_a_dead_process_is_disarmed(host, tmp_path) -> None:
     watchdog, pipe, _ = host
-    await watchdog.tell(Guard(clock_s() + 600))
+    await watchdog.configure(SetWatchdog(clock_s() + 600))
     end(tmp_path, pipe)
-    await watchdog.tell(Guard())
+    await watchdog.configure(SetWatchdog())
     assert fed(pipe).endswith(b"V")
 
 
 async def test_a_restart_does_not_postpone_fencing(host, tmp_path) -> None:
     """The kernel restarts the timer whenever the device is opened or closed."""
     watchdog, pipe, guests = host
-    await watchdog.tell(expired := Guard(clock_s(), frozenset({"vm:100"}), reset=True))
-    await watchdog.tell(expired)
+    await watchdog.configure(expired := SetWatchdog(clock_s(), frozenset({"vm:100"}), reset=True))
+    await watchdog.configure(expired)
     (first := process_of(tmp_path)).terminate()
-    await watchdog.tell(expired)
+    await watchdog.configure(expired)
     assert process_of(tmp_path) == first
     end(tmp_path, pipe)
     guests.append(survivor := guest(f"guest=test-{os.getpid()}-100"))
@@ -131,5 +131,5 @@ async def test_a_restart_does_not_postpone_fencing(host, tmp_path) -> None:
     assert await asyncio.to_thread(survivor.wait, SOON_S) == -9
     opened = f"/proc/{process_of(tmp_path).pid}/fd"
     assert f"{tmp_path}/device" not in subprocess.run(["ls", "-l", opened], capture_output=True, text=True).stdout  # noqa: ASYNC221
-    await watchdog.tell(Guard())
+    await watchdog.configure(SetWatchdog())
     assert fed(pipe) == b"V"

@@ -1,7 +1,6 @@
-"""Hosts with guests and watchdogs around the replicas of `tests/simulation`: every renewal and change of high
-availability passes the real store's core, on its pretended network and disks.
+"""Simulates hosts, guests and watchdogs around the real replicas of `tests/simulation`.
 
-A guest counts as running from when it begins until it is killed or its host loses power, also while that host hangs.
+A guest counts as running from its start until it is killed or its host loses power, even while the host hangs.
 """
 
 from __future__ import annotations
@@ -10,10 +9,10 @@ from collections.abc import Callable
 from dataclasses import dataclass, field, replace
 
 from cluster.availability import resources
-from cluster.availability.agent import leaving
-from cluster.availability.effects import Ended, Guard, Propose, Renew, Sight, SwitchOff, Work
+from cluster.availability.agent import shutdown_mode
+from cluster.availability.effects import Completed, PowerOff, Propose, RenewLease, SetWatchdog, Sight, Work
 from cluster.availability.files import Files
-from cluster.availability.member import Member
+from cluster.availability.manager import Manager
 from cluster.availability.situation import Guest, Host
 from cluster.availability.timing import WATCHDOG_S, Timing
 from cluster.node.store.operations import writes
@@ -28,15 +27,15 @@ from tests.simulation.process import configuration
 from tests.simulation.world import LINEAGE, World
 
 TIMING = Timing(4.0)
-TICK_S, SILENT_S, GATE_S, STORE_S = 0.7, 8.0, 20.0, 5.0
+TICK_S, SILENT_S, ADMIT_S, STORE_S = 0.7, 8.0, 20.0, 5.0
 
 
 def conf_path(node: str, sid: str) -> str:
     return f"nodes/{node}/{'qemu-server' if sid.startswith('vm:') else 'lxc'}/{resources.guest_of(sid)}.conf"
 
 
-class Unjudged:
-    """The store's own properties are judged by its own simulation."""
+class NoChecks:
+    """The store's own simulation checks the store's properties."""
 
     electorate: dict = {}
     ever_configured: set = set()
@@ -48,20 +47,17 @@ class Unjudged:
 
 @dataclass
 class Machine:
-    """`rate` is how fast its clock goes. `life` counts its boots; what an earlier one began never ends."""
-
     name: str
     node_id: int
     has_watchdog: bool = True
-    has_fence_device: bool = False
     is_on: bool = False
     hangs: bool = False
-    rate: float = 1.0
-    life: int = 0
+    rate: float = 1.0  # of its clock
+    boot_id: int = 0  # counts power cycles, which cancel pending callbacks
     running: set[str] = field(default_factory=set)
-    order: Guard = Guard()
-    orders: int = 0
-    stuck_until_s: float = 0.0  # its hypervisor does nothing before
+    watchdog: SetWatchdog = SetWatchdog()
+    watchdog_serial: int = 0
+    stuck_until_s: float = 0.0  # its hypervisor hangs until then
     daemon: Daemon | None = None
     held: list = field(default_factory=list)
 
@@ -70,9 +66,9 @@ class Daemon:
     def __init__(self, cluster: Cluster, machine: Machine) -> None:
         self.cluster, self.machine, self.process = cluster, machine, cluster.processes[machine.node_id]
         self.files = Files(lambda: self.process.replica.machine.tree)
-        self.member = Member(machine.name, self.files)
+        self.manager = Manager(machine.name, self.files)
         self.busy: set[str] = set()
-        self.gates: dict[str, tuple[float, Callable[[str], None]]] = {}
+        self.pending_starts: dict[str, tuple[float, Callable[[str], None]]] = {}
         self.held: list = []
         self.then: Callable[[], None] | None = None
         self.after(cluster.dice.random() * TICK_S, self._tick)
@@ -86,7 +82,7 @@ class Daemon:
         elif self.process.alive:
             call(*arguments)
 
-    def sight(self) -> Sight:
+    def observe(self) -> Sight:
         cluster, machine, replica = self.cluster, self.machine, self.process.replica
         ring = cluster.network.hosts[machine.node_id].ring
         online = frozenset(cluster.names[each] for each in replica.members if not cluster.is_silent(each))
@@ -94,36 +90,36 @@ class Daemon:
         return Sight(
             cluster.clock.now_s * machine.rate, int(cluster.clock.now_s), TIMING, replica.writable, online,
             lambda: cluster.survey(self.files, online), frozenset(map(cluster.names.get, ring.nodes if ring else ())),
-            cluster.switchable, frozenset(() if is_stuck else machine.running), frozenset(self.busy),
-            unseen=frozenset(("vm", "ct") if is_stuck else ()), indispensable=len(cluster.names) <= 2,
+            cluster.fenceable, frozenset(() if is_stuck else machine.running), frozenset(self.busy),
+            unknown_kinds=frozenset(("vm", "ct") if is_stuck else ()), quorum_critical=len(cluster.names) <= 2,
         )  # fmt: skip
 
     def _tick(self) -> None:
         self.after(TICK_S, self._tick)
         self.step()
 
-    def hear(self, effect, error: str = "", watchdog_s: float = 0.0) -> None:
-        self.member.hear(Ended(effect, error, watchdog_s), self.sight())
+    def on_completed(self, effect, error: str = "", watchdog_s: float = 0.0) -> None:
+        self.manager.on_completed(Completed(effect, error, watchdog_s), self.observe())
         self.step()
 
     def step(self) -> None:
-        sight = self.sight()
-        for effect in self.member.step(sight):
+        observed = self.observe()
+        for effect in self.manager.step(observed):
             if isinstance(effect, Work):
                 self.busy.add(effect.sid)
             self.after(0.0, self.PERFORM[type(effect)], self, effect)
-        for sid, (until_s, then) in list(self.gates.items()):
-            if (passes := self.member.agent.may_start(sid, sight)) or self.cluster.clock.now_s > until_s:
-                del self.gates[sid]
+        for sid, (until_s, then) in list(self.pending_starts.items()):
+            if (passes := self.manager.agent.may_start(sid, observed)) or self.cluster.clock.now_s > until_s:
+                del self.pending_starts[sid]
                 then("" if passes else "no lease")
-        if self.then and self.member.agent.has_left(sight):
+        if self.then and self.manager.agent.may_exit(observed):
             then, self.then = self.then, None
             self.after(0.0, then)
 
     # --- the store ----------------------------------------------------------------------------------------------------
 
     def ask(self, event, give_up, then: Callable[[str], None]) -> None:
-        name = self.cluster.expect(lambda error: (self.cluster.answering(self, error), self.after(0.0, then, error)))
+        name = self.cluster.expect(lambda error: (self.cluster.on_response(self, error), self.after(0.0, then, error)))
         self.after(STORE_S, lambda: (self.process.feed(give_up(name)), self.cluster.answer(name, "no answer")))
         self.process.feed(event(name))
 
@@ -135,80 +131,86 @@ class Daemon:
 
         self.ask(proposed, Expired, then)
 
-    def _renew(self, effect: Renew) -> None:
-        self.ask(ReadAsked, ReadGivenUp, lambda error: self.hear(effect, error))
+    def _renew(self, effect: RenewLease) -> None:
+        self.ask(ReadAsked, ReadGivenUp, lambda error: self.on_completed(effect, error))
 
     def _propose(self, effect: Propose) -> None:
-        def ended(error: str) -> None:
-            for line in () if error else effect.said:
+        def done(error: str) -> None:
+            for line in () if error else effect.log_lines:
                 self.cluster.tell(f"{self.machine.name}: {line}")
-            self.cluster.takeovers += 0 if error else sum(isinstance(each, Rename) for each in effect.operations)
-            self.hear(effect, error)
+            self.cluster.failovers += 0 if error else sum(isinstance(each, Rename) for each in effect.operations)
+            self.on_completed(effect, error)
 
-        self.cluster.proposed(self, effect, ended)
+        self.cluster.proposed(self, effect, done)
 
     # --- the host -----------------------------------------------------------------------------------------------------
 
-    def _guard(self, effect: Guard) -> None:
-        self.cluster.guard(self.machine, effect)
-        self.hear(effect, "", WATCHDOG_S if self.machine.has_watchdog else 0.0)
+    def _set_watchdog(self, effect: SetWatchdog) -> None:
+        self.cluster.set_watchdog(self.machine, effect)
+        self.on_completed(effect, "", WATCHDOG_S if self.machine.has_watchdog else 0.0)
 
-    def _switch_off(self, effect: SwitchOff) -> None:
+    def _power_off(self, effect: PowerOff) -> None:
         def switch() -> None:
-            if not (error := "no answer" if self.cluster.dice.random() < self.cluster.failing else ""):
+            if not (error := "no answer" if self.cluster.dice.random() < self.cluster.fence_failure_rate else ""):
                 self.cluster.power_off(effect.node)
-            self.after(0.01, self.hear, effect, error)
+            self.after(0.01, self.on_completed, effect, error)
 
         self.cluster.clock.after(self.cluster.dice.uniform(0.1, 2.0), switch)
 
-    def _work(self, work: Work) -> None:
-        def ended(error: str) -> None:
-            self.busy.discard(work.sid)
-            self.hear(work, error)
+    def _guest_action(self, action: Work) -> None:
+        def done(error: str) -> None:
+            self.busy.discard(action.sid)
+            self.on_completed(action, error)
 
-        if error := self.cluster.refusal(self.machine.name, work):
-            self.after(0.1, ended, error)
-        elif work.action == "start":
-            self.start(work.sid, ended)
+        if error := self.cluster.refusal(self.machine.name, action):
+            self.after(0.1, done, error)
+        elif action.kind == "start":
+            self.start(action.sid, done)
         else:
-            moved = [conf_path(self.machine.name, work.sid), conf_path(work.target, work.sid)]
+            moved = [conf_path(self.machine.name, action.sid), conf_path(action.target, action.sid)]
             moving = [Mkdir(moved[1].rpartition("/")[0], parents=True), Rename(*moved)]
-            then = (lambda: self.propose(moving, ended)) if work.target else (lambda: ended(""))
-            self.cluster.hypervisor(self.machine, lambda: self.machine.running.discard(work.sid), self, then)
+            then = (lambda: self.propose(moving, done)) if action.target else (lambda: done(""))
+            self.cluster.hypervisor(self.machine, lambda: self.machine.running.discard(action.sid), self, then)
 
-    def start(self, sid: str, ended: Callable[[str], None]) -> None:
+    def start(self, sid: str, done: Callable[[str], None]) -> None:
         def passed(error: str) -> None:
             if error:
-                self.after(0.0, ended, error)
+                self.after(0.0, done, error)
             else:
                 self.cluster.hypervisor(
-                    self.machine, lambda: self.cluster.begin(self.machine, sid), self, lambda: ended("")
+                    self.machine, lambda: self.cluster.begin(self.machine, sid), self, lambda: done("")
                 )
 
-        self.gates[sid] = self.cluster.clock.now_s + GATE_S, passed
+        self.pending_starts[sid] = self.cluster.clock.now_s + ADMIT_S, passed
         self.step()
 
-    def start_by_hand(self, sid: str) -> None:
+    def start_manually(self, sid: str) -> None:
         if sid not in self.busy and self.files.owner(sid) == self.machine.name:
             self.busy.add(sid)
             self.start(sid, lambda error: self.busy.discard(sid))
 
-    PERFORM = {Renew: _renew, Propose: _propose, Guard: _guard, SwitchOff: _switch_off, Work: _work}
+    PERFORM = {
+        RenewLease: _renew,
+        Propose: _propose,
+        SetWatchdog: _set_watchdog,
+        PowerOff: _power_off,
+        Work: _guest_action,
+    }
 
 
 class Cluster(World):
-    """Every host is off at first. `files` are in the store."""
+    """All hosts start powered off. `files` is the store's initial content."""
 
-    def __init__(self, seed: int, names: list[str], files: dict[str, bytes], told=None) -> None:
+    def __init__(self, seed: int, names: list[str], files: dict[str, bytes], trace=None) -> None:
         self.names = dict(enumerate(names, 1))
         self.machines = {name: Machine(name, node_id) for node_id, name in self.names.items()}
         self._files, self._expected, self._count = files, {}, 0
-        self.switchable: frozenset[str] = frozenset()
-        self.failing, self.takeovers = 0.0, 0
+        self.fenceable: frozenset[str] = frozenset()
+        self.fence_failure_rate, self.failovers = 0.0, 0
         self.fenced_itself: list[str] = []
         self.paused_s: dict[int, float] = {}
-        super().__init__(seed, len(names), told)
-        self.judge, self.requests, self.clients, self.versions_mix = Unjudged(), self, self, False
+        super().__init__(seed, len(names), trace)
+        self.judge, self.requests, self.clients, self.versions_mix = NoChecks(), self, self, False
 
     def _form(self, votes: dict[int, int]) -> None:
         tree, self.votes = Tree(), votes
@@ -227,19 +229,19 @@ class Cluster(World):
         return [each.daemon for each in self.machines.values() if each.daemon and each.daemon.process.alive]
 
     def newest(self) -> Files:
-        """As the daemon that is furthest has them, or had."""
+        """The files of the most up-to-date replica, even if its daemon has died."""
         every = (each.daemon for each in self.machines.values() if each.daemon)
         return max(every, key=lambda each: each.process.replica.machine.log.commit.index).files
 
     def change(self, operations: Callable[[Files], list], tries: int = 20) -> None:
-        """As an administrator would, at a node that can write."""
-        able = [each for each in self.daemons() if each.process.replica.writable and not each.process.paused]
+        """Commit an administrator's change on a writable node."""
+        writable = [each for each in self.daemons() if each.process.replica.writable and not each.process.paused]
 
-        def again(error: str) -> None:
+        def retry(error: str) -> None:
             if error and tries:
                 self.clock.after(0.2, self.change, operations, tries - 1)
 
-        able[0].propose(operations(able[0].files), again) if able else again("nobody")
+        writable[0].propose(operations(writable[0].files), retry) if writable else retry("nobody")
 
     def is_silent(self, node_id: int) -> bool:
         process = self.processes.get(node_id)
@@ -248,16 +250,16 @@ class Cluster(World):
     def where(self, sid: str) -> list[str]:
         return [name for name, machine in self.machines.items() if sid in machine.running]
 
-    # --- what a story may do otherwise --------------------------------------------------------------------------------
+    # --- hooks for scenarios ------------------------------------------------------------------------------------------
 
     def survey(self, files: Files, online: frozenset[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
         guests = {sid: Guest(node) for sid in files.resources if (node := files.owner(sid))}
         return {name: Host(name in online) for name in self.machines}, guests
 
-    def answering(self, daemon: Daemon, error: str) -> None:
-        """The store has answered, and the member has not heard it yet."""
+    def on_response(self, daemon: Daemon, error: str) -> None:
+        """Called after the store has responded, and before the HA manager is notified."""
 
-    def refusal(self, node: str, work: Work) -> str:
+    def refusal(self, node: str, action: Work) -> str:
         return ""
 
     def proposed(self, daemon: Daemon, effect: Propose, then: Callable[[str], None]) -> None:
@@ -267,10 +269,10 @@ class Cluster(World):
         self.tell(f"{sid} begins on {machine.name}")
         machine.running.add(sid)
         assert self.where(sid) == [machine.name], f"{sid} runs on {' and '.join(self.where(sid))}"
-        if machine.order.until_s is not None and self.clock.now_s * machine.rate >= machine.order.until_s:
-            self.clock.after(0.2, self._on_host, machine, machine.life, lambda: self._kill_guests(machine))
+        if machine.watchdog.until_s is not None and self.clock.now_s * machine.rate >= machine.watchdog.until_s:
+            self.clock.after(0.2, self._on_host, machine, machine.boot_id, lambda: self._kill_guests(machine))
 
-    # --- answers of the store -----------------------------------------------------------------------------------------
+    # --- store responses ----------------------------------------------------------------------------------------------
 
     def expect(self, then: Callable[[str], None]) -> str:
         self._count += 1
@@ -314,13 +316,21 @@ class Cluster(World):
         machine = self.machines[name]
         if machine.is_on:
             self.cut_power(machine.node_id)
-            machine.is_on, machine.hangs, machine.order, machine.life = False, False, Guard(), machine.life + 1
+            machine.is_on, machine.hangs, machine.watchdog, machine.boot_id = (
+                False,
+                False,
+                SetWatchdog(),
+                machine.boot_id + 1,
+            )
             machine.running, machine.held, machine.stuck_until_s = set(), [], 0.0
 
     def leave(self, name: str, host: str, then: Callable[[], None], within_s: float = 30.0) -> None:
-        """The daemon ends in good order."""
-        if (daemon := self.machines[name].daemon) and daemon.process.alive and not daemon.member.agent.leaving:
-            daemon.member.agent.leaving, daemon.then = leaving(daemon.files.settings.shutdown_policy, host), then
+        """Shut the daemon down cleanly."""
+        if (daemon := self.machines[name].daemon) and daemon.process.alive and not daemon.manager.agent.shutdown:
+            daemon.manager.agent.shutdown, daemon.then = (
+                shutdown_mode(daemon.files.settings.shutdown_policy, host),
+                then,
+            )
             daemon.after(within_s, then)
 
     def pause(self, name: str, *, whole_host: bool) -> None:
@@ -331,8 +341,8 @@ class Cluster(World):
             process.paused, machine.hangs = True, machine.hangs or whole_host
             if whole_host:
                 self.network.split({machine.node_id: 100 + machine.node_id})
-                if machine.has_watchdog and machine.order.until_s is not None:
-                    self.clock.after(WATCHDOG_S / machine.rate, self._bite, machine, machine.life, None)
+                if machine.has_watchdog and machine.watchdog.until_s is not None:
+                    self.clock.after(WATCHDOG_S / machine.rate, self._reset_host, machine, machine.boot_id, None)
 
     def resume(self, name: str) -> None:
         machine = self.machines[name]
@@ -346,45 +356,45 @@ class Cluster(World):
                 machine.daemon.do(*call)
 
     def hypervisor(self, machine: Machine, act: Callable[[], None], daemon: Daemon, then: Callable[[], None]) -> None:
-        """It goes on with what it was asked, whatever becomes of the daemon."""
+        """Run a hypervisor operation, which continues even if the daemon dies."""
 
         def done() -> None:
             if self.clock.now_s < machine.stuck_until_s:
-                return self.clock.after(0.5, self._on_host, machine, machine.life, done)
+                return self.clock.after(0.5, self._on_host, machine, machine.boot_id, done)
             act()
             return daemon.after(0.0, then)
 
-        self.clock.after(self.dice.uniform(0.1, 1.0), self._on_host, machine, machine.life, done)
+        self.clock.after(self.dice.uniform(0.1, 1.0), self._on_host, machine, machine.boot_id, done)
 
-    def _on_host(self, machine: Machine, life: int, call: Callable[[], None]) -> None:
-        if machine.life == life:
+    def _on_host(self, machine: Machine, boot_id: int, call: Callable[[], None]) -> None:
+        if machine.boot_id == boot_id:
             machine.held.append(call) if machine.hangs else call()
 
-    # --- the watchdog's process ---------------------------------------------------------------------------------------
+    # --- watchdog process ---------------------------------------------------------------------------------------------
 
-    def guard(self, machine: Machine, order: Guard) -> None:
-        machine.order, machine.orders = replace(order), machine.orders + 1
-        if order.until_s is not None:
-            number, left_s = machine.orders, max(order.until_s / machine.rate - self.clock.now_s, 0.0)
-            self.clock.after(left_s, self._on_host, machine, machine.life, lambda: self._lapse(machine, number))
+    def set_watchdog(self, machine: Machine, watchdog: SetWatchdog) -> None:
+        machine.watchdog, machine.watchdog_serial = replace(watchdog), machine.watchdog_serial + 1
+        if watchdog.until_s is not None:
+            number, left_s = machine.watchdog_serial, max(watchdog.until_s / machine.rate - self.clock.now_s, 0.0)
+            self.clock.after(left_s, self._on_host, machine, machine.boot_id, lambda: self._expire(machine, number))
 
-    def _lapse(self, machine: Machine, number: int) -> None:
-        if number == machine.orders:
+    def _expire(self, machine: Machine, number: int) -> None:
+        if number == machine.watchdog_serial:
             self.tell(f"the lease of {machine.name} is over")
             self.fenced_itself.append(machine.name)
             self._kill_guests(machine)
-            if machine.has_watchdog and machine.order.reset:
-                self.clock.after(WATCHDOG_S / machine.rate, self._bite, machine, machine.life, number)
+            if machine.has_watchdog and machine.watchdog.reset:
+                self.clock.after(WATCHDOG_S / machine.rate, self._reset_host, machine, machine.boot_id, number)
 
     def _kill_guests(self, machine: Machine) -> None:
-        """A container's file system is still written afterwards."""
-        if machine.order.until_s is not None and self.clock.now_s * machine.rate >= machine.order.until_s - 1e-6:
+        """A killed container counts as running, because the kernel still writes back its file system."""
+        if machine.watchdog.until_s is not None and self.clock.now_s * machine.rate >= machine.watchdog.until_s - 1e-6:
             lasting = machine.has_watchdog and self.dirty_containers
-            machine.running -= {sid for sid in machine.order.guests if sid.startswith("vm:") or not lasting}
+            machine.running -= {sid for sid in machine.watchdog.guests if sid.startswith("vm:") or not lasting}
 
     dirty_containers = True
 
-    def _bite(self, machine: Machine, life: int, number: int | None) -> None:
-        if machine.life == life and (machine.hangs if number is None else machine.orders == number):
+    def _reset_host(self, machine: Machine, boot_id: int, number: int | None) -> None:
+        if machine.boot_id == boot_id and (machine.hangs if number is None else machine.watchdog_serial == number):
             self.tell(f"the watchdog resets {machine.name}")
             self.power_off(machine.name)

@@ -5,10 +5,10 @@ from tests.hosts.node import wait_for
 UNIT = "quire-watchdog"
 ORDER = """
 import asyncio, pathlib, sys
-from cluster.availability.effects import Guard
+from cluster.availability.effects import SetWatchdog
 from cluster.node.availability.watchdog import HostWatchdog, clock_s
-order = Guard(clock_s() + float(sys.argv[1]), reset=True) if sys.argv[1:] else Guard()
-print(asyncio.run(HostWatchdog(pathlib.Path("/run/lab-watchdog.sock"), "/dev/watchdog", str).tell(order)))
+order = SetWatchdog(clock_s() + float(sys.argv[1]), reset=True) if sys.argv[1:] else SetWatchdog()
+print(asyncio.run(HostWatchdog(pathlib.Path("/run/lab-watchdog.sock"), "/dev/watchdog", str).configure(order)))
 """
 SEND = "/usr/lib/quire/bin/python -B /run/order.py"
 

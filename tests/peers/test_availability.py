@@ -134,7 +134,7 @@ class Scenario(Cluster):
             if lines := self.commands:
                 self.commands = []
                 self.change(
-                    lambda files, lines=lines: files.writing(COMMANDS, "\n".join((*files.commands, *lines)).encode())
+                    lambda files, lines=lines: files.replace(COMMANDS, "\n".join((*files.commands, *lines)).encode())
                 )
             self.run(BETWEEN_S)
         options = str(self.given.get("datacenter"))
@@ -176,7 +176,7 @@ class Scenario(Cluster):
             self.change(
                 lambda files: [
                     *more,
-                    *files.writing(resources.PATH, resources.changed(files.tree.read(resources.PATH), sid, values)),
+                    *files.replace(resources.PATH, resources.changed(files.tree.read(resources.PATH), sid, values)),
                 ]
             )
 
@@ -228,49 +228,49 @@ class Scenario(Cluster):
                 guests[sid] = Guest(node, locked, 0, its["maxcpu"], its["maxmem"], its["cpu"], its["mem"])
         return hosts, guests
 
-    def refusal(self, node, work):
-        if self.newest().tree.read(conf_path(node, work.sid)):
+    def refusal(self, node, action):
+        if self.newest().tree.read(conf_path(node, action.sid)):
             return "locked"
-        if work.sid not in self.failing_guests:
+        if action.sid not in self.failing_guests:
             return ""
-        starts, moves, stops, _, only = map(int, (work.sid[4:] + "00100"[len(work.sid[4:]) :]))
+        starts, moves, stops_guests, _, only = map(int, (action.sid[4:] + "00100"[len(action.sid[4:]) :]))
         if only and node != f"node{only}":
             return ""
-        if work.action == "stop":
-            return "does not stop" if stops and work.sid in self.machines[node].running else ""
-        key = work.sid, work.action == "start"
+        if action.kind == "stop":
+            return "does not stop" if stops_guests and action.sid in self.machines[node].running else ""
+        key = action.sid, action.kind == "start"
         self.tries[key] = self.tries.get(key, 0) + 1
         if self.tries[key] <= (starts if key[1] else moves):
             return "fails"
         self.tries[key] = 0
         return ""
 
-    def _lapse(self, machine, number):
-        super()._lapse(machine, number)
+    def _expire(self, machine, number):
+        super()._expire(machine, number)
         if number == machine.orders:
             self.power_off(machine.name)
 
     def proposed(self, daemon, effect, then):
         if effect.by != "master":
             return super().proposed(daemon, effect, then)
-        outcome, before = daemon.member.mastership.outcome, daemon.files.status
+        outcome, before = daemon.manager.mastership.outcome, daemon.files.status
 
-        def ended(error):
+        def done(error):
             if not error and outcome is not None:
                 self.note(before, outcome)
             then(error)
 
-        return super().proposed(daemon, effect, ended)
+        return super().proposed(daemon, effect, done)
 
     def note(self, before, outcome):
         self.last_s, after = self.clock.now_s, outcome.status
         for sid in before.service_status.keys() - after.service_status.keys():
             self.paths.setdefault(sid, []).append("removed")
         for sid in after.service_status.keys() - before.service_status.keys():
-            first = next((each for name, each in outcome.steps if name == sid), after.service_status[sid])
+            first = next((each for name, each in outcome.transitions if name == sid), after.service_status[sid])
             self.paths.setdefault(sid, []).append(f"new@{first.node}")
             self.at[sid] = first.node
-        for sid, each in outcome.steps:
+        for sid, each in outcome.transitions:
             if each.state == "recovery" and each.node not in self.fenced_now(after):
                 self.fenced.append((each.node, after.fences[each.node].serial))
             was, self.states[sid] = self.states.get(sid), each.state
@@ -288,11 +288,14 @@ class Scenario(Cluster):
 
 
 def differences(name):
-    story, theirs = Scenario(SCENARIOS[name]["input"]).play(), json.loads(ours(json.dumps(SCENARIOS[name]["expect"])))
-    files = story.newest()
+    scenario, theirs = (
+        Scenario(SCENARIOS[name]["input"]).play(),
+        json.loads(ours(json.dumps(SCENARIOS[name]["expect"]))),
+    )
+    files = scenario.newest()
     services = files.status.service_status
     final = {
-        sid: (files.owner(sid), services[sid].state if sid in services else None, story.where(sid))
+        sid: (files.owner(sid), services[sid].state if sid in services else None, scenario.where(sid))
         for sid in files.resources
     }
     requested = {sid: each["requested"] for sid, each in theirs["final"].items() if "requested" in each}
@@ -305,13 +308,13 @@ def differences(name):
             {sid: files.resources[sid].state for sid in requested if sid in files.resources},
             {sid: state.replace("enabled", "started") for sid, state in requested.items()},
         ),
-        "fenced": ([node for node, _ in story.fenced], [node for node, _ in theirs["fenced"]]),
-        "watchdog": (story.fenced_itself, [node for node, _ in theirs["watchdog"]]),
-        "moves": (sorted(story.moves), sorted(each[1:] for each in theirs["moves"] if each[3] != each[4])),
-        "path": (story.paths, theirs["path"]),
+        "fenced": ([node for node, _ in scenario.fenced], [node for node, _ in theirs["fenced"]]),
+        "watchdog": (scenario.fenced_itself, [node for node, _ in theirs["watchdog"]]),
+        "moves": (sorted(scenario.moves), sorted(each[1:] for each in theirs["moves"] if each[3] != each[4])),
+        "path": (scenario.paths, theirs["path"]),
     }
-    for each in decisions.listed(files.tree):
-        assert decisions.replayed(files.tree, each.serial)[1] == each.moves
+    for each in decisions.history(files.tree):
+        assert decisions.replay(files.tree, each.serial)[1] == each.moves
     return {part: pair for part, pair in pairs.items() if pair[0] != pair[1]}
 
 
@@ -328,7 +331,7 @@ def test_rules_mean_the_same(name):
     found = affinities(rules.parse(case["text"].encode())[0], case["nodes"])
     assert {
         "dropped": sorted(found.dropped),
-        "node_priority": {sid: found.priorities(sid, case["nodes"]) for sid in found.homes},
+        "node_priority": {sid: found.priorities(sid, case["nodes"]) for sid in found.node_rules},
         "together": {sid: sorted(others) for sid, others in found.together.items()},
         "apart": {sid: sorted(others) for sid, others in found.apart.items()},
     } == case["expect"]

@@ -1,4 +1,4 @@
-"""The HA service: wires up its parts. The decisions are made in `cluster/availability/`."""
+"""The HA service: constructs its components and runs their background tasks."""
 
 from __future__ import annotations
 
@@ -49,9 +49,9 @@ class Availability(NodeService):
         show: Callable[[], None],
     ) -> None:
         self._name, self._store, self._show, self.files = options.name, store, show, files
-        self._disk_fence = DiskFence(guests, lambda guest_id: files.is_managed(files.sid(guest_id)))
+        self._disk_fence = DiskFence(guests, files.manages)
         membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over, self._disk_fence)
-        self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._stepped)
+        self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._on_step)
         self.report = Report(options.name, files, guests.files, self.driver, membership)
         self.changes = Changes(files, ApiDoor(store), guests.files, self.nodes, self.report.situation)
         self.protected = ProtectedGuests(
@@ -83,7 +83,7 @@ class Availability(NodeService):
             group.create_task(self.driver.watch())
             group.create_task(self._disk_fence.watch())
             while True:
-                await asyncio.sleep(CONDITIONS_S)  # at first until nodes have told of their storages
+                await asyncio.sleep(CONDITIONS_S)  # first, so that the nodes have reported their storages
                 self._conditions = () if self.driver.is_idle else (*[each async for each in self.report.conditions()],)
 
     async def leave(self) -> None:
@@ -92,10 +92,10 @@ class Availability(NodeService):
             await self.driver.leave(RESTART_S)
         await self.driver.fence_agents.close()
 
-    def _stepped(self) -> None:
-        shown, old = self.report.shown(time.time()), self.shown
-        if shown and old and shown.ends_s and old.ends_s and abs(shown.ends_s - old.ends_s) <= 1:
-            shown = replace(shown, ends_s=old.ends_s)  # two clocks, each rounded
-        if shown != old:
-            self.shown = shown
+    def _on_step(self) -> None:
+        summary, old = self.report.summary(time.time()), self.shown
+        if summary and old and summary.ends_s and old.ends_s and abs(summary.ends_s - old.ends_s) <= 1:
+            summary = replace(summary, ends_s=old.ends_s)  # ignore rounding jitter between the two clocks
+        if summary != old:
+            self.shown = summary
             self._show()

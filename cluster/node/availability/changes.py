@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from cluster.availability import groups, master, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
-from cluster.availability.placing import Blocking
+from cluster.availability.placement import Blocker
 from cluster.availability.situation import Situation
 from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
@@ -21,8 +21,6 @@ Values = Mapping[str, str | None]
 
 
 class Changes:
-    """`nodes` names the members."""
-
     def __init__(
         self,
         files: Files,
@@ -34,12 +32,13 @@ class Changes:
         self._files, self._store, self._guests, self._nodes, self._situation = files, store, guests, nodes, situation
 
     def sid(self, text: str) -> str:
-        """Of `100` or `vm:100`: a resource, or a guest that may become one. Raises NotFound, InvalidInput."""
+        """Resolve `100` or `vm:100` to the ID of a resource or guest. Raises NotFound, InvalidInput."""
         kind, _, number = text.strip().lower().rpartition(":")
         if kind not in ("", *resources.KINDS) or not (number.isascii() and number.isdecimal()) or len(number) > 9:
             raise wrong_field("sid", "Must be like vm:100, ct:101 or 100.")
-        named = [f"{each}:{int(number)}" for each in ([kind] if kind else resources.KINDS)]
-        found = [each for each in named if self._files.owner(each)] or [e for e in named if e in self._files.resources]
+        candidates = [f"{each}:{int(number)}" for each in ([kind] if kind else resources.KINDS)]
+        existing = [each for each in candidates if self._files.owner(each)]
+        found = existing or [each for each in candidates if each in self._files.resources]
         if not found:
             raise NotFound(f"no such resource '{text}'")
         return found[0]
@@ -61,37 +60,35 @@ class Changes:
 
     async def change_resource(self, text: str, values: Values, user: str, digest: str = "", command: str = "") -> None:
         def edit() -> list[AnyOperation]:
-            check_digest(self._read(resources.PATH), digest)
+            check_digest(self._files.read(resources.PATH), digest)
             sid, queue = self.resource(text), list(self._files.commands)
             if values.get("state") in ("started", "enabled"):  # an earlier stop must not override this start
                 queue = [each for each in queue if each.split()[:2] != ["stop", sid]]
             queue += [command] if command else []
             is_same = tuple(queue) == self._files.commands
-            return [*self._with_settings(sid, values), *(() if is_same else self._queueing(queue))]
+            return [*self._with_settings(sid, values), *(() if is_same else self._write_commands(queue))]
 
         await self._change(edit, user)
 
     async def remove_resource(self, text: str, user: str, *, purge: bool = True) -> None:
-        """It always leaves its group, and with `purge` its other rules too."""
+        """Also removes it from its group, and with `purge` from its other rules."""
 
         def edit() -> list[AnyOperation]:
-            sid, of_rules = self.resource(text), self._read(rules.PATH)
-            left = rules.without_resource(of_rules, sid) if purge else groups.with_member(of_rules, sid, None)
-            return [
-                *self._with_resource(sid, None),
-                *(self._files.writing(rules.PATH, left) if left != of_rules else ()),
-            ]
+            sid, rules_cfg = self.resource(text), self._files.read(rules.PATH)
+            remaining = rules.without_resource(rules_cfg, sid) if purge else groups.with_member(rules_cfg, sid, None)
+            operations = self._with_resource(sid, None)
+            return operations if remaining == rules_cfg else [*operations, *self._files.replace(rules.PATH, remaining)]
 
         await self._change(edit, user)
 
     def _with_resource(self, sid: str, values: Values | None) -> list[AnyOperation]:
-        return self._files.writing(resources.PATH, resources.changed(self._read(resources.PATH), sid, values))
+        return self._files.replace(resources.PATH, resources.changed(self._files.read(resources.PATH), sid, values))
 
     def _with_settings(self, sid: str, values: Values) -> list[AnyOperation]:
         """A new `group` also changes the rules, and `failback` if either group has `nofailback`."""
         if "group" not in values:
             return self._with_resource(sid, values)
-        data, name, values = self._read(rules.PATH), values["group"], {**values, "group": None}
+        data, name, values = self._files.read(rules.PATH), values["group"], {**values, "group": None}
         if (old := groups.memberships(data).get(sid)) == name:
             return self._with_resource(sid, values)
         data = groups.with_member(data, sid, name)
@@ -100,18 +97,18 @@ class Changes:
         for each, failback in ((name, "0"), (old, None)):
             if each and groups.find(data, each).nofailback and values.get("failback") is None:
                 values["failback"] = failback
-        return [*self._with_resource(sid, values), *self._files.writing(rules.PATH, data)]
+        return [*self._with_resource(sid, values), *self._files.replace(rules.PATH, data)]
 
-    async def change_group(self, name: str, act: str, values: Values, user: str, digest: str = "") -> None:
+    async def change_group(self, name: str, verb: str, values: Values, user: str, digest: str = "") -> None:
         def edit() -> list[AnyOperation]:
-            check_digest(data := self._read(rules.PATH), digest)
-            old = None if act == "add" else groups.find(data, name)
+            check_digest(data := self._files.read(rules.PATH), digest)
+            old = None if verb == "add" else groups.find(data, name)
             if old is None and self._is_defined(rules.GROUP_PREFIX + name):
                 raise Conflict(f"ha group ID '{name}' already defined")
-            if old and act == "remove":
+            if old and verb == "remove":
                 if old.members:
                     raise Conflict(f"ha group is used by service '{old.members[0]}'")
-                return self._files.writing(rules.PATH, groups.changed(data, name, None))
+                return self._files.replace(rules.PATH, groups.changed(data, name, None))
             new = groups.find(data := groups.changed(data, name, values), name)
             self._check_nodes(new.node_names, old.node_names if old else ())
             self._check_conflicts(rules.parse(data)[0], rules.GROUP_PREFIX + name, "nodes")
@@ -121,37 +118,37 @@ class Changes:
 
     def _with_rules(self, new: bytes) -> list[AnyOperation]:
         """Also sets `failback` of the resources to which a group's `nofailback` begins or ceases to apply."""
-        before, after = map(groups.without_failback, (self._read(rules.PATH), new))
-        data = self._read(resources.PATH)
+        before, after = map(groups.without_failback, (self._files.read(rules.PATH), new))
+        data = self._files.read(resources.PATH)
         for sid in (changed := self._files.resources.keys() & (before ^ after)):
             data = resources.changed(data, sid, {"failback": "0" if sid in after else None})
-        return [*self._files.writing(rules.PATH, new), *(self._files.writing(resources.PATH, data) if changed else ())]
+        return [*self._files.replace(rules.PATH, new), *(self._files.replace(resources.PATH, data) if changed else ())]
 
     def _is_defined(self, rule: str) -> bool:
-        of_groups = (rules.GROUP_PREFIX + each for each in groups.parse(self._read(rules.PATH)))
-        return rule in {*of_groups, *(each.name for each in self._files.rules)}
+        group_rules = (rules.GROUP_PREFIX + each for each in groups.parse(self._files.read(rules.PATH)))
+        return rule in {*group_rules, *(each.name for each in self._files.rules)}
 
-    async def change_rule(self, name: str, act: str, type_: str, values: Values, user: str, digest: str = "") -> None:
+    async def change_rule(self, name: str, verb: str, type_: str, values: Values, user: str, digest: str = "") -> None:
         """Refuses a rule that contradicts others."""
 
         def edit() -> list[AnyOperation]:
-            check_digest(self._read(rules.PATH), digest)
+            check_digest(self._files.read(rules.PATH), digest)
             old = next((each for each in self._files.rules if each.name == name), None)
-            if act == "add" and self._is_defined(name):
+            if verb == "add" and self._is_defined(name):
                 raise Conflict(f"HA rule '{name}' already defined")
-            if old is None and act != "add":
+            if old is None and verb != "add":
                 raise NotFound(f"no such ha rule '{name}'")
             if old is not None and type_ not in ("", old.type):
                 raise wrong_field("type", "The type of a rule cannot be changed.")
-            given = None if act == "remove" else self._named(values, old.resources if old else ())
-            data = rules.changed(self._read(rules.PATH), name, old.type if old else type_, given)
-            if given is not None:
+            resolved = None if verb == "remove" else self._resolve_resources(values, old.resources if old else ())
+            data = rules.changed(self._files.read(rules.PATH), name, old.type if old else type_, resolved)
+            if resolved is not None:
                 self._check_rule(rules.parse(data)[0], name, old)
             return self._with_rules(data)
 
         await self._change(edit, user)
 
-    def _named(self, values: Values, stored: tuple[str, ...]) -> Values:
+    def _resolve_resources(self, values: Values, stored: tuple[str, ...]) -> Values:
         listed = (values.get("resources") or "").replace(";", ",").replace(",", " ").split()
         try:
             sids = [each if each in stored else self.resource(each) for each in listed]
@@ -161,18 +158,18 @@ class Changes:
                 "resources", Message("A rule can only contain HA guests: {reason}.", reason=error.message)
             ) from None
 
-    def _check_rule(self, every: tuple[rules.Rule, ...], name: str, old: rules.Rule | None) -> None:
+    def _check_rule(self, all_rules: tuple[rules.Rule, ...], name: str, old: rules.Rule | None) -> None:
         """A problem that the rule already had does not block the change."""
-        nodes = (node for each in every if each.name == name for node in each.nodes)
+        nodes = (node for each in all_rules if each.name == name for node in each.nodes)
         self._check_nodes(nodes, old.nodes if old else ())
-        self._check_conflicts(every, name, "resources")
+        self._check_conflicts(all_rules, name, "resources")
 
     def _check_nodes(self, nodes: Iterable[str], stored: Iterable[str]) -> None:
-        if strangers := sorted(set(nodes) - {*self._nodes(), *stored}):
-            raise wrong_field("nodes", Message("There is no node {name}.", name=strangers[0]))
+        if unknown := sorted(set(nodes) - {*self._nodes(), *stored}):
+            raise wrong_field("nodes", Message("There is no node {name}.", name=unknown[0]))
 
-    def _check_conflicts(self, every: tuple[rules.Rule, ...], name: str, field: str) -> None:
-        before, after = (affinities(each, self._nodes()).dropped for each in (self._files.rules, every))
+    def _check_conflicts(self, all_rules: tuple[rules.Rule, ...], name: str, field: str) -> None:
+        before, after = (affinities(each, self._nodes()).dropped for each in (self._files.rules, all_rules))
         if name in after and after != before:
             others = sorted(each for each in after if each != name and after[each] != before.get(each))
             reason = after[name][0]
@@ -180,37 +177,34 @@ class Changes:
                 reason = Message("{reason} Conflicting rules: {rules}.", reason=reason, rules=", ".join(others))
             raise wrong_field(field, reason)
 
-    def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocking]]:
-        """For a move: the resources that would move along, and those that block it."""
-        placing = master.placing_of(self._situation())
-        if sid not in placing.services:
+    def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocker]]:
+        """The resources that would migrate along with `sid`, and the rules that forbid the migration."""
+        placement = master.initial_placement(self._situation())
+        if sid not in placement.services:
             raise Conflict(Message("HA ignores {sid}, or its guest does not exist.", sid=sid))
-        if node not in placing.open:
+        if node not in placement.eligible:
             raise Conflict(
                 Message(
                     "{node} cannot take HA guests: it is offline, in maintenance mode or a witness node.", node=node
                 )
             )
-        if lack := placing.lack(sid, node):
-            raise Conflict(lack)
-        return placing.bundle(sid)[1:], placing.blocking(sid, node)
+        if unmet := placement.unmet_requirement(sid, node):
+            raise Conflict(unmet)
+        return placement.bundle(sid)[1:], placement.blocking(sid, node)
 
     async def command(self, command: str, user: str) -> None:
-        await self._change(lambda: self._queueing([*self._files.commands, command]), user)
+        await self._change(lambda: self._write_commands([*self._files.commands, command]), user)
 
-    def _queueing(self, commands: list[str]) -> list[AnyOperation]:
+    def _write_commands(self, commands: list[str]) -> list[AnyOperation]:
         if len(commands) > COMMANDS_MAX:
             raise Busy("Too many commands are queued for the HA master. Try again.")
-        return self._files.writing(COMMANDS, "".join(f"{each}\n" for each in commands).encode())
+        return self._files.replace(COMMANDS, "".join(f"{each}\n" for each in commands).encode())
 
     async def change_fence_device(self, node: str, agent: str, options: Mapping[str, str], user: str) -> None:
         path = fence_devices.PATH
         await self._change(
-            lambda: self._files.writing(path, fence_devices.changed(self._read(path), node, agent, options)), user
+            lambda: self._files.replace(path, fence_devices.changed(self._files.read(path), node, agent, options)), user
         )
-
-    def _read(self, path: str) -> bytes:
-        return self._files.tree.read(path) or b""
 
     async def _change(self, edit: Callable[[], list[AnyOperation]], user: str) -> None:
         await propose(self._store, edit, user, tries=4 * TRIES)

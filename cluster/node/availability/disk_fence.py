@@ -16,13 +16,13 @@ from cluster.guests.volume_ids import storage_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.tasks import Task
 
-NOTE_EVERY_S = 1.0
+RECORD_INTERVAL_S = 1.0
 
 
 class DiskFence:
-    def __init__(self, guests: Guests, is_protected: Callable[[int], bool]) -> None:
-        self._guests, self._is_protected = guests, is_protected
-        self._noted: set[tuple[str, float]] = set()  # volumes, each with the time at which its guest started
+    def __init__(self, guests: Guests, is_managed: Callable[[int], bool]) -> None:
+        self._guests, self._is_managed = guests, is_managed
+        self._recorded: set[tuple[str, float]] = set()  # volumes, each with the time at which its guest started
 
     async def fence(self, task: Task, guest_id: int) -> None:
         """For a guest that does not run here. Raises if a client could not be blocklisted."""
@@ -34,16 +34,16 @@ class DiskFence:
     async def watch(self) -> None:
         """Records the clients of the protected guests that run here."""
         while True:
-            await asyncio.sleep(NOTE_EVERY_S)
+            await asyncio.sleep(RECORD_INTERVAL_S)
             if not any(each.kind == "rbd" for each in self._guests.disks.ownership.storages()):
                 continue
-            running = [each for each in self._guests.watcher.states() if self._is_protected(each.guest_id)]
-            wanted = {(volume, each.since_s) for each in running for volume in self._volumes(each.guest_id)}
-            self._noted &= wanted
-            for volume, since_s in wanted - self._noted:
+            running = [each for each in self._guests.watcher.states() if self._is_managed(each.guest_id)]
+            in_use = {(volume, each.since_s) for each in running for volume in self._volumes(each.guest_id)}
+            self._recorded &= in_use
+            for volume, since_s in in_use - self._recorded:
                 with contextlib.suppress(QuireError):  # it is retried
                     if await self._guests.disks.act(volume, "note_clients"):
-                        self._noted.add((volume, since_s))
+                        self._recorded.add((volume, since_s))
 
     def _volumes(self, guest_id: int) -> list[str]:
         """The guest's own RBD volumes."""

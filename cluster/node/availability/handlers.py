@@ -70,7 +70,7 @@ class AvailabilityHandlers:
         sid = self.ha.changes.resource(request.sid)
         if self.ha.files.status.disarm:
             raise Conflict(Message("High availability is disarmed."))
-        along, blocking = self.ha.changes.blocking(sid, self._member(request.node))
+        along, blocking = self.ha.changes.blocking(sid, self._require_node(request.node))
         if not blocking:
             await self.ha.changes.command(f"{request.how} {sid} {request.node}", request.user)
         causes = [{"sid": each.sid, "cause": each.cause} for each in blocking]
@@ -92,7 +92,7 @@ class AvailabilityHandlers:
         elif name == "disarm-ha" and subject not in ("freeze", "ignore"):
             raise wrong_field("resource-mode", Message("Must be freeze or ignore."))
         elif name.endswith("-maintenance"):
-            self._member(subject)
+            self._require_node(subject)
         return await changes.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)
 
     @handles(requests.GetHaStatus, require.audit)
@@ -107,17 +107,17 @@ class AvailabilityHandlers:
 
     @handles(requests.SimulateFailure, require.audit)
     async def simulate(self, request: requests.SimulateFailure) -> list[requests.Failover]:
-        failovers = self.ha.report.simulate_failure(set(map(self._member, request.nodes)))
+        failovers = self.ha.report.simulate_failure(set(map(self._require_node, request.nodes)))
         self._hide_names(request.user, failovers)
         return failovers
 
     @handles(requests.Decisions, require.audit)
     async def list_decisions(self, request: requests.Decisions) -> list[requests.Decision]:
-        return [codec.to_builtins(each) for each in decisions.listed(self.ha.files.tree)]
+        return [codec.to_builtins(each) for each in decisions.history(self.ha.files.tree)]
 
     @handles(requests.Replay, require.audit)
     async def replay(self, request: requests.Replay) -> requests.ReplayedDecision:
-        stored, moves = decisions.replayed(self.ha.files.tree, request.serial)
+        stored, moves = decisions.replay(self.ha.files.tree, request.serial)
         decision: requests.ReplayedDecision = codec.to_builtins(stored)
         decision["again"] = codec.to_builtins(moves)
         return decision
@@ -135,7 +135,7 @@ class AvailabilityHandlers:
         lines = (line.partition("=") for line in request.options.reveal().splitlines() if line.strip())
         options = {name.strip().lstrip("-").lower(): value.strip() for name, _, value in lines}
         options |= {"password": request.password.reveal()} if request.password else {}
-        node = self._member(request.node) if request.agent else request.node
+        node = self._require_node(request.node) if request.agent else request.node
         await self.ha.changes.change_fence_device(node, request.agent, options, request.user)
 
     @handles(requests.TryFenceDevice, _CHANGE)
@@ -149,7 +149,7 @@ class AvailabilityHandlers:
             if not self.rights.may(user, f"/vms/{guest_of(row['sid'])}", "VM.Audit"):
                 row["name"] = ""
 
-    def _member(self, name: str) -> str:
+    def _require_node(self, name: str) -> str:
         if name not in self.ha.nodes():
             raise NotFound(Message("There is no node {name}.", name=name[:64]))
         return name

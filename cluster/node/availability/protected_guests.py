@@ -27,7 +27,7 @@ from cluster.node.guests.tasks import Task
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 
-OF_GUESTS = (
+GUEST_REQUESTS = (
     requests.StartGuest,
     requests.EndGuest,
     requests.SuspendGuest,
@@ -62,16 +62,16 @@ class ProtectedGuests:
                 pass  # the handler stops a stray copy, and refuses anything else
             elif (sid := self._files.sid(request.vmid)) in self._files.resources:
                 self._guest_files.here(request.vmid)
-                return await self._of_resource(request, sid or "", lambda: handler(request))
+                return await self._handle(request, sid or "", lambda: handler(request))
             return await handler(request)
 
-        return intercept if kind in (*OF_GUESTS, RemoveNode, Rename) else handler
+        return intercept if kind in (*GUEST_REQUESTS, RemoveNode, Rename) else handler
 
     def _check_node(self, name: str) -> None:
         if name in self._online() and (agent := self._files.agent(name)) and agent.is_active and agent.guards:
             raise Conflict(Message("{name} runs HA guests. Migrate them or disarm HA first.", name=name))
 
-    async def _of_resource(self, request: Request, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
+    async def _handle(self, request: Request, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         files = self._files
         is_armed = files.is_managed(sid) and not files.status.disarm
         match request:
@@ -108,33 +108,33 @@ class ProtectedGuests:
         if not is_armed or (timeout_s == 0 and not starts and service is not None and service.state == "request_stop"):
             return ""
 
-        def is_done(now: Service) -> bool:
-            return (now.state == "started" and bool(now.running)) if starts else now.state == "stopped"
+        def is_done(current: Service) -> bool:
+            return (current.state == "started" and bool(current.running)) if starts else current.state == "stopped"
 
         return self._start_waiting("hastart" if starts else "hastop", sid, request.user, is_done)
 
     async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         self._check_may_migrate(request.user, request.vmid)
-        along, blocking = self._changes.blocking(sid, request.target)
+        companions, blocking = self._changes.blocking(sid, request.target)
         reservations = Reservations(self._files, self._guest_files.node, Purpose.OPTIONAL)
         if obstacle := reservations.obstacle(request.vmid, request.target):
             raise Conflict(obstacle)
         if blocking:
             raise Conflict(Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target))
-        if not along:
+        if not companions:
             return await proceed()
         await self._changes.command(f"migrate {sid} {request.target}", request.user)
 
-        def is_done(now: Service) -> bool:
-            if now.state not in MOVING and not now.cmd and now.node != request.target:
-                raise TaskFailed(now.reason or f"{sid} stays on {now.node}.")
-            return now.node == request.target
+        def is_done(current: Service) -> bool:
+            if current.state not in MOVING and not current.cmd and current.node != request.target:
+                raise TaskFailed(current.reason or f"{sid} stays on {current.node}.")
+            return current.node == request.target
 
         return {"upid": self._start_waiting("hamigrate", sid, request.user, is_done)}
 
     def _start_waiting(self, type_: str, sid: str, user: str, is_done: Callable[[Service], bool]) -> str:
-        def has_ended(wanted: str) -> bool:
-            if not self._files.is_managed(sid) or self._files.resources[sid].state != wanted:
+        def has_ended(requested: str) -> bool:
+            if not self._files.is_managed(sid) or self._files.resources[sid].state != requested:
                 raise TaskFailed(Message("The requested state of {sid} was changed in the meantime.", sid=sid))
             service = self._files.status.service_status.get(sid)
             if service is None or any(sid in each.split() for each in self._files.commands):
@@ -143,17 +143,16 @@ class ProtectedGuests:
                 raise TaskFailed(service.reason)
             return is_done(service)
 
-        async def work(task: Task, wanted: str = self._files.resources[sid].state) -> None:
+        async def work(task: Task, requested: str = self._files.resources[sid].state) -> None:
             task.log(f"Waiting for HA to carry out the request for {sid}.")
             try:
                 async with time_limit(WAIT_S):
-                    while not has_ended(wanted):  # noqa: ASYNC110 - the tree has no event for it
+                    while not has_ended(requested):  # noqa: ASYNC110 - the tree has no event for it
                         await asyncio.sleep(POLL_S)
             except TimeoutError:
                 raise TaskFailed(
                     Message("Timed out waiting for HA. The High availability page shows the reason.")
                 ) from None
 
-        return self._tasks.start(
-            type_, str(guest_of(sid)), user, work
-        )  # does not lock the guest: the agent's task does
+        # This task must not lock the guest, because the agent's task does.
+        return self._tasks.start(type_, str(guest_of(sid)), user, work)

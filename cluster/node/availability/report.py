@@ -11,43 +11,43 @@ from cluster.availability import disk_locks, groups, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.failure_simulation import Prediction, predict
 from cluster.availability.files import Files
+from cluster.availability.resources import kind_of
 from cluster.availability.situation import Situation
-from cluster.availability.status import UNHEARD, Service
-from cluster.availability.timing import certain_after_s
+from cluster.availability.status import Service
+from cluster.availability.timing import fence_delay_s
 from cluster.control.availability_requests import ConfigFile, Failover, HaStatus, NodeRow, ServiceRow
 from cluster.message import Message
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.status_lines import status_lines
-from cluster.node.availability.survey import kind_of
 from cluster.node.availability.watchdog import clock_s
 from cluster.node.guests.files import GuestFiles
 from cluster.replica.operations import digest_of
 
 
-def state_word(files: Files, sid: str) -> str:
-    """Proxmox VE's word for a resource, which says more than its state."""
+def display_state(files: Files, sid: str) -> str:
+    """The state that Proxmox VE displays, which combines the actual and the requested state."""
     resource, service = files.resources[sid], files.status.service_status.get(sid)
     if resource.state == "ignored" or files.owner(sid) is None:
         return "ignored" if resource.state == "ignored" else "not found"
     if service is None:
         return "queued"
-    words = {
+    states = {
         ("stopped", "disabled"): "disabled", ("stopped", "started"): "starting",
         ("request_start", "started"): "starting", ("error", "disabled"): "clearing error flag",
         ("started", "started"): "started" if service.running else "starting",
         ("started", "stopped"): "stopping", ("started", "disabled"): "stopping",
     }  # fmt: skip
-    return words.get((service.state, resource.state), "stopping" if service.state == "request_stop" else service.state)
+    return states.get((service.state, resource.state), "stopping" if service.state == "request_stop" else service.state)
 
 
-def is_stuck(now: Situation, service: Service) -> bool:
+def is_stuck(inputs: Situation, service: Service) -> bool:
     """The guest does not run, and probably will not without an administrator."""
-    locked_since_s = now.agents.get(service.node, UNHEARD).lock_waits.get(service.uid, now.now_s)
-    if now.now_s - locked_since_s > disk_locks.RELEASE_S:
+    locked_since_s = inputs.agent(service.node).lock_waits.get(service.uid, inputs.now_s)
+    if inputs.now_s - locked_since_s > disk_locks.RELEASE_S:
         return True
-    return service.state in ("error", "recovery") or (service.state == "fence" and service.node in now.lapsed)
+    return service.state in ("error", "recovery") or (service.state == "fence" and service.node in inputs.lapsed)
 
 
 class Report:
@@ -55,16 +55,16 @@ class Report:
         self._name, self._files, self._guests, self._driver, self._membership = name, files, guests, driver, membership
 
     def situation(self) -> Situation:
-        return self._driver.member.mastership.situation(self._driver.sight())
+        return self._driver.manager.mastership.situation(self._driver.observe())
 
     def of_guest(self, guest_id: int) -> dict[str, str]:
         """The field that HA adds to a guest's row in lists."""
         sid = self._files.sid(guest_id)
-        return {"hastate": state_word(self._files, sid)} if sid is not None and sid in self._files.resources else {}
+        return {"hastate": display_state(self._files, sid)} if sid is not None and sid in self._files.resources else {}
 
     def resources(self) -> ConfigFile:
-        data = self._files.tree.read(resources.PATH) or b""
-        group_of = groups.memberships(self._files.tree.read(rules.PATH) or b"")
+        data = self._files.read(resources.PATH)
+        group_of = groups.memberships(self._files.read(rules.PATH))
         rows: list[dict[str, str | int | list[str]]] = [
             {
                 "sid": sid,
@@ -83,7 +83,7 @@ class Report:
         return {"rows": rows, "digest": digest_of(data), "notes": resources.parse(data)[1]}
 
     def groups(self) -> ConfigFile:
-        data = self._files.tree.read(rules.PATH) or b""
+        data = self._files.read(rules.PATH)
         rows: list[dict[str, str | int | list[str]]] = [
             {
                 "group": name,
@@ -98,7 +98,7 @@ class Report:
         return {"rows": rows, "digest": digest_of(data), "notes": []}
 
     def rules(self, nodes: list[str]) -> ConfigFile:
-        data, dropped = self._files.tree.read(rules.PATH) or b"", affinities(self._files.rules, nodes).dropped
+        data, dropped = self._files.read(rules.PATH), affinities(self._files.rules, nodes).dropped
         rows: list[dict[str, str | int | list[str]]] = [
             {
                 "rule": each.name,
@@ -119,87 +119,83 @@ class Report:
         return {"rows": rows, "digest": digest_of(data), "notes": rules.parse(data)[1]}
 
     async def status(self, *, foreseen: bool) -> HaStatus:
-        now, timing = self.situation(), self._membership.timing
-        predictions = (
-            {prediction.sid: prediction for prediction in await self._predict_each_node(now)} if foreseen else {}
-        )
+        inputs, timing = self.situation(), self._membership.timing
+        predictions = {each.sid: each for each in await self._predict_each_node(inputs)} if foreseen else {}
         return {
-            "status": codec.to_builtins(now.status),
-            "agents": codec.to_builtins(now.agents),
-            "nodes": [self._node_row(now, name) for name in sorted({*now.hosts, *now.status.fences})],
-            "services": [self._service_row(sid, predictions.get(sid)) for sid in now.resources],
-            "quorum": {"node": self._name, "quorate": int(self._driver.sight().writable)},
+            "status": codec.to_builtins(inputs.status),
+            "agents": codec.to_builtins(inputs.agents),
+            "nodes": [self._node_row(inputs, name) for name in sorted({*inputs.hosts, *inputs.status.fences})],
+            "services": [self._service_row(sid, predictions.get(sid)) for sid in inputs.resources],
+            "quorum": {"node": self._name, "quorate": int(self._driver.observe().writable)},
             "known_s": round(timing.change_s, 1),
             "lease_s": timing.lease_s,
             "problem": self._driver.watchdog.problem,
         }
 
     def status_lines(self) -> list[dict[str, str | int]]:
-        words = {sid: state_word(self._files, sid) for sid in self._files.resources}
-        return list(status_lines(self.situation(), words, quorate=self._driver.sight().writable))
+        states = {sid: display_state(self._files, sid) for sid in self._files.resources}
+        return list(status_lines(self.situation(), states, quorate=self._driver.observe().writable))
 
-    def simulate_failure(self, dead: Set[str]) -> list[Failover]:
-        failovers: list[Failover] = codec.to_builtins(self._predict(self.situation(), dead))
+    def simulate_failure(self, failed: Set[str]) -> list[Failover]:
+        failovers: list[Failover] = codec.to_builtins(self._predict(self.situation(), failed))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
-    def shown(self, wall_s: float) -> AvailabilityState | None:
-        """Includes the end of the lease once a renewal is overdue."""
+    def summary(self, wall_s: float) -> AvailabilityState | None:
+        """The HA state for the banner. Includes the lease's expiry once a renewal is overdue."""
         if self._driver.is_idle:
             return None
-        lease, disarm = self._driver.member.agent.lease, self._files.status.disarm
-        left_s, told = lease.left_s(clock_s()), lease.told
-        if left_s is None or told is None or left_s > lease.pledge.lease_s - 2.5 * self._membership.timing.renew_s:
+        lease, disarm = self._driver.manager.agent.lease, self._files.status.disarm
+        left_s, confirmed = lease.left_s(clock_s()), lease.confirmed
+        overdue_below_s = lease.published.lease_s - 2.5 * self._membership.timing.renew_s
+        if left_s is None or confirmed is None or left_s > overdue_below_s:
             return AvailabilityState(disarm.state if disarm else "armed")
-        resets_s = lease.watchdog_s if told.reset else 0.0
+        resets_s = lease.watchdog_s if confirmed.reset else 0.0
         return AvailabilityState("armed", round(wall_s + left_s + resets_s), bool(resets_s), left_s <= 0)
 
     async def conditions(self) -> AsyncIterator[Condition]:
-        """Only the master reports them."""
+        """The alert conditions. Only the master reports them."""
         if self._files.status.master_node != self._name:
             return
-        now = self.situation()
-        for sid, service in now.status.service_status.items():
-            if is_stuck(now, service):
-                yield Condition(
-                    f"ha-failed/{sid}",
-                    "ha-failed",
-                    self._name,
-                    Message("{sid} is not running. {reason}", sid=sid, reason=service.reason),
-                )
-        exposed = [each for each in await self._predict_each_node(now) if each.starts and not each.target]
-        if exposed and not now.status.disarm and not now.status.fences:
-            sentence = Message(
+        inputs = self.situation()
+        for sid, service in inputs.status.service_status.items():
+            if is_stuck(inputs, service):
+                text = Message("{sid} is not running. {reason}", sid=sid, reason=service.reason)
+                yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, text)
+        exposed = [each for each in await self._predict_each_node(inputs) if each.starts and not each.target]
+        if exposed and not inputs.status.disarm and not inputs.status.fences:
+            text = Message(
                 "{sid} cannot fail over from {source}. {reason}",
                 sid=exposed[0].sid,
                 source=exposed[0].source,
                 reason=exposed[0].reason,
             )
-            yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, sentence)
+            yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, text)
 
-    async def _predict_each_node(self, now: Situation) -> list[Prediction]:
+    async def _predict_each_node(self, inputs: Situation) -> list[Prediction]:
         found = []
-        for node in sorted({guest.node for guest in now.guests.values()}):
-            found += self._predict(now, {node})
+        for node in sorted({guest.node for guest in inputs.guests.values()}):
+            found += self._predict(inputs, {node})
             await asyncio.sleep(0)  # with thousands of guests all nodes together take a second
         return found
 
-    def _predict(self, now: Situation, dead: Set[str]) -> list[Prediction]:
-        return predict(now, dead, self._driver.switchable(), has_majority=self._membership.has_majority_without(dead))
+    def _predict(self, inputs: Situation, failed: Set[str]) -> list[Prediction]:
+        has_majority = self._membership.has_majority_without(failed)
+        return predict(inputs, failed, self._driver.fenceable(), has_majority=has_majority)
 
-    def _node_row(self, now: Situation, name: str) -> NodeRow:
-        agent, fence = now.agents.get(name, UNHEARD), now.status.fences.get(name)
-        left_s = self._driver.member.mastership.certain_in_s(name, clock_s())
-        is_online = name in now.hosts and now.hosts[name].online
+    def _node_row(self, inputs: Situation, name: str) -> NodeRow:
+        agent, fence = inputs.agent(name), inputs.status.fences.get(name)
+        left_s = self._driver.manager.mastership.fence_remaining_s(name, clock_s())
+        is_online = inputs.is_online(name)
         return {
             "node": name,
-            "state": now.status.node_status.get(name, "online") if is_online or fence else "unknown",
+            "state": inputs.status.node_status.get(name, "online") if is_online or fence else "unknown",
             "online": is_online,
             "holds_lease": agent.is_active,
             "mode": agent.mode,
             "watchdog_s": agent.watchdog_s,
-            "certain_s": round(certain_after_s(agent.lease_s, agent.watchdog_s), 1) if agent.watchdog_s else 0,
-            "has_fence_device": name in self._driver.switchable(),
-            "maintenance": now.status.wants_maintenance(name),
+            "certain_s": round(fence_delay_s(agent.lease_s, agent.watchdog_s), 1) if agent.watchdog_s else 0,
+            "has_fence_device": name in self._driver.fenceable(),
+            "maintenance": inputs.status.wants_maintenance(name),
             "fence": codec.to_builtins(fence),
             "left_s": None if left_s is None else max(round(left_s), 0),
         }
@@ -210,7 +206,7 @@ class Report:
             "sid": sid,
             "name": self._name_of(sid),
             "node": service.node,
-            "state": state_word(self._files, sid),
+            "state": display_state(self._files, sid),
             "crm_state": service.state,
             "target": service.target,
             "reason": service.reason,
@@ -218,5 +214,5 @@ class Report:
         }
 
     def _name_of(self, sid: str) -> str:
-        is_there = self._files.owner(sid) is not None
-        return self._guests.settings(resources.guest_of(sid)).get(kind_of(sid).name_key, "") if is_there else ""
+        exists = self._files.owner(sid) is not None
+        return self._guests.settings(resources.guest_of(sid)).get(kind_of(sid).name_key, "") if exists else ""

@@ -6,7 +6,7 @@ import asyncio
 import time
 from collections.abc import Callable
 
-from cluster.availability.agent import Leaving, leaving
+from cluster.availability.agent import ShutdownMode, shutdown_mode
 from cluster.availability.files import Files
 from cluster.availability.status import MOVING, Service
 from cluster.node.availability.driver import Driver
@@ -31,14 +31,14 @@ class ShutdownPolicy:
             return False
         if self._files.status.disarm or not self._online() - {self._node}:
             return False
-        self._set(leaving("migrate", action))
+        self._set_mode(shutdown_mode("migrate", action))
         return True
 
     async def wait_for_migration(self, task: Task, within_s: float) -> None:
-        """Until the guests are gone, or none has been migrating for a while."""
-        agent, began_s, targets = self._driver.member.agent, time.monotonic(), dict[str, str]()
+        """Wait until the guests have left, or none has been migrating for `PLACEMENT_S`."""
+        agent, began_s, targets = self._driver.manager.agent, time.monotonic(), dict[str, str]()
         active_s, before = began_s, self._remaining()
-        while before or agent.working:
+        while before or agent.in_progress:
             await asyncio.sleep(POLL_S)
             remaining, now_s = self._remaining(), time.monotonic()
             for sid in sorted(before.keys() - remaining.keys()):
@@ -48,7 +48,7 @@ class ShutdownPolicy:
                     task.log(f"{sid}: migrating to {service.target}")
                     targets[sid] = service.uid
             before = remaining
-            if agent.working:
+            if agent.in_progress:
                 active_s = now_s
             if now_s > min(began_s + within_s, active_s + PLACEMENT_S):
                 break
@@ -60,10 +60,10 @@ class ShutdownPolicy:
         """From now on, the agent only stops guests, and of those only the ones that no task holds."""
         if not self.is_in_use:
             return
-        wanted = leaving(self._files.settings.shutdown_policy, action)
-        if not wanted.stops and (self._remaining() or self._files.status.disarm):
-            wanted = leaving("failover", action)
-        self._set(wanted)
+        mode = shutdown_mode(self._files.settings.shutdown_policy, action)
+        if not mode.stops_guests and (self._remaining() or self._files.status.disarm):
+            mode = shutdown_mode("failover", action)
+        self._set_mode(mode)
 
     def _remaining(self) -> dict[str, Service]:
         return {
@@ -78,6 +78,6 @@ class ShutdownPolicy:
             return resource is not None and resource.state == "started"
         return service.state in ("started", *MOVING)
 
-    def _set(self, wanted: Leaving) -> None:
-        self._driver.member.agent.leaving = wanted
+    def _set_mode(self, mode: ShutdownMode) -> None:
+        self._driver.manager.agent.shutdown = mode
         self._driver.wake()

@@ -8,18 +8,17 @@ from collections.abc import Iterator
 from cluster.availability.situation import Situation
 
 
-def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
-    """`words` are the resources' states. Status files are written only on changes, and clients take an old timestamp
-    for a dead node, so an online node gets the current time."""
-    here, status = now.master, now.status
-    quorum = "OK" if quorate else f"No quorum on node '{here}'!"
-    yield {"id": "quorum", "type": "quorum", "node": here, "status": quorum, "quorate": int(quorate)}
+def status_lines(inputs: Situation, display_states: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
+    """Clients take an old timestamp for a dead node, so an online node's row gets the current time."""
+    local, status = inputs.master, inputs.status
+    quorum = "OK" if quorate else f"No quorum on node '{local}'!"
+    yield {"id": "quorum", "type": "quorum", "node": local, "status": quorum, "quorate": int(quorate)}
     if not status.master_node:
         return
 
-    def of_node(id_: str, type_: str, node: str, state: str, written_s: int) -> dict[str, str | int]:
-        is_there = quorate and node in now.hosts and now.hosts[node].online
-        at_s, state = (now.now_s, state) if is_there else (written_s, "old timestamp - dead?")
+    def node_row(id_: str, type_: str, node: str, state: str, written_s: int) -> dict[str, str | int]:
+        is_online = quorate and inputs.is_online(node)
+        at_s, state = (inputs.now_s, state) if is_online else (written_s, "old timestamp - dead?")
         return {
             "id": id_,
             "type": type_,
@@ -28,9 +27,9 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
             "timestamp": at_s,
         }
 
-    yield of_node("master", "master", status.master_node, "active" if words else "idle", status.timestamp)
-    is_held = any(agent.is_active for agent in now.agents.values())
-    armed = status.disarm.state if status.disarm else "armed" if is_held else "standby"
+    yield node_row("master", "master", status.master_node, "active" if display_states else "idle", status.timestamp)
+    has_lease = any(agent.is_active for agent in inputs.agents.values())
+    armed = status.disarm.state if status.disarm else "armed" if has_lease else "standby"
     mode = {"resource_mode": status.disarm.mode} if status.disarm else {}
     yield {
         "id": "fencing",
@@ -40,21 +39,21 @@ def status_lines(now: Situation, words: dict[str, str], *, quorate: bool) -> Ite
         "armed-state": armed,
         **mode,
     }
-    for node, agent in now.agents.items():
+    for node, agent in inputs.agents.items():
         state = ("active" if agent.is_active else "idle") if agent.mode == "active" else f"{agent.mode} mode"
         watchdog = "active" if agent.watchdog_s else "released" if agent.mode == "disarm" else "standby"
-        if node in now.hosts:
-            yield of_node(f"lrm:{node}", "lrm", node, f"{state}, watchdog {watchdog}", agent.timestamp)
-    for sid, word in sorted(words.items()):
-        resource, service = now.resources[sid], status.service_status.get(sid)
-        node = service.node if service else now.guests[sid].node if sid in now.guests else "---"
+        if node in inputs.hosts:
+            yield node_row(f"lrm:{node}", "lrm", node, f"{state}, watchdog {watchdog}", agent.timestamp)
+    for sid, state in sorted(display_states.items()):
+        resource, service = inputs.resources[sid], status.service_status.get(sid)
+        node = service.node if service else inputs.guests[sid].node if sid in inputs.guests else "---"
         yield {
             "id": f"service:{sid}",
             "type": "service",
             "sid": sid,
             "node": node,
-            "status": f"{sid} ({node}, {word})",
-            "state": word,
+            "status": f"{sid} ({node}, {state})",
+            "state": state,
             "request_state": resource.state,
             "max_restart": resource.max_restart,
             "max_relocate": resource.max_relocate,

@@ -1,4 +1,4 @@
-"""The cluster's nodes and protected guests as the master needs them, from the tree and what nodes tell each other."""
+"""Builds the master's inventory of nodes and HA guests from the store and the nodes' status messages."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from functools import lru_cache
 
 from cluster.availability.files import Files
 from cluster.availability.reservations import reserved_node
-from cluster.availability.resources import guest_of
+from cluster.availability.resources import config_path, guest_of, kind_of
 from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
@@ -23,7 +23,6 @@ from cluster.guests.volume_ids import is_iso, is_of_host, storage_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
 from cluster.node.guests.bulk_actions import start_order
-from cluster.node.guests.files import path_of
 from cluster.node.guests.listing import cores_and_memory
 from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
@@ -31,38 +30,34 @@ from cluster.replication.volumes import local_disks
 
 
 @dataclass(frozen=True, slots=True)
-class Described:
-    """What a guest's file says. `tie` keeps it on its node; `storages` are those of its attached disks."""
+class GuestFacts:
+    """The parts of a guest's config that placement depends on."""
 
     locked: bool
     order: int
     cores: int
     memory: int
-    tie: str
-    storages: frozenset[str]
+    tie: str  # why the guest cannot leave its node; empty if it can
+    storages: frozenset[str]  # of its attached disks
     mappings: tuple[str, ...]
     migrating_to: str
     added_disks: tuple[str, ...]  # pending; only a recovery from a replica drops them
 
 
-def kind_of(sid: str) -> Kind:
-    return Kind.MACHINE if sid.startswith("vm:") else Kind.CONTAINER
-
-
-def described(tree: Tree, node: str, sid: str) -> Described:
-    return _described(tree.read(path_of(node, kind_of(sid), guest_of(sid))) or b"", kind_of(sid))
+def described(tree: Tree, node: str, sid: str) -> GuestFacts:
+    return _parse_facts(tree.read(config_path(node, sid)) or b"", kind_of(sid))
 
 
 def is_tied(tree: Tree, node: str, sid: str) -> bool:
-    """No other node could start it, whichever are there."""
-    its = described(tree, node, sid)
-    return bool(its.tie or (_local_volumes(tree, sid, its) and not replica_times(tree, guest_of(sid))))
+    """Whether no other node could start the guest, regardless of which nodes are online."""
+    facts = described(tree, node, sid)
+    return bool(facts.tie or (_local_volumes(tree, sid, facts) and not replica_times(tree, guest_of(sid))))
 
 
-def _local_volumes(tree: Tree, sid: str, its: Described) -> list[str]:
+def _local_volumes(tree: Tree, sid: str, facts: GuestFacts) -> list[str]:
     """If there are any, the guest can fail over only to a replica."""
     present = [each.volume for each in present_disks(tree, guest_of(sid))]
-    return present + [each for each in its.added_disks if storage_of(each) not in shared(tree)]
+    return present + [each for each in facts.added_disks if storage_of(each) not in shared(tree)]
 
 
 def survey(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
@@ -87,49 +82,59 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
 
 
 def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: Mapping[str, NodeState]) -> Guest:
-    its = described(tree, node, sid)
-    places, tie, copied = _places(tree, sid, node, its, nodes)
-    used = (state.cpu_cores, state.memory_host) if state else (0.0, 0)
+    facts = described(tree, node, sid)
+    places, tie, replicas = _places(tree, sid, node, facts, nodes)
     guest_id = guest_of(sid)
     unfit = {
-        name: lack
+        name: reason
         for name, each in nodes.items()
-        if name != node and (lack := unmet_for(guest_id, each.lacks_cpu_for, each.unmet))
+        if name != node and (reason := unmet_for(guest_id, each.lacks_cpu_for, each.unmet))
     }
     return Guest(
-        node, its.locked, its.order, its.cores, its.memory, *used, places, tie, copied, its.migrating_to, unfit
+        node=node,
+        locked=facts.locked,
+        order=facts.order,
+        cores=facts.cores,
+        memory=facts.memory,
+        cores_used=state.cpu_cores if state else 0.0,
+        memory_used=state.memory_host if state else 0,
+        places=places,
+        tie=tie,
+        copies=replicas,
+        migrating_to=facts.migrating_to,
+        unfit=unfit,
     )
 
 
 def _places(
-    tree: Tree, sid: str, node: str, its: Described, nodes: Mapping[str, NodeState]
+    tree: Tree, sid: str, node: str, facts: GuestFacts, nodes: Mapping[str, NodeState]
 ) -> tuple[tuple[str, ...] | None, str, dict[str, int]]:
-    if its.tie:
-        return (), its.tie, {}
-    able, tie, copied = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
-    if local := _local_volumes(tree, sid, its):
-        copied = replica_times(tree, guest_of(sid))
-        able = [name for name in able if name in copied]
+    """The `places`, `tie` and `copies` of a `Guest`."""
+    if facts.tie:
+        return (), facts.tie, {}
+    targets, tie, replicas = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
+    if local := _local_volumes(tree, sid, facts):
+        replicas = replica_times(tree, guest_of(sid))
+        targets = [name for name in targets if name in replicas]
         tie = Message("Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0], node=node)
-    for storage in sorted(its.storages & shared(tree)):
-        having = [name for name in able if (state := nodes[name].storage(storage)) and state.active]
-        if len(having) < len(able):
-            able, tie = (
-                having,
-                tie or Message("Storage {storage} is not available on any other online node.", storage=storage),
-            )
-    for mapping in its.mappings:
-        having = [name for name in able if mapping in available_on(tree.read, name)]
-        if len(having) < len(able):
-            able, tie = having, tie or Message("Mapping {name} has no entry for another online node.", name=mapping)
-    if kind_of(sid) is Kind.MACHINE and any(nodes[name].no_machines for name in able):
-        able = [name for name in able if not nodes[name].no_machines]
+    for storage in sorted(facts.storages & shared(tree)):
+        capable = [name for name in targets if (state := nodes[name].storage(storage)) and state.active]
+        if len(capable) < len(targets):
+            targets = capable
+            tie = tie or Message("Storage {storage} is not available on any other online node.", storage=storage)
+    for mapping in facts.mappings:
+        capable = [name for name in targets if mapping in available_on(tree.read, name)]
+        if len(capable) < len(targets):
+            targets = capable
+            tie = tie or Message("Mapping {name} has no entry for another online node.", name=mapping)
+    if kind_of(sid) is Kind.MACHINE and any(nodes[name].no_machines for name in targets):
+        targets = [name for name in targets if not nodes[name].no_machines]
         tie = tie or Message("No other online node can run VMs.")
-    return (tuple(able) if tie else None), tie, copied
+    return (tuple(targets) if tie else None), tie, replicas
 
 
 @lru_cache(maxsize=8192)
-def _described(data: bytes, kind: Kind) -> Described:
+def _parse_facts(data: bytes, kind: Kind) -> GuestFacts:
     config = parse(data, kind)
     at_start = next_start(config)
     attached = {key: value for key, value in at_start.main.items() if is_drive(key) or is_mount(key)}
@@ -139,11 +144,11 @@ def _described(data: bytes, kind: Kind) -> Described:
     tie = ""
     if adoption.is_adopted(config):
         tie = Message("The guest is adopted and uses local files.")
-    elif own := [*devices_of(at_start), *filter(is_of_host, volumes)]:
-        tie = Message("The guest uses the local resource {resource}.", resource=own[0])
+    elif local := [*devices_of(at_start), *filter(is_of_host, volumes)]:
+        tie = Message("The guest uses the local resource {resource}.", resource=local[0])
     storages = frozenset(storage_of(each) for each in volumes if not is_of_host(each))
     mappings = tuple(each.mapping_path for each in host_resources(at_start.main) if each.mapping)
     size = cores_and_memory(config.main)
-    return Described(
+    return GuestFacts(
         "lock" in config.main, start_order(config), *size, tie, storages, mappings, reserved_node(config), added
     )

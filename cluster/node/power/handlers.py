@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cluster.availability.agent import leaving
+from cluster.availability.agent import shutdown_mode
 from cluster.availability.files import Files
 from cluster.control.host_requests import AffectedGuest, HostPower, PlanHostPower, PowerPlan, WakeNode
 from cluster.errors import Conflict
@@ -89,6 +89,6 @@ class HostPowerHandlers:
         values = self.guests.files.settings(guest_id)
         effect = RETURNS if values.get("onboot") == "1" else Message("Shuts down and stays off.")
         if self.ha.is_managed(self.ha.sid(guest_id)):
-            effect = HA_EFFECTS[leaving(self.ha.settings.shutdown_policy, command).mode]
+            effect = HA_EFFECTS[shutdown_mode(self.ha.settings.shutdown_policy, command).mode]
             effect = Message("Shuts down, and starts when HA is armed.") if self.ha.status.disarm else effect
         return {"vmid": guest_id, "name": values.get("name") or values.get("hostname", ""), "effect": effect}

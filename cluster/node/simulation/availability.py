@@ -8,13 +8,13 @@ from collections.abc import Mapping
 
 from cluster.access.names import ROOT
 from cluster.availability.agent import Agent
-from cluster.availability.effects import Effect, Ended, Guard, Propose, Renew, Sight, Work
+from cluster.availability.effects import Completed, Effect, Propose, RenewLease, SetWatchdog, Sight, Work
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.timing import Timing
 from cluster.deadline import wait_for_event
 from cluster.errors import QuireError, Unavailable
-from cluster.node.availability.driver import BREATH_S, RENEW_S, TICK_S, WRITE_S
+from cluster.node.availability.driver import DEBOUNCE_S, RENEW_TIMEOUT_S, TICK_S, WRITE_TIMEOUT_S
 from cluster.node.availability.watchdog import SimulatedWatchdog, clock_s
 from cluster.node.simulation.guests import PeerGuests
 from cluster.node.store.driver import Driver
@@ -34,14 +34,14 @@ class PeerAgent:
         async with asyncio.TaskGroup() as group:
             while True:
                 self._woken.clear()
-                if self._files.is_in_use() or not self._agent.lease.is_at_rest:
-                    for effect in self._agent.step(self._sight()):
+                if self._files.is_in_use() or not self._agent.lease.is_released:
+                    for effect in self._agent.step(self._observe()):
                         group.create_task(self._perform(effect))
-                    await self._watchdog.look()
-                await asyncio.sleep(BREATH_S)
+                    await self._watchdog.enforce()
+                await asyncio.sleep(DEBOUNCE_S)
                 await wait_for_event(self._woken, TICK_S)
 
-    def _sight(self) -> Sight:
+    def _observe(self) -> Sight:
         replica = self._store.replica
         online = frozenset({self._node, *(self._names[each] for each in replica.members if each in self._names)})
         return Sight(
@@ -50,7 +50,7 @@ class PeerAgent:
             timing=self._timing,
             writable=replica.writable,
             online=online,
-            survey=lambda: ({}, {}),  # used only by the master
+            inventory=lambda: ({}, {}),  # used only by the master
             in_ring=online,
             running=frozenset(sid for sid in self._files.resources if self._guests.is_running(guest_of(sid))),
         )
@@ -60,23 +60,23 @@ class PeerAgent:
 
     async def _perform(self, effect: Effect) -> None:
         try:
-            ended = Ended(effect, "", await self._do(effect) or 0.0)
+            completed = Completed(effect, "", await self._execute(effect) or 0.0)
         except QuireError as error:
-            ended = Ended(effect, error.message)
-        self._agent.ended(ended, self._sight())
+            completed = Completed(effect, error.message)
+        self._agent.on_completed(completed, self._observe())
         self._woken.set()
 
-    async def _do(self, effect: Effect) -> float | None:
+    async def _execute(self, effect: Effect) -> float | None:
         match effect:
-            case Renew():
-                await self._store.barrier(RENEW_S)
-            case Guard():
-                return await self._watchdog.tell(effect)
+            case RenewLease():
+                await self._store.barrier(RENEW_TIMEOUT_S)
+            case SetWatchdog():
+                return await self._watchdog.configure(effect)
             case Propose():
-                await self._store.propose(effect.operations, user=ROOT, door="ha", timeout_s=WRITE_S)
-            case Work(action="start"):
+                await self._store.propose(effect.operations, user=ROOT, door="ha", timeout_s=WRITE_TIMEOUT_S)
+            case Work(kind="start"):
                 self._guests.start(guest_of(effect.sid), time.time())
-            case Work(action="stop"):
+            case Work(kind="stop"):
                 self._guests.stop(guest_of(effect.sid))
             case _:
                 raise Unavailable("A simulated node cannot migrate guests.")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.availability.rules import OF_NODES, Rule
+from cluster.availability.rules import NODE_AFFINITY, Rule
 from tests.api.on_node.conftest import NODE, RealNode
 
 pytestmark = pytest.mark.slow
@@ -20,10 +20,10 @@ async def member(site: RealNode) -> None:
 
 async def test_a_group_sets_the_rule_and_the_failback_of_its_members(site: RealNode) -> None:
     files = site.daemon.availability.files
-    assert files.rules == (Rule("ha-group-east", OF_NODES, ("vm:100",), {"alpha": 2}, True, comment="Rack: 1"),)
+    assert files.rules == (Rule("ha-group-east", NODE_AFFINITY, ("vm:100",), {"alpha": 2}, True, comment="Rack: 1"),)
     assert not files.resources["vm:100"].failback
     await site.api("PUT", f"{GROUPS}/east", nodes="alpha", delete="nofailback,restricted,comment")
-    assert files.rules == (Rule("ha-group-east", OF_NODES, ("vm:100",), {"alpha": 0}),)
+    assert files.rules == (Rule("ha-group-east", NODE_AFFINITY, ("vm:100",), {"alpha": 0}),)
     assert files.resources["vm:100"].failback
 
 
@@ -55,7 +55,7 @@ async def test_invalid_changes_are_refused(site: RealNode) -> None:
 
 async def test_a_rule_that_was_converted_from_a_group_stays_a_plain_rule(site: RealNode) -> None:
     await site.api("PUT", RESOURCE, delete="group")
-    await site.api("POST", RULES, rule="ha-group-old", type=OF_NODES, resources="vm:100", nodes="alpha")
+    await site.api("POST", RULES, rule="ha-group-old", type=NODE_AFFINITY, resources="vm:100", nodes="alpha")
     await site.api("PUT", RESOURCE, delete="group")
     assert "ha-group-old" in await site.failure("PUT", RESOURCE, group="east")
 
@@ -63,6 +63,6 @@ async def test_a_rule_that_was_converted_from_a_group_stays_a_plain_rule(site: R
 async def test_changing_the_rule_changes_the_failback_of_the_members(site: RealNode) -> None:
     await site.api("POST", f"{NODE}/qemu", vmid=101, memory=64)
     await site.api("POST", "/cluster/ha/resources", sid="vm:101", state="ignored")
-    await site.api("PUT", f"{RULES}/ha-group-east", type=OF_NODES, resources="vm:101")
+    await site.api("PUT", f"{RULES}/ha-group-east", type=NODE_AFFINITY, resources="vm:101")
     resources = site.daemon.availability.files.resources
     assert resources["vm:100"].failback and not resources["vm:101"].failback

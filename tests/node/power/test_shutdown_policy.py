@@ -36,8 +36,8 @@ async def test_a_guest_that_should_run_is_not_shut_down_without_a_warning(reques
     }
     tree.apply(Command("", 1, 0, "", "", tuple(writes(contents))))
     files, task = Files(lambda: tree), Account("")
-    member = SimpleNamespace(agent=Agent("alpha", files))
-    driver = SimpleNamespace(is_idle=False, member=member, last_errors={}, wake=lambda: None)
+    manager = SimpleNamespace(agent=Agent("alpha", files))
+    driver = SimpleNamespace(is_idle=False, manager=manager, last_errors={}, wake=lambda: None)
     policy = ShutdownPolicy("alpha", files, driver, lambda: frozenset({"alpha", "beta"}))
 
     assert policy.begin_migration("reboot")

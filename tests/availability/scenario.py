@@ -1,4 +1,4 @@
-"""A seeded story of faults. A guest never runs twice, and after the faults every guest runs within a bound."""
+"""A seeded sequence of faults. Safety: no guest runs twice. Liveness: every guest runs again within a bound."""
 
 from cluster.availability import resources
 from cluster.availability.files import COMMANDS
@@ -9,40 +9,40 @@ FAULTS_S, HEALED_S, MAJORITY_S = 70.0, 180.0, 25.0
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon")
 
 
-class Story:
+class FaultScenario:
     other_files: dict[str, bytes] = {}
 
-    def __init__(self, seed: int, told=None) -> None:
+    def __init__(self, seed: int, trace=None) -> None:
         names, self.sids = list(NAMES[: (3, 3, 3, 4, 5, 2)[seed % 6]]), ["vm:100", "vm:101", "ct:102", "vm:103"]
         files = {conf_path(names[number % len(names)], sid): b"" for number, sid in enumerate(self.sids)}
         files[resources.PATH] = "".join(f"{sid.replace(':', ': ')}\n" for sid in self.sids[:3]).encode()
         files["datacenter.cfg"] = (
             f"ha: shutdown_policy={('conditional', 'failover', 'migrate')[seed % 7 % 3]}\n".encode()
         )
-        self.cluster = cluster = Cluster(seed, names, files | self.other_files, told)
+        self.cluster = cluster = Cluster(seed, names, files | self.other_files, trace)
         self.dice, self.names, self.faults = cluster.dice, names, 0
         self.healed_s = 0.0
-        cluster.switchable = frozenset(name for name in names if self.dice.random() < 0.25)
-        cluster.failing = self.dice.choice((0.0, 0.5))
+        cluster.fenceable = frozenset(name for name in names if self.dice.random() < 0.25)
+        cluster.fence_failure_rate = self.dice.choice((0.0, 0.5))
         for machine in cluster.machines.values():
             machine.has_watchdog, machine.rate = self.dice.random() < 0.8, self.dice.uniform(0.991, 1.009)
             cluster.power_on(machine.name)
-        every = [
+        faults = [
             self.isolate, self.isolate, self.split, self.cut_power, self.kill, self.hang_daemon, self.hang_host,
-            self.break_disk, self.slow_disk, self.hang_hypervisor, self.leave, self.crash_guest, self.want, self.move,
-            self.disarm, self.start_by_hand, self.protect_late,
+            self.break_disk, self.slow_disk, self.hang_hypervisor, self.leave, self.crash_guest, self.request_state,
+            self.move, self.disarm, self.start_manually, self.protect_late,
         ]  # fmt: skip
-        self.kinds, self.gap_s = self.dice.sample(every, self.dice.randint(2, 8)), self.dice.choice((3.0, 8.0, 30.0))
+        self.kinds, self.gap_s = self.dice.sample(faults, self.dice.randint(2, 8)), self.dice.choice((3.0, 8.0, 30.0))
         cluster.clock.after(self.dice.uniform(0, 12), self.next_fault)
-        self.spite, cluster.answering = self.dice.choice((0.0, 0.01, 0.03)), self.answering
+        self.ambush_rate, cluster.on_response = self.dice.choice((0.0, 0.01, 0.03)), self.on_response
 
-    def answering(self, daemon, error: str) -> None:
-        """The most delicate moments: between an answer and its use, and the first answer to one that was revoked."""
-        name, is_revoked = daemon.machine.name, daemon.member.agent.lease.is_revoked
+    def on_response(self, daemon, error: str) -> None:
+        """Inject faults at the worst times: between a response and its use, and on a revoked node's first response."""
+        name, is_revoked = daemon.machine.name, daemon.manager.agent.lease.is_revoked
         if (
             not error
             and self.cluster.clock.now_s < FAULTS_S
-            and self.dice.random() < self.spite * (30 if is_revoked else 1)
+            and self.dice.random() < self.ambush_rate * (30 if is_revoked else 1)
         ):
             self.faults += 1
             self.isolate(name) if is_revoked else self.hang_daemon(name)
@@ -54,7 +54,7 @@ class Story:
             self.cluster.clock.after(self.dice.expovariate(1 / self.gap_s), self.next_fault)
 
     def later(self, call, *arguments) -> None:
-        """Around the end of a lease as often as well before and after it."""
+        """Schedule a call well before, around or well after the expiry of a lease."""
         delay_s = self.dice.choice((1, 8, 15, 20, 40)) * self.dice.uniform(0.5, 1.3)
         self.healed_s = max(self.healed_s, self.cluster.clock.now_s + delay_s)
         self.cluster.clock.after(delay_s, call, *arguments)
@@ -69,7 +69,7 @@ class Story:
         self.cluster.network.split({self.number(name): 100 + self.number(name)})
         self.later(self.rejoin, name)
         if self.dice.random() < 0.5:
-            self.later(self.start_by_hand, name)
+            self.later(self.start_manually, name)
 
     def rejoin(self, name: str) -> None:
         if not self.cluster.machines[name].hangs:
@@ -109,7 +109,7 @@ class Story:
         self.later(self.cluster.slow.pop, self.number(name), None)
 
     def hang_hypervisor(self, name: str) -> None:
-        """With a start under way, at times."""
+        """Sometimes while a start is in progress."""
         self.cluster.machines[name].hangs or self.cluster.machines[name].running.clear()
         machine, clock = self.cluster.machines[name], self.cluster.clock
         clock.after(
@@ -127,7 +127,7 @@ class Story:
         if not self.cluster.machines[name].hangs:
             self.cluster.machines[name].running.discard(self.dice.choice(self.sids))
 
-    def want(self, name: str) -> None:
+    def request_state(self, name: str) -> None:
         sid, state = self.dice.choice(self.sids), self.dice.choice(("started", "started", "stopped", "ignored", None))
         self.cluster.tell(f"{sid} is wanted {state}")
         self.set_state(sid, state)
@@ -142,7 +142,7 @@ class Story:
 
     def set_state(self, sid: str, state: str | None) -> None:
         def changed(files):
-            return files.writing(
+            return files.replace(
                 resources.PATH, resources.changed(files.tree.read(resources.PATH), sid, state and {"state": state})
             )
 
@@ -156,16 +156,16 @@ class Story:
         self.later(self.command, "arm-ha")
 
     def command(self, *lines: str) -> None:
-        self.cluster.tell(f"somebody asks: {lines}")
-        self.cluster.change(lambda files: files.writing(COMMANDS, "\n".join((*files.commands, *lines)).encode()))
+        self.cluster.tell(f"commands: {lines}")
+        self.cluster.change(lambda files: files.replace(COMMANDS, "\n".join((*files.commands, *lines)).encode()))
 
-    def start_by_hand(self, name: str) -> None:
-        """As a rollback or a reboot does, past the agent."""
+    def start_manually(self, name: str) -> None:
+        """Bypass the agent, as a rollback or a reboot does."""
         if daemon := self.cluster.machines[name].daemon:
             for sid in self.sids:
-                daemon.do(daemon.start_by_hand, sid)
+                daemon.do(daemon.start_manually, sid)
 
-    # --- the end ------------------------------------------------------------------------------------------------------
+    # --- recovery -----------------------------------------------------------------------------------------------------
 
     def heal(self) -> None:
         cluster = self.cluster
@@ -188,22 +188,22 @@ class Story:
         is_pledged = len(self.names) == 2 or bool(agent and agent.is_active and sid in agent.guards)
         return bool(service and service.running and is_pledged) and self.cluster.where(sid) == [files.owner(sid)]
 
-    def put_right(self) -> None:
+    def repair(self) -> None:
         self.heal()
         files = self.cluster.newest()
         for sid in self.sids:
             if sid not in files.resources or files.resources[sid].state != "started":
                 self.set_state(sid, "started")
-        given_up = [f"retry {sid}" for sid, each in files.status.service_status.items() if each.state == "error"]
-        if given_up or files.status.disarm:
-            self.command("arm-ha", *given_up)
+        retries = [f"retry {sid}" for sid, each in files.status.service_status.items() if each.state == "error"]
+        if retries or files.status.disarm:
+            self.command("arm-ha", *retries)
 
     def play(self) -> None:
         cluster = self.cluster
         cluster.run(FAULTS_S)
         while cluster.clock.now_s < self.healed_s:  # every fault ends by itself
             cluster.run(1.0)
-        self.await_all("after all is healed", HEALED_S, self.put_right)
+        self.await_all("after all is healed", HEALED_S, self.repair)
         cluster.run(8.0)
         self.last_fault()
 

@@ -1,0 +1,29 @@
+"""One node's HA state machine: its agent, and the master role that it may hold."""
+
+from __future__ import annotations
+
+from cluster.availability.agent import Agent
+from cluster.availability.effects import Completed, Effect, PowerOff, Propose, Sight
+from cluster.availability.files import Files
+from cluster.availability.mastership import Mastership
+
+
+class Manager:
+    def __init__(self, node: str, files: Files) -> None:
+        self._files, self.agent, self.mastership = files, Agent(node, files), Mastership(node, files)
+
+    @property
+    def is_idle(self) -> bool:
+        """Whether HA is unused and fully wound down, so that the driver can stop ticking."""
+        lease = self.agent.lease
+        is_wound_down = lease.is_released and not lease.published.guards and not self.agent.in_progress
+        return is_wound_down and not self._files.is_in_use()
+
+    def on_completed(self, completed: Completed, observed: Sight) -> None:
+        effect = completed.effect
+        from_master = isinstance(effect, PowerOff) or (isinstance(effect, Propose) and effect.by == "master")
+        (self.mastership if from_master else self.agent).on_completed(completed, observed)
+
+    def step(self, observed: Sight) -> list[Effect]:
+        """Call after every change, and periodically. The driver reports each effect to `on_completed` exactly once."""
+        return [] if self.is_idle else [*self.agent.step(observed), *self.mastership.step(observed)]
