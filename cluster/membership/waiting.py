@@ -14,6 +14,8 @@ from cluster.model import Node, StoreState
 from cluster.replica.operations import digest_of
 
 POLL_S = 0.1
+FAST_POLL_S, FAST_POLL_FOR_S = 0.02, 5.0  # a healthy node is ready within this time
+ENGINE_STATUS_EVERY_S = 0.5  # each read opens five connections to corosync
 LOG_EVERY_S = 2.0  # limits the log lines of a flapping reason
 LINKS_NAMED_MAX = 3
 SETTLED_S = 3.0
@@ -22,9 +24,15 @@ KEY_S = 5.0
 
 async def until_quorate(host: Host, nodes: Sequence[Node], run: Run, clock: Clock, timeout_s: float) -> None:
     """Raises Unavailable with the reason after `timeout_s`."""
+    reason, next_read_s = "", clock.monotonic_s()
 
     async def missing() -> str:
-        return why_not_quorate(await host.engine_status(), nodes, host.name)
+        nonlocal reason, next_read_s
+        # A writable store suggests that quorum has just arrived, and is cheap to check.
+        if clock.monotonic_s() >= next_read_s or (await host.store_state()).writable:
+            reason = why_not_quorate(await host.engine_status(), nodes, host.name)
+            next_read_s = clock.monotonic_s() + ENGINE_STATUS_EVERY_S
+        return reason
 
     await _until("quorum", missing, run, clock, timeout_s)
 
@@ -96,6 +104,7 @@ def _silent_links(status: EngineStatus, nodes: Sequence[Node], own_name: str) ->
 
 async def _until(what: str, missing: Callable[[], Awaitable[str]], run: Run, clock: Clock, timeout_s: float) -> None:
     end_s = clock.monotonic_s() + timeout_s
+    fast_until_s = clock.monotonic_s() + FAST_POLL_FOR_S
     logged, log_again_s = "", clock.monotonic_s() + LOG_EVERY_S
     while reason := await missing():
         now_s = clock.monotonic_s()
@@ -104,4 +113,4 @@ async def _until(what: str, missing: Callable[[], Awaitable[str]], run: Run, clo
         if reason != logged and now_s >= log_again_s:
             run.log(f"Waiting for {what}: {reason}")
             logged, log_again_s = reason, now_s + LOG_EVERY_S
-        await clock.sleep(POLL_S)
+        await clock.sleep(FAST_POLL_S if now_s < fast_until_s else POLL_S)

@@ -1,11 +1,14 @@
-"""What a node says while it waits for quorum."""
+"""Waiting for quorum, and the reasons that are logged meanwhile."""
+
+from types import SimpleNamespace
 
 import pytest
 
 from cluster.engine.base import EngineStatus, LinkStatus
-from cluster.membership.waiting import why_not_quorate
+from cluster.membership.waiting import until_quorate, why_not_quorate
 from cluster.model import Link, Node, Quorum
 from tests.cast import NODES
+from tests.membership.fake_clock import JumpingClock
 
 TWO_LINKS = tuple(Node(n.name, n.node_id, 1, (*n.links, Link(1, f"10.1.0.{n.node_id}"))) for n in NODES)
 
@@ -16,6 +19,22 @@ def reason(status, nodes=NODES):
 
 def quorum(total, needed=2):
     return Quorum(total >= needed, 3, total, needed)
+
+
+@pytest.mark.parametrize(("writable_s", "noticed_s"), [(1.71, 1.73), (60.0, 2.22)])
+async def test_quorum_is_noticed_promptly_with_few_status_reads(writable_s, noticed_s):
+    clock, reads = JumpingClock(0.0), []
+
+    async def engine_status():
+        reads.append(clock.now_s)
+        return EngineStatus(True, quorum=quorum(2 if clock.now_s >= 1.7 else 1))
+
+    async def store_state():
+        return SimpleNamespace(writable=clock.now_s >= writable_s)
+
+    host = SimpleNamespace(name="alpha", engine_status=engine_status, store_state=store_state)
+    await until_quorate(host, NODES, SimpleNamespace(log=print), clock, 90)
+    assert 1.7 <= clock.now_s <= noticed_s and len(reads) == 5
 
 
 def test_quorum_that_is_there_needs_no_reason():
