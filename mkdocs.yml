@@ -97,6 +97,7 @@ nav:
       - Contributing: CONTRIBUTING.md
       - internals/contract.md
       - internals/compatibility.md
+      - internals/high-availability.md
       - internals/threat-model.md
       - internals/attacks.md
       - internals/ui-components.md

@@ -185,8 +185,8 @@ class FaultScenario:
     def runs(self, sid: str) -> bool:
         files = self.cluster.newest()
         service, agent = files.status.service_status.get(sid), files.agent(files.owner(sid))
-        is_pledged = len(self.names) == 2 or bool(agent and agent.is_active and sid in agent.guards)
-        return bool(service and service.running and is_pledged) and self.cluster.where(sid) == [files.owner(sid)]
+        is_guarded = len(self.names) == 2 or bool(agent and agent.is_active and sid in agent.guards)
+        return bool(service and service.running and is_guarded) and self.cluster.where(sid) == [files.owner(sid)]
 
     def repair(self) -> None:
         self.heal()

@@ -40,7 +40,7 @@ MEANT = {
     "service-command7": ("final moves path", "The guest's file says that it has arrived, and the master believes it."),
     "service-ignore2": (
         "final fenced watchdog moves path",
-        "The guest is protected only after its node was cut off. That node never pledged it, so it runs on there, and"
+        "The guest is protected only after its node was cut off. That node never guarded it, so it runs on there, and"
         " is not taken over until somebody confirms that the node is off.",
     ),
     "disarm-ignored2": ("final", STILL_THERE),
