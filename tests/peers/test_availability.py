@@ -233,11 +233,11 @@ class Scenario(Cluster):
             return "locked"
         if action.sid not in self.failing_guests:
             return ""
-        starts, moves, stops_guests, _, only = map(int, (action.sid[4:] + "00100"[len(action.sid[4:]) :]))
+        starts, moves, stops, _, only = map(int, (action.sid[4:] + "00100"[len(action.sid[4:]) :]))
         if only and node != f"node{only}":
             return ""
         if action.kind == "stop":
-            return "does not stop" if stops_guests and action.sid in self.machines[node].running else ""
+            return "does not stop" if stops and action.sid in self.machines[node].running else ""
         key = action.sid, action.kind == "start"
         self.tries[key] = self.tries.get(key, 0) + 1
         if self.tries[key] <= (starts if key[1] else moves):
@@ -247,7 +247,7 @@ class Scenario(Cluster):
 
     def _expire(self, machine, number):
         super()._expire(machine, number)
-        if number == machine.orders:
+        if number == machine.watchdog_serial:
             self.power_off(machine.name)
 
     def proposed(self, daemon, effect, then):
@@ -288,10 +288,8 @@ class Scenario(Cluster):
 
 
 def differences(name):
-    scenario, theirs = (
-        Scenario(SCENARIOS[name]["input"]).play(),
-        json.loads(ours(json.dumps(SCENARIOS[name]["expect"]))),
-    )
+    scenario = Scenario(SCENARIOS[name]["input"]).play()
+    theirs = json.loads(ours(json.dumps(SCENARIOS[name]["expect"])))
     files = scenario.newest()
     services = files.status.service_status
     final = {
