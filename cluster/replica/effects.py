@@ -3,14 +3,14 @@
 The driver performs the effects of one step in the order they are listed, and guarantees:
 
 1. `Persist` effects reach the disk in the order of their tickets. `Persisted(t)` is reported only when everything up to
-   ticket t would survive a power cut. The replica itself holds back what must wait for it (an `Ack`, a `Promise`).
-2. `Keep` effects reach the disk after every `Persist` before them. They need no flush of their own: what they hold can
-   be worked out again from the log.
+   ticket t would survive a power cut. The replica delays each `State`, `Promise` and `Ack` until then.
+2. `SaveApplied` effects reach the disk after every `Persist` before them. They need no flush of their own: the log
+   can be replayed.
 3. `Multicast` effects are handed to the engine in order.
 4. `Reply` is delivered immediately: the change is already on a majority of disks.
-5. `Expose` comes after the tree has changed; readers may see the new state from then on.
-6. `ReadReady` is delivered immediately, after every earlier `Expose`.
-7. `Fetch`, `SetTimer`, `Resign` and `Alarm` may be done at any time after the step.
+5. `Publish` comes after the tree has changed; readers may see the new state from then on.
+6. `ReadReady` is delivered immediately, after every earlier `Publish`.
+7. `Fetch`, `SetTimer`, `LeaveGroup` and `Alarm` may be done at any time after the step.
 
 Effects and events are msgspec structs: a write creates dozens, and a frozen dataclass is ten times slower to create.
 """
@@ -24,32 +24,29 @@ import msgspec
 from cluster.model import Revision
 from cluster.replica.log import Entry
 from cluster.replica.messages import Point
-from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Applied
 
 # --- outcomes of a request ------------------------------------------------------------------------------------------
 
 
 class Done(msgspec.Struct, frozen=True):
-    """OK: on a majority of the configured votes' disks, in this place of the one order."""
+    """OK: committed at this revision, and therefore on disk on a majority."""
 
     revision: Revision
 
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """FAILED: the tree refused it, on every node alike; it has changed nothing and never will.
-
-    `revision` is the place in the order where it was looked at: a session that was told of it has seen that much."""
+    """FAILED: committed at `revision`, where every node's tree refused it. It has changed nothing and never will."""
 
     errno: int
     message: str
     revision: Revision | None = field(default=None, compare=False)
 
 
-class NotDone(msgspec.Struct, frozen=True):
-    """FAILED: it was never sent to anyone. `code` is that of an error in cluster/errors.py; `errno` is not 0 when this
-    node's disk is why."""
+class NotSent(msgspec.Struct, frozen=True):
+    """FAILED: never multicast. `code` names an error in cluster/errors.py; `errno` is set after a disk failure."""
 
     code: str
     message: str
@@ -57,14 +54,14 @@ class NotDone(msgspec.Struct, frozen=True):
 
 
 class Unknown(msgspec.Struct, frozen=True):
-    """UNKNOWN: it was sent and nobody can say yet. Asking again with the same request id is safe."""
+    """UNKNOWN: multicast, but not known to be committed. A retry with the same request ID is safe."""
 
     message: str
 
 
-Outcome = Done | Refused | NotDone | Unknown
+Outcome = Done | Refused | NotSent | Unknown
 
-# --- what the disk keeps --------------------------------------------------------------------------------------------
+# --- disk records -----------------------------------------------------------------------------------------------------
 
 
 class PromiseRecord(msgspec.Struct, frozen=True):
@@ -76,9 +73,9 @@ class AppendRecord(msgspec.Struct, frozen=True):
 
 
 class InstallRecord(msgspec.Struct, frozen=True):
-    """Forget the log after `keep_index` (or, with a snapshot, everything) and continue with `entries`.
+    """Atomically truncate the log after `keep_index`, or replace the store with `snapshot`, and append `entries`.
 
-    `dropped` entries were here and are not part of the cluster's history: they go to the conflict journal.
+    `dropped` are the commands that this discards. They go to the conflict journal.
     """
 
     epoch: int
@@ -88,13 +85,16 @@ class InstallRecord(msgspec.Struct, frozen=True):
     dropped: tuple[Entry, ...]
 
 
+Record = PromiseRecord | AppendRecord | InstallRecord
+
+
 class Committed(msgspec.Struct, frozen=True):
-    """One committed entry and what it did. `applied` is None when it changed nothing in the tree."""
+    """A committed entry and its result. `applied` is None unless the tree accepted a command."""
 
     point: Point
     version: int
     applied: Applied | None
-    remembered: Remembered | None = None
+    remembered: RequestResult | None = None
     electorate: dict[int, int] | None = None
     user: str = ""
     door: str = ""
@@ -111,15 +111,17 @@ class Multicast(msgspec.Struct, frozen=True):
 
 class Persist(msgspec.Struct, frozen=True):
     ticket: int
-    record: PromiseRecord | AppendRecord | InstallRecord
+    record: Record
 
 
-class Keep(msgspec.Struct, frozen=True):
+class SaveApplied(msgspec.Struct, frozen=True):
+    """Save the results of committed entries, so that a restart need not replay them."""
+
     committed: tuple[Committed, ...]
 
 
 class Fetch(msgspec.Struct, frozen=True):
-    """Get from node `source` (reached as `contact` says) what lies between one of `have` and `want`."""
+    """Download from node `source`, at `contact`, the entries between one of `have` and `want`."""
 
     epoch: int
     source: int
@@ -134,21 +136,21 @@ class Reply(msgspec.Struct, frozen=True):
 
 
 class ReadReady(msgspec.Struct, frozen=True):
-    """The committed state holds all that was acknowledged, anywhere, before these readers asked: they may read now."""
+    """The tree includes every write that any node acknowledged before these reads were requested."""
 
     read_ids: tuple[str, ...]
 
 
 class ReadRefused(msgspec.Struct, frozen=True):
-    """Nobody here can say what the newest state is. `code` is that of an error in cluster/errors.py."""
+    """These reads cannot be made linearizable. `code` names an error in cluster/errors.py."""
 
     read_ids: tuple[str, ...]
     code: str
     message: str
 
 
-class Expose(msgspec.Struct, frozen=True):
-    """Committed changes readers may see now; `whole` when the tree was replaced by a snapshot."""
+class Publish(msgspec.Struct, frozen=True):
+    """Notify subscribers of committed changes. `whole` means that a snapshot has replaced the tree."""
 
     committed: tuple[Committed, ...]
     whole: bool = False
@@ -159,8 +161,8 @@ class SetTimer(msgspec.Struct, frozen=True):
     delay_ms: int
 
 
-class Resign(msgspec.Struct, frozen=True):
-    """Leave the `config` group: this node can no longer keep its promises. Reads go on, marked stale."""
+class LeaveGroup(msgspec.Struct, frozen=True):
+    """Leave the `config` group and, unless the disk has failed, rejoin it. The new view resynchronizes this node."""
 
     reason: str
 
@@ -169,4 +171,16 @@ class Alarm(msgspec.Struct, frozen=True):
     message: str
 
 
-Effect = Multicast | Persist | Keep | Fetch | Reply | ReadReady | ReadRefused | Expose | SetTimer | Resign | Alarm
+Effect = (
+    Multicast
+    | Persist
+    | SaveApplied
+    | Fetch
+    | Reply
+    | ReadReady
+    | ReadRefused
+    | Publish
+    | SetTimer
+    | LeaveGroup
+    | Alarm
+)

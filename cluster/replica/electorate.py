@@ -1,15 +1,14 @@
-"""Vote arithmetic: who votes, and what a majority is.
+"""Quorum arithmetic over the electorate: the voters and their weights.
 
-The voters are the nodes of the committed nodelist that have completed their first synchronization. A change affects
-one voter at a time, and needs a majority of both the old and the new voters. Half of the old is enough if the
-departing node was declared permanently lost (docs/decisions has the reasons).
+The voters are the nodes of the committed nodelist that have completed their first synchronization. corosync's own
+quorum and a QDevice's vote never count, because they imply no copy of the log.
 """
 
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping, Sequence
 
-from cluster.replica.messages import InForce
+from cluster.replica.messages import VoterSet
 
 Electorate = Mapping[int, int]  # node id → votes
 
@@ -27,46 +26,47 @@ def is_majority(electorate: Electorate, nodes: Collection[int]) -> bool:
     return bool(electorate) and present(electorate, nodes) >= needed(electorate)
 
 
-def are_enough(in_force: Sequence[InForce], nodes: Collection[int]) -> bool:
-    """May these nodes decide, whichever of the electorates turns out to count? Any two groups that may have a member in
-    common: a majority has one with every half, and who counts on half is a majority of what comes after it."""
-    return bool(in_force) and all(
-        sees_what_a_majority_kept(one.votes, nodes) if one.half else is_majority(one.votes, nodes) for one in in_force
+def is_quorum(voter_sets: Sequence[VoterSet], nodes: Collection[int]) -> bool:
+    """Whether `nodes` may decide, whichever pending electorate commits. Any two quorums intersect: a half intersects
+    every majority, and two halves that remove the same lost node are both majorities of the remainder."""
+    return bool(voter_sets) and all(
+        intersects_every_majority(each.votes, nodes) if each.half else is_majority(each.votes, nodes)
+        for each in voter_sets
     )
 
 
-def sees_what_a_majority_kept(electorate: Electorate, nodes: Collection[int]) -> bool:
-    """Is there no majority without one of these nodes? Then whatever a majority once kept, one of them has."""
+def intersects_every_majority(electorate: Electorate, nodes: Collection[int]) -> bool:
+    """If true, at least one of `nodes` has stored each committed entry."""
     others = sum(electorate.values()) - present(electorate, nodes)
     return bool(electorate) and others < needed(electorate)
 
 
-def all_see_what_a_majority_kept(in_force: Sequence[InForce], nodes: Collection[int]) -> bool:
-    return bool(in_force) and all(sees_what_a_majority_kept(one.votes, nodes) for one in in_force)
+def covers_committed_entries(voter_sets: Sequence[VoterSet], nodes: Collection[int]) -> bool:
+    return bool(voter_sets) and all(intersects_every_majority(each.votes, nodes) for each in voter_sets)
 
 
-def without(in_force: Sequence[InForce], node_id: int) -> tuple[InForce, ...]:
-    """What would count if that voter were declared gone for good now."""
-    last = in_force[-1]
-    after = {one: votes for one, votes in last.votes.items() if one != node_id}
-    return (*(InForce(one.since, one.votes, half=True) for one in in_force), InForce(last.since, after))
+def without_lost_node(voter_sets: Sequence[VoterSet], node_id: int) -> tuple[VoterSet, ...]:
+    """The voter sets that would apply if this voter were declared lost now."""
+    last = voter_sets[-1]
+    after = {each: votes for each, votes in last.votes.items() if each != node_id}
+    return (*(VoterSet(each.since, each.votes, half=True) for each in voter_sets), VoterSet(last.since, after))
 
 
-def index_held_by_majority(electorate: Electorate, held: Mapping[int, int]) -> int:
-    """The highest index that a majority of the votes holds; `held` is node id → index. 0 when there is none."""
-    lacking = needed(electorate)
-    for index, votes in sorted([(held.get(node_id, 0), votes) for node_id, votes in electorate.items()], reverse=True):
-        lacking -= votes
-        if lacking <= 0:
+def majority_flushed_index(electorate: Electorate, flushed: Mapping[int, int]) -> int:
+    """The highest index that a majority of the votes holds; `flushed` is node id → index. 0 when there is none."""
+    missing_votes = needed(electorate)
+    for index, votes in sorted(
+        [(flushed.get(node_id, 0), votes) for node_id, votes in electorate.items()], reverse=True
+    ):
+        missing_votes -= votes
+        if missing_votes <= 0:
             return index
     return 0
 
 
 def next_step(current: Electorate, configured: Electorate, ready: Collection[int]) -> dict[int, int] | None:
-    """The next electorate on the way to the configured one, one node changed; None when there is nothing to do.
-
-    Nodes that left the configuration go first, then new weights, then newcomers in `ready` come in.
-    """
+    """The next single-node step towards the configured electorate, if any. Removals come first, and a new node is added
+    only once it is `ready`."""
     after = dict(current)
     for node_id in sorted(current):
         if node_id not in configured and len(current) > 1:

@@ -9,13 +9,14 @@ import errno
 from collections.abc import Iterable, Iterator
 from typing import Self
 
-from cluster.replica.entry import ENTRIES_MAX, ROOT, Applied, Entry, refuse
+from cluster.errors import StoreRefusal
+from cluster.replica.entry import ENTRIES_MAX, ROOT, Applied, Entry
 from cluster.replica.guests import Guest, guest_id_of, place_of
 
 
-class Entries:
-    """Invariants: every parent is a directory here; names are unique in a directory; `size` is the sum of file sizes;
-    `guests` has each guest's configuration and nothing else."""
+class TreeIndex:
+    """Invariants: every parent is a directory; names are unique within a directory; `size` is the sum of the file
+    sizes; `guests` indexes exactly the guest configs."""
 
     def __init__(self, version: int = 1, mtime_s: int = 0, writer: int = 0) -> None:
         self.version = version
@@ -23,12 +24,11 @@ class Entries:
         self.entries: dict[int, Entry] = {ROOT: Entry(ROOT, ROOT, "", version, writer, mtime_s, None)}
         self.children: dict[int, dict[str, int]] = {ROOT: {}}
         self.guests: dict[int, Guest] = {}
-        self._before: dict[int, Entry | None] = {}
+        self._undo: dict[int, Entry | None] = {}
 
     @classmethod
     def from_entries(cls, entries: Iterable[Entry], version: int, mtime_s: int = 0, writer: int = 0) -> Self:
-        """Rebuild from stored entries but the root, in any order. Raises `StoreRefusal` (EIO) when they do not make
-        a tree."""
+        """Build a tree from all entries except the root, in any order. Raises StoreRefusal if they are inconsistent."""
         tree = cls(version, mtime_s, writer)
         for entry in entries:
             tree.entries[entry.inode] = entry
@@ -40,27 +40,26 @@ class Entries:
                 continue
             siblings = tree.children.get(entry.parent)
             if siblings is None or entry.parent not in tree.entries:
-                raise refuse(errno.EIO, f"entry {entry.inode} ({entry.name}) has no directory {entry.parent}")
+                raise StoreRefusal(errno.EIO, f"entry {entry.inode} ({entry.name}) has no directory {entry.parent}")
             if entry.name in siblings or not entry.name:
-                raise refuse(errno.EIO, f"entry {entry.inode} has the name {entry.name!r} of another entry")
+                raise StoreRefusal(errno.EIO, f"entry {entry.inode} has the name {entry.name!r} of another entry")
             siblings[entry.name] = entry.inode
-        if sum(1 for _ in tree._below(ROOT)) != len(tree.entries) - 1 or not tree.entries[ROOT].is_dir:
-            raise refuse(errno.EIO, "directories contain each other")
+        if sum(1 for _ in tree._descendants(ROOT)) != len(tree.entries) - 1 or not tree.entries[ROOT].is_dir:
+            raise StoreRefusal(errno.EIO, "directories contain each other")
         for entry in tree.entries.values():
-            tree._list_guest(entry)
+            tree._index_guest(entry)
         return tree
 
     def copy(self) -> Self:
-        """Another tree with the same entries; what becomes of one is nothing to the other."""
-        twin = type(self)(self.version)
-        twin.size, twin.entries, twin.guests = self.size, dict(self.entries), dict(self.guests)
-        twin.children = {inode: dict(names) for inode, names in self.children.items()}
-        return twin
+        clone = type(self)(self.version)
+        clone.size, clone.entries, clone.guests = self.size, dict(self.entries), dict(self.guests)
+        clone.children = {inode: dict(names) for inode, names in self.children.items()}
+        return clone
 
     def follow(self, applied: Applied, root: Entry) -> None:
-        """Become what another tree became by a command that it has done. `root` is that tree's, now."""
+        """Mirror a command that another tree has applied. `root` is that tree's new root."""
         for old in applied.before:
-            self._unlist_guest(old)
+            self._unindex_guest(old)
             del self.children[old.parent][old.name]
             self.size -= old.size
         for inode in applied.removed:
@@ -74,13 +73,13 @@ class Entries:
         for entry in applied.entries:
             self.children[entry.parent][entry.name] = entry.inode
         for entry in applied.entries:
-            self._list_guest(entry)
+            self._index_guest(entry)
         self.entries[ROOT], self.version = root, root.version
 
     # --- reading ----------------------------------------------------------------------------------------------------
 
     def find(self, path: str) -> Entry | None:
-        """The entry at a path, or None. Empty components are ignored; a path through a file leads nowhere."""
+        """The entry at a path, or None. Empty and `.` components are ignored."""
         inode = ROOT
         for part in path.split("/"):
             if not part or part == ".":
@@ -112,15 +111,15 @@ class Entries:
             if inode != ROOT:
                 yield self.entries[inode]
 
-    def _below(self, inode: int) -> Iterator[int]:
-        """Every inode below a directory, directories before what is in them."""
+    def _descendants(self, inode: int) -> Iterator[int]:
+        """Every inode below a directory, parents first."""
         waiting = [inode]
         while waiting:
             for child in self.children.get(waiting.pop(), {}).values():
                 yield child
                 waiting.append(child)
 
-    # --- the few places that touch the maps -------------------------------------------------------------------------
+    # --- index maintenance --------------------------------------------------------------------------------------------
 
     def _parts_of(self, inode: int) -> list[str]:
         parts: list[str] = []
@@ -133,10 +132,10 @@ class Entries:
     def _put(self, entry: Entry) -> None:
         old = self.entries.get(entry.inode)
         if old is None and len(self.entries) >= ENTRIES_MAX:
-            raise refuse(errno.ENOSPC, f"the store is full ({ENTRIES_MAX} entries)")
-        self._before.setdefault(entry.inode, old)
+            raise StoreRefusal(errno.ENOSPC, f"the store is full ({ENTRIES_MAX} entries)")
+        self._undo.setdefault(entry.inode, old)
         if old is not None:
-            self._unlist_guest(old)
+            self._unindex_guest(old)
             del self.children[old.parent][old.name]
             self.size -= old.size
         self.entries[entry.inode] = entry
@@ -144,27 +143,27 @@ class Entries:
         self.size += entry.size
         if entry.is_dir:
             self.children.setdefault(entry.inode, {})
-        self._list_guest(entry)
+        self._index_guest(entry)
 
     def _drop(self, entry: Entry) -> None:
-        self._before.setdefault(entry.inode, entry)
-        self._unlist_guest(entry)
+        self._undo.setdefault(entry.inode, entry)
+        self._unindex_guest(entry)
         del self.entries[entry.inode]
         del self.children[entry.parent][entry.name]
         self.children.pop(entry.inode, None)
         self.size -= entry.size
 
-    def _take_back(self, version: int, size: int) -> None:
-        before, self._before = self._before, {}
+    def _roll_back(self, version: int, size: int) -> None:
+        before, self._undo = self._undo, {}
         for inode in before:
             if inode in self.entries:
-                self._unlist_guest(self.entries[inode])
+                self._unindex_guest(self.entries[inode])
         for inode in before:
-            now = self.entries.pop(inode, None)
-            if now is not None:
-                siblings = self.children.get(now.parent, {})
-                if siblings.get(now.name) == inode:
-                    del siblings[now.name]
+            current = self.entries.pop(inode, None)
+            if current is not None:
+                siblings = self.children.get(current.parent, {})
+                if siblings.get(current.name) == inode:
+                    del siblings[current.name]
         for inode, old in before.items():
             if old is None:
                 self.children.pop(inode, None)
@@ -177,22 +176,22 @@ class Entries:
                 self.children[old.parent][old.name] = inode
         for old in before.values():
             if old is not None:
-                self._list_guest(old)
+                self._index_guest(old)
         self.version, self.size = version, size
 
     # --- guests -----------------------------------------------------------------------------------------------------
 
-    def _list_guest(self, entry: Entry) -> None:
+    def _index_guest(self, entry: Entry) -> None:
         guest_id = guest_id_of(entry.name) if not entry.is_dir else None
         place = place_of(self._parts_of(entry.parent)) if guest_id is not None else None
         if guest_id is None or place is None:
             return
         other = self.guests.get(guest_id)
         if other is not None and other.inode != entry.inode:
-            raise refuse(errno.EIO, f"guest {guest_id} is on node {other.node} and on node {place[0]}")
+            raise StoreRefusal(errno.EIO, f"guest {guest_id} is on node {other.node} and on node {place[0]}")
         self.guests[guest_id] = Guest(*place, entry.inode)
 
-    def _unlist_guest(self, entry: Entry) -> None:
+    def _unindex_guest(self, entry: Entry) -> None:
         guest_id = guest_id_of(entry.name) if not entry.is_dir else None
         if guest_id is not None and guest_id in self.guests and self.guests[guest_id].inode == entry.inode:
             del self.guests[guest_id]

@@ -44,8 +44,7 @@ class PathChange(msgspec.Struct, frozen=True, gc=False):
 
 
 class Applied(msgspec.Struct, frozen=True):
-    """What a command did: entries to keep, inodes to forget, the paths people would say have changed, and the entries
-    concerned as they were before."""
+    """A command's result: the written entries, deleted inodes and changed paths, and the previous entries."""
 
     entries: tuple[Entry, ...]
     removed: tuple[int, ...]
@@ -53,22 +52,18 @@ class Applied(msgspec.Struct, frozen=True):
     before: tuple[Entry, ...] = ()
 
 
-def refuse(number: int, message: str) -> StoreRefusal:
-    return StoreRefusal(number, message)
-
-
 def parts_of(path: str) -> list[str]:
     """A path's components, each checked as a name. Raises `StoreRefusal`."""
     parts = [part for part in path.split("/") if part]
     for part in parts:
         if part in (".", "..") or "\0" in part:
-            raise refuse(errno.EINVAL, f"{path!r} has an invalid component")
+            raise StoreRefusal(errno.EINVAL, f"{path!r} has an invalid component")
         try:
             length = len(part.encode())
         except UnicodeEncodeError:
-            raise refuse(errno.EILSEQ, f"{path!r} is not valid UTF-8") from None
+            raise StoreRefusal(errno.EILSEQ, f"{path!r} is not valid UTF-8") from None
         if length > NAME_BYTES_MAX:
-            raise refuse(errno.ENAMETOOLONG, f"a name is longer than {NAME_BYTES_MAX} bytes")
+            raise StoreRefusal(errno.ENAMETOOLONG, f"a name is longer than {NAME_BYTES_MAX} bytes")
     return parts
 
 

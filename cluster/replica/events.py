@@ -13,44 +13,40 @@ from cluster.replica.snapshot import Snapshot
 
 
 class ViewChanged(msgspec.Struct, frozen=True):
-    """The engine agreed on who is in the `config` group now. `members` is sorted and includes this node."""
+    """The `config` group has a new membership. `members` is sorted and includes this node."""
 
     ring: RingId
     members: tuple[Member, ...]
 
 
 class ViewLost(msgspec.Struct, frozen=True):
-    """The engine is gone: nobody is in the group as far as this node can tell."""
+    """The connection to the engine was lost."""
 
     reason: str
 
 
 class Delivered(msgspec.Struct, frozen=True):
-    """A message in its agreed place. `sender` is the node id the engine vouches for."""
+    """A message, in the agreed order. The engine authenticates `sender`, a node ID."""
 
     sender: int
     payload: bytes
 
 
 class Persisted(msgspec.Struct, frozen=True):
-    """Every `Persist` effect up to and including this ticket is on disk, and stays there through a power cut."""
+    """Every `Persist` effect up to and including this ticket has been flushed."""
 
     ticket: int
 
 
 class PersistFailed(msgspec.Struct, frozen=True):
-    """The disk refused. Nothing after the last `Persisted` can be relied on; `reason` is a sentence, `errno` what a
-    program that wants to write is told."""
+    """A disk write failed, so nothing after the last `Persisted` is reliable. Writers receive `errno`."""
 
     reason: str
     errno: int = EIO
 
 
 class HistoryFetched(msgspec.Struct, frozen=True):
-    """What this node lacked, from the source it asked.
-
-    Without a snapshot, `entries` follow `common`, a point this node has. With one, `entries` follow the snapshot.
-    """
+    """The response to a `Fetch`. `entries` follow the snapshot or, without one, the shared point `common`."""
 
     epoch: int
     common: Point | None
@@ -64,39 +60,36 @@ class FetchFailed(msgspec.Struct, frozen=True):
 
 
 class Proposed(msgspec.Struct, frozen=True):
-    """Somebody asks for a change. `body` is an encoded Command whose request id is `request_id`."""
+    """A client requests a change. `body` is the encoded `Command`."""
 
     request_id: str
     body: bytes
 
 
 class Expired(msgspec.Struct, frozen=True):
-    """The asker of this request waits no longer."""
+    """The deadline of a proposal has passed."""
 
     request_id: str
 
 
 class ReadAsked(msgspec.Struct, frozen=True):
-    """Somebody wants to read what is certainly the newest. Answered by `ReadReady` or `ReadRefused`."""
+    """A client requests a linearizable read. The response is `ReadReady` or `ReadRefused`."""
 
     read_id: str
 
 
 class ReadGivenUp(msgspec.Struct, frozen=True):
-    """This reader waits no longer."""
-
     read_id: str
 
 
-class Declared(msgspec.Struct, frozen=True):
-    """Somebody gives their word that a node never comes back, nor its disk: where half of the votes is here, the others
-    may go on without it."""
+class DeclaredLost(msgspec.Struct, frozen=True):
+    """An administrator declares that a node and its disk are permanently lost."""
 
     node_id: int
 
 
-class Looked(msgspec.Struct, frozen=True):
-    """The time by a clock that never goes back; told every second or two, to notice who does not keep up."""
+class Tick(msgspec.Struct, frozen=True):
+    """The monotonic time, about once a second. It is used only to detect lagging members."""
 
     now_ms: int
 
@@ -117,7 +110,7 @@ Event = (
     | Expired
     | ReadAsked
     | ReadGivenUp
-    | Declared
-    | Looked
+    | DeclaredLost
+    | Tick
     | TimerFired
 )

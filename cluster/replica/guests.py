@@ -18,7 +18,7 @@ _NODE = re.compile(r"[A-Za-z0-9](?:[A-Za-z0-9-]*[A-Za-z0-9])?", re.ASCII)
 
 
 class Guest(msgspec.Struct, frozen=True, gc=False):
-    """Where a guest id is: on which node, as which kind, and the inode of its configuration."""
+    """A guest's node and type, and the inode of its config."""
 
     node: str
     kind: str
@@ -26,13 +26,13 @@ class Guest(msgspec.Struct, frozen=True, gc=False):
 
 
 def guest_id_of(name: str) -> int | None:
-    """The guest id a file name stands for, wherever the file is; None for other names."""
+    """The guest ID in a file name such as `100.conf`, regardless of its directory."""
     match = _FILE.fullmatch(name) if name.endswith(".conf") else None
     return int(match[1]) if match is not None and int(match[1]) <= ID_MAX else None
 
 
 def place_of(parts: list[str]) -> tuple[str, str] | None:
-    """(node, kind) when the path of these directories holds guests' configurations."""
+    """The node and guest type, if this directory holds guest configs."""
     if len(parts) != 3 or parts[0] != "nodes" or not _NODE.fullmatch(parts[1]):
         return None
     kind = KIND_OF_FOLDER.get(parts[2])

@@ -11,5 +11,4 @@ FOLDER = ("priv", "lock")
 
 
 def is_lock(parts: list[str], *, is_dir: bool) -> bool:
-    """Is the entry at these components a lock?"""
     return is_dir and len(parts) == 3 and tuple(parts[:2]) == FOLDER

@@ -15,7 +15,7 @@ FIRST = Point(0, 0, b"\0" * 32)
 
 
 class Entry(msgspec.Struct, frozen=True):
-    """One entry of the log, in its place. `body` is encoded by operations.py."""
+    """A log entry. `body` is encoded by operations.py."""
 
     point: Point
     body: bytes
@@ -29,7 +29,7 @@ def chained(before: Point, epoch: int, body: bytes) -> Entry:
 
 
 def is_chain(before: Point, entries: tuple[Entry, ...]) -> bool:
-    """Do these entries follow `before`, one after the other, with the right hashes and epochs that never fall?"""
+    """Whether the entries continue the hash chain from `before`, with non-decreasing epochs."""
     for entry in entries:
         expected = chained(before, entry.point.epoch, entry.body)
         if expected.point != entry.point or entry.point.epoch < before.epoch:
@@ -59,7 +59,7 @@ class Log:
         return (self.commit, *(entry.point for entry in self.suffix))
 
     def point_at(self, index: int) -> Point:
-        """The point at an index the committed one for what is before it, the last one for what is beyond."""
+        """The point at `index`, clamped to the range from `commit` to `last`."""
         place = min(index - self.commit.index, len(self.suffix))
         return self.suffix[place - 1].point if place > 0 else self.commit
 

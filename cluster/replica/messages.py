@@ -15,26 +15,25 @@ from cluster.errors import InvalidInput
 from cluster.model import Member, RingId
 
 VERSION = 1
-PART_BYTES = 768 << 10  # of a message in pieces; an engine takes nearly 1 MiB at once
-WHOLE_BYTES_MAX = 4 << 20
-MARK_BYTES = 8  # of an entry's hash, in an Ack or a State
+FRAGMENT_BYTES = 768 << 10  # the engine's limit is just under 1 MiB
+MESSAGE_BYTES_MAX = 4 << 20
+HASH_PREFIX_BYTES = 8  # of an entry's hash, in an Ack or a State
 
 
-# A message with other numbers than these is malformed: an epoch must stay one that can be counted on from.
+# The upper bound leaves room to increment an epoch within SQLite's 64-bit integers.
 Natural = Annotated[int, msgspec.Meta(ge=0, le=(1 << 62))]
 
 
 class Point(msgspec.Struct, array_like=True, frozen=True, order=True):
-    """A place in the log: the epoch and index of an entry and the hash of everything up to it."""
+    """A log position. The hash covers all earlier entries, so equal points imply equal logs up to there."""
 
     epoch: Natural
     index: Natural
     hash: bytes = b""
 
 
-class InForce(msgspec.Struct, array_like=True, frozen=True):
-    """Whose votes count from log index `since` on. `half`: one of them was declared gone for good later, so half
-    of these votes is enough."""
+class VoterSet(msgspec.Struct, array_like=True, frozen=True):
+    """The electorate from log index `since` on. `half` of its votes suffices if a later entry removes a lost node."""
 
     since: Natural
     votes: dict[Natural, Natural]
@@ -42,32 +41,31 @@ class InForce(msgspec.Struct, array_like=True, frozen=True):
 
 
 class Message(msgspec.Struct, array_like=True, tag=True, frozen=True):
-    """Base of all messages. `view` says which view the sender speaks of."""
+    """`view` identifies the sender's view. Receivers ignore the messages of any other view."""
 
     view: bytes
 
 
 class State(Message, frozen=True):
-    """Where I stand, said once per view. `commit` is how far I know the log to be committed; `electorates` are those in
-    force at it and, uncommitted, after it."""
+    """The sender's durable state, sent once per view. Its claimed log ends at `last`."""
 
     uuid: str
     blank: bool
     last: Point
     promised: Natural
     commit: Point
-    electorates: Annotated[tuple[InForce, ...], msgspec.Meta(min_length=1)]
+    electorates: Annotated[tuple[VoterSet, ...], msgspec.Meta(min_length=1)]
     contact: str = ""
     hashes: bytes = b""  # the start of each hash from `commit` to `last`
     ordered: Natural = 0  # up to this index, the entries are known to be in the agreed order
 
 
 class Proceed(Message, frozen=True):
-    """Somebody has been silent for too long: go on with those whose State stands before this in the order."""
+    """The wait for States has timed out: choose from those that were delivered before this message."""
 
 
 class Promise(Message, frozen=True):
-    """I keep on disk that I will take part in no epoch before this one."""
+    """The sender has recorded on disk that it will not take part in any earlier epoch."""
 
     epoch: Natural
 
@@ -80,7 +78,7 @@ class Append(Message, frozen=True):
 
 
 class Ack(Message, frozen=True):
-    """My log is on disk up to this index, in this epoch; `hash` begins the hash of the entry there."""
+    """The sender has flushed its log up to `index`. `hash` is a prefix of that entry's hash."""
 
     epoch: Natural
     index: Natural
@@ -88,14 +86,14 @@ class Ack(Message, frozen=True):
 
 
 class Barrier(Message, frozen=True):
-    """Are you still in this epoch? Asked for all who wait to read on this node, which counts its questions."""
+    """Requests a `Confirm` from every member, for the sender's read round `number`."""
 
     epoch: Natural
     number: Natural
 
 
 class Confirm(Message, frozen=True):
-    """I am still in this epoch, which node `node_id` asked with this number; my disk has the log up to `index`."""
+    """The response to a `Barrier` of node `node_id`: the sender is still in `epoch` and has flushed up to `index`."""
 
     epoch: Natural
     node_id: Natural
@@ -103,27 +101,27 @@ class Confirm(Message, frozen=True):
     index: Natural
 
 
-class StartAgain(Message, frozen=True):
-    """Node `node_id` is too far behind to catch up in the order: it should leave, and fetch what it lacks."""
+class Resync(Message, tag="StartAgain", frozen=True):
+    """Node `node_id` is too far behind. It must rejoin the group and fetch the missing entries."""
 
     epoch: Natural
     node_id: Natural
 
 
-class Gone(Message, frozen=True):
-    """Somebody declares that node `node_id` never comes back: go on without its vote, if half of the votes is here."""
+class NodeLost(Message, tag="Gone", frozen=True):
+    """An administrator has declared node `node_id` permanently lost, so half of the votes may remove it."""
 
     node_id: Natural
 
 
-class Part(Message, frozen=True):
-    """A piece of a message too large for the engine; the pieces of one sender follow each other in the order."""
+class Fragment(Message, tag="Part", frozen=True):
+    """Part of a message that exceeds the engine's limit. A sender's fragments are delivered in order."""
 
     data: bytes
     last: bool
 
 
-AnyMessage = State | Proceed | Promise | Append | Ack | Barrier | Confirm | StartAgain | Gone | Part
+AnyMessage = State | Proceed | Promise | Append | Ack | Barrier | Confirm | Resync | NodeLost | Fragment
 
 _encoder = msgspec.msgpack.Encoder(enc_hook=codec.english)
 _decoder: msgspec.msgpack.Decoder[AnyMessage] = msgspec.msgpack.Decoder(AnyMessage)
@@ -135,7 +133,7 @@ def encode(message: AnyMessage) -> bytes:
 
 
 def decode(data: bytes) -> AnyMessage:
-    """Raises `InvalidInput` for anything that is not a message of a version this node speaks."""
+    """Raises InvalidInput if the message is malformed or of an unsupported version."""
     if data[:1] != _VERSION_BYTE:
         raise InvalidInput(f"a message of unsupported version {data[:1].hex() or 'none'}")
     try:
@@ -145,15 +143,18 @@ def decode(data: bytes) -> AnyMessage:
 
 
 def split(message: AnyMessage) -> list[bytes]:
-    """The payloads that carry a message: one, or as many pieces as it takes."""
+    """Encode a message, in fragments if necessary."""
     whole = encode(message)
-    if len(whole) <= PART_BYTES:
+    if len(whole) <= FRAGMENT_BYTES:
         return [whole]
-    starts = range(0, len(whole), PART_BYTES)
-    return [encode(Part(message.view, whole[at : at + PART_BYTES], at + PART_BYTES >= len(whole))) for at in starts]
+    starts = range(0, len(whole), FRAGMENT_BYTES)
+    return [
+        encode(Fragment(message.view, whole[at : at + FRAGMENT_BYTES], at + FRAGMENT_BYTES >= len(whole)))
+        for at in starts
+    ]
 
 
-def view_name(ring: RingId, members: tuple[Member, ...]) -> bytes:
-    """A short name for a view: the same on every member, different for every other ring or set of processes."""
+def view_id(ring: RingId, members: tuple[Member, ...]) -> bytes:
+    """A view's ID: equal on all members, and different for any other ring or set of processes."""
     text = f"{ring.sequence}.{ring.representative}:" + ",".join(f"{m.node_id}.{m.pid}" for m in members)
     return hashlib.sha256(text.encode()).digest()[:8]

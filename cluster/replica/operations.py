@@ -10,7 +10,7 @@ from typing import Annotated
 
 import msgspec
 
-# Numbers that any clock, file system and database can hold; a body with others is malformed.
+# These ranges fit SQLite's integers and file timestamps. A body with other values is malformed.
 Natural = Annotated[int, msgspec.Meta(ge=0, le=(1 << 62))]
 Time = Annotated[int, msgspec.Meta(ge=-(1 << 52), le=(1 << 52))]
 
@@ -20,7 +20,7 @@ class Operation(msgspec.Struct, array_like=True, tag=True, frozen=True):
 
 
 class Write(Operation, frozen=True):
-    """Make `path` a file with exactly this content. `create` refuses with EEXIST if something is there."""
+    """Create or replace a file. With `create`, an existing file causes EEXIST."""
 
     path: str
     data: bytes
@@ -28,7 +28,7 @@ class Write(Operation, frozen=True):
 
 
 class Mkdir(Operation, frozen=True):
-    """Make a directory; its parent must exist. `parents` makes missing parents and accepts an existing directory."""
+    """Create a directory. `parents` acts like `mkdir -p`."""
 
     path: str
     parents: bool = False
@@ -56,21 +56,22 @@ class Touch(Operation, frozen=True):
 
 
 class Expect(Operation, frozen=True):
-    """Refuse the whole command with ESTALE unless `path` has this SHA-1 digest; an empty digest means: is absent."""
+    """Refuse the command with ESTALE unless `path` has this SHA-1 digest. An empty digest requires that no file
+    exists."""
 
     path: str
     digest: str
 
 
 class Expire(Operation, frozen=True):
-    """Remove a lock that was too old at this `version` of its entry; refused with ESTALE if it is another by now."""
+    """Remove an expired lock. Refused with ESTALE if it was refreshed or replaced after `version`."""
 
     path: str
     version: Natural
 
 
 class Holding(Operation, frozen=True):
-    """Refuse the whole command with ESTALE unless this lock is still the one whose fencing token this is."""
+    """Refuse the command with ESTALE unless the lock still has this fencing token."""
 
     lock: str
     token: Natural
@@ -80,14 +81,13 @@ AnyOperation = Write | Mkdir | Rename | Remove | Touch | Expect | Expire | Holdi
 
 
 class Body(msgspec.Struct, array_like=True, tag=True, frozen=True):
-    """Base of what a log entry carries."""
+    """Base of all log entry bodies."""
 
 
 class Command(Body, frozen=True):
-    """Operations one user asked for through one door (mount, api, cli, workflow, page), as one change.
+    """One user's transaction. `door` is its entry point: mount, api, cli, workflow or page.
 
-    `request_id` makes a retry exactly-once for as long as outcomes are remembered. `time_ms` is the proposer's clock:
-    it is data (mtime, history), and decides nothing.
+    `request_id` deduplicates retries. `time_ms` is the proposer's clock, and never affects the order of commands.
     """
 
     request_id: str
@@ -105,9 +105,10 @@ class EpochStart(Body, frozen=True):
 
 
 class ElectorateChange(Body, frozen=True):
-    """From here on these votes count. Void unless `before` is the electorate in force where it stands in the log.
+    """Replace the electorate. It is a no-op unless `before` is in force at its index.
 
-    `declared`: by a person's word that the node which goes never comes back, so half of the votes before is enough."""
+    `declared` marks the removal of a lost node, for which half of the old votes suffices.
+    """
 
     before: dict[Natural, Natural]
     after: dict[Natural, Natural]
@@ -132,9 +133,9 @@ def decode_body(data: bytes) -> AnyBody:
         raise ValueError("nested too deeply") from None
 
 
-def may_come_from(body: bytes, node_id: int) -> bool:
-    """Is this something that node may put into the log? Its own commands, and a change of the electorate. How an epoch
-    begins every member writes for itself."""
+def may_propose(body: bytes, node_id: int) -> bool:
+    """A node may multicast only its own commands and ordinary electorate changes. An epoch's first entries are never
+    sent: each member generates them."""
     try:
         decoded = decode_body(body)
     except ValueError:

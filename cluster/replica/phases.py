@@ -1,11 +1,11 @@
-"""A replica's phase, and its state within one view."""
+"""A replica's phases, which the package's docstring describes, and its state within one view."""
 
 from __future__ import annotations
 
 import enum
 from dataclasses import dataclass, field
 
-from cluster.replica.lag import Lag
+from cluster.replica.lag import LagTracker
 from cluster.replica.log import FIRST
 from cluster.replica.messages import Append, Point, State
 from cluster.replica.operations import ElectorateChange
@@ -24,18 +24,14 @@ class Phase(enum.Enum):
     FAILED = "failed"
 
 
-@dataclass
-class Work:
-    """What is going on in one view; a new view begins with a new one. `position` is the index of the last entry of the
-    order in this epoch, which on a node that took a snapshot may be behind the log's end; `held` is how far its log is
-    on disk, `sent_index` how far it said so; `acked` is node id → index, of this node and of the others as they said;
-    `asked` is the change of the electorate this node asked for last; `own_index` is where its newest message ends in
-    the order; `gathers` while what it is asked waits for that message to be committed."""
+REPLICATING = (Phase.INSTALLED, Phase.ACTIVE)
+UNAVAILABLE = (Phase.READ_ONLY, Phase.OFFLINE, Phase.FAILED)  # may last indefinitely, so requests fail immediately
 
-    view: bytes = b""
-    session: bytes = b""
-    ring_sequence: int = 0
-    members: tuple[int, ...] = ()
+
+@dataclass
+class Election:
+    """The progress of a view towards its epoch."""
+
     states: dict[int, State] = field(default_factory=dict)
     state_sent: bool = False
     choice: Choice | None = None
@@ -43,21 +39,36 @@ class Work:
     promise_sent: bool = False
     promises: set[int] = field(default_factory=set)
     install_ticket: int = 0
-    position: int = 0
-    queue: list[tuple[int, Append]] = field(default_factory=list)
-    queue_bytes: int = 0
-    unacked: list[tuple[int, Point]] = field(default_factory=list)
-    acked: dict[int, int] = field(default_factory=dict)
-    held: Point = FIRST
-    sent_index: int = 0
-    ack_waits: bool = False
-    asked: ElectorateChange | None = None
-    own_index: int = 0
-    gathers: bool = False
-    lag: Lag = field(default_factory=Lag)
-    restarted: set[int] = field(default_factory=set)
-    parts: dict[int, bytes] = field(default_factory=dict)
+    backlog: list[tuple[int, Append]] = field(default_factory=list)  # delivered before the install, with the sender
+    backlog_bytes: int = 0
 
-    @property
-    def epoch(self) -> int:
-        return self.choice.epoch if self.choice is not None else 0
+
+@dataclass
+class Progress:
+    """The progress of this node's log within an epoch."""
+
+    delivered_index: int = 0  # trails the log if a snapshot was ahead of the deliveries
+    proposed_index: int = 0  # the end of this node's last delivered Append
+    unflushed: list[tuple[int, Point]] = field(default_factory=list)  # each pending ticket, with its last entry
+    flushed: Point = FIRST
+    ack_sent_index: int = 0
+    ack_timer_set: bool = False
+    batch_timer_set: bool = False
+
+
+@dataclass
+class ViewState:
+    """Replaced at every view change, so that no promise or Ack counts in a later view."""
+
+    id: bytes = b""
+    session: bytes = b""  # `id` plus the start of the store's UUID, which excludes nodes of another cluster
+    ring_sequence: int = 0
+    members: tuple[int, ...] = ()
+    epoch: int = 0  # 0 until it is chosen
+    election: Election = field(default_factory=Election)
+    progress: Progress = field(default_factory=Progress)
+    acked: dict[int, int] = field(default_factory=dict)  # node ID → flushed index
+    proposed_change: ElectorateChange | None = None
+    lag: LagTracker = field(default_factory=LagTracker)
+    resync_sent: set[int] = field(default_factory=set)
+    fragments: dict[int, bytes] = field(default_factory=dict)  # sender → incomplete message

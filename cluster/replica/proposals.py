@@ -9,7 +9,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from cluster.message import Message
-from cluster.replica.effects import NotDone, Reply, Unknown
+from cluster.replica.effects import NotSent, Reply, Unknown
 
 COMMANDS_MAX = 64
 COMMAND_BYTES_MAX = 4 << 20
@@ -32,7 +32,7 @@ class Proposals:
         self.in_flight = 0
         self.bytes = 0
         self._unsent_bytes = 0
-        self._uncertain: dict[str, None] = {}  # sent, and given up without an answer; oldest first
+        self._uncertain: dict[str, None] = {}  # IDs that were sent and then abandoned, oldest first
 
     def accepts(self, body: bytes) -> bool:
         return len(self.pending) < COMMANDS_MAX and (self.bytes + len(body) <= BYTES_MAX or not self.pending)
@@ -44,43 +44,44 @@ class Proposals:
         self._unsent_bytes += len(body)
 
     def remove(self, request_id: str) -> Pending | None:
-        gone = self.pending.pop(request_id, None)
-        if gone is not None:
-            self.bytes -= len(gone.body)
+        pending = self.pending.pop(request_id, None)
+        if pending is not None:
+            self.bytes -= len(pending.body)
             if request_id in self.unsent:
                 self.unsent.remove(request_id)
-                self._unsent_bytes -= len(gone.body)
-        return gone
+                self._unsent_bytes -= len(pending.body)
+        return pending
 
-    def give_up(self, request_id: str) -> Pending | None:
-        """Wait no longer for an answer; if it was ever sent, it may still happen."""
-        gone = self.remove(request_id)
-        if gone is not None and gone.ever_sent:
+    def abandon(self, request_id: str) -> Pending | None:
+        """Stop waiting for a request. If it was ever sent, it may still commit."""
+        pending = self.remove(request_id)
+        if pending is not None and pending.ever_sent:
             self._uncertain[request_id] = None
             if len(self._uncertain) > UNCERTAIN_MAX:
                 del self._uncertain[next(iter(self._uncertain))]
-        return gone
+        return pending
 
-    def give_up_all(self, reason: str, errno: int) -> list[Reply]:
-        """This node's disk failed: what was never sent has certainly not happened."""
-        given_up = [(request_id, self.give_up(request_id)) for request_id in list(self.pending)]
-        never = NotDone("unavailable", reason, errno)
-        return [Reply(name, Unknown(reason) if one is not None and one.ever_sent else never) for name, one in given_up]
+    def abandon_all(self, reason: str, errno: int) -> list[Reply]:
+        """Reply to all requests after a disk failure. Only those that were never sent have certainly failed."""
+        not_sent = NotSent("unavailable", reason, errno)
+        replies = [Reply(name, Unknown(reason) if each.ever_sent else not_sent) for name, each in self.pending.items()]
+        for reply in replies:
+            self.abandon(reply.request_id)
+        return replies
 
-    def not_done(self, request_id: str, code: str, message: str, errno: int = 0) -> Reply:
-        """The answer to a request that cannot be taken on: failed, unless an earlier try of it may still happen."""
+    def reject(self, request_id: str, code: str, message: str, errno: int = 0) -> Reply:
+        """The reply to a request that cannot be accepted: FAILED, unless an earlier attempt may still commit."""
         if request_id in self._uncertain:
             return Reply(
                 request_id, Unknown(Message("An earlier attempt may still take effect. {reason}", reason=message))
             )
-        return Reply(request_id, NotDone(code, message, errno))
+        return Reply(request_id, NotSent(code, message, errno))
 
-    def fill_a_message(self) -> bool:
-        """Is so much waiting that nothing is gained by gathering more?"""
+    def has_full_batch(self) -> bool:
         return self._unsent_bytes >= BATCH_BYTES_MAX
 
     def next_batch(self) -> tuple[bytes, ...]:
-        """Bodies to send together now; empty when enough are in flight or nothing waits."""
+        """The bodies for the next Append; empty if the window is full or nothing is waiting."""
         if self.in_flight >= IN_FLIGHT_MAX or not self.unsent:
             return ()
         batch: list[bytes] = []
@@ -94,11 +95,11 @@ class Proposals:
         self.in_flight += 1
         return tuple(batch)
 
-    def one_returned(self) -> None:
-        """One of our own messages came back in its place."""
+    def on_delivered(self) -> None:
+        """One of this node's own Appends was delivered."""
         self.in_flight = max(0, self.in_flight - 1)
 
-    def start_again(self) -> None:
-        """A new epoch: whatever has no answer yet is sent again. The same request id keeps it exactly-once."""
+    def resend_all(self) -> None:
+        """Resend all pending requests in a new epoch. Their IDs prevent them from being applied twice."""
         self.in_flight = 0
         self.unsent, self._unsent_bytes = list(self.pending), self.bytes

@@ -1,17 +1,6 @@
-"""The replicated state machine: events in, effects out. `DELIVERIES` lists the messages that each phase handles.
+"""The replica's entry point: dispatches events and messages, serves linearizable reads and watches for lag.
 
-The phases of a view (docs/decisions explains the choice of epochs):
-
-    COLLECTING  every member multicasts State; once all (after a timeout, enough) have, each chooses the longest history
-    READ_ONLY   no majority; half of the votes may continue if an administrator declares a node permanently lost
-    PROMISING   the epoch is promised on disk by a majority before anyone installs it
-    FETCHING    a node that lacks part of the source's history gets it, outside the group
-    INSTALLING  the chosen history and the epoch's first entry go to disk
-    INSTALLED   Ack; once a majority holds the epoch's first entry it is committed, and with it all before it
-    ACTIVE      writes: ordered by the engine, appended and flushed by each, acknowledged, committed by majority
-
-Every choice is made at a place in the agreed order, so all members agree without a leader. This module has no clock
-and does no I/O: `effects.py` defines what the driver must do.
+The package's docstring describes the protocol, and `effects.py` the driver's obligations.
 """
 
 from __future__ import annotations
@@ -20,62 +9,37 @@ from collections.abc import Callable
 
 from cluster.errors import InvalidInput
 from cluster.message import Message
-from cluster.replica.agreement import AGREEING
-from cluster.replica.effects import (
-    Alarm,
-    AppendRecord,
-    Effect,
-    Multicast,
-    Resign,
-    SetTimer,
-)
-from cluster.replica.events import (
-    Declared,
-    Delivered,
-    Event,
-    Expired,
-    FetchFailed,
-    HistoryFetched,
-    Looked,
-    Persisted,
-    PersistFailed,
-    Proposed,
-    ReadAsked,
-    ReadGivenUp,
-    TimerFired,
-    ViewChanged,
-    ViewLost,
-)
-from cluster.replica.lagging import Lagging
-from cluster.replica.messages import (
-    WHOLE_BYTES_MAX,
-    Ack,
-    AnyMessage,
-    Append,
-    Barrier,
-    Confirm,
-    Gone,
-    Part,
-    Proceed,
-    Promise,
-    StartAgain,
-    State,
-    decode,
-    encode,
-    view_name,
-)
-from cluster.replica.operations import may_come_from
-from cluster.replica.phases import Phase, Work
-from cluster.replica.proposing import GATHER_TIMER
+from cluster.replica import electorate as votes
+from cluster.replica import events, messages
+from cluster.replica.effects import Alarm, Effect, LeaveGroup, Multicast, Outcome, ReadReady, ReadRefused, Unknown
+from cluster.replica.lag import LateMember
+from cluster.replica.machine import DurableState, Nodelist, outcome_of
+from cluster.replica.messages import MESSAGE_BYTES_MAX, decode, encode
+from cluster.replica.phases import REPLICATING, UNAVAILABLE, Phase
+from cluster.replica.reads import ReadQueue
+from cluster.replica.writes import BATCH_TIMER, WritePath
 
-SILENCE_MS = 2000
-QUEUE_BYTES_MAX = 64 << 20
+BACKLOG_BYTES_MAX = 64 << 20
 
-__all__ = ["DELIVERIES", "EVENTS", "Phase", "Replica"]
+__all__ = ["EVENT_HANDLERS", "MESSAGE_HANDLERS", "Phase", "Replica"]
 
 
-class Replica(Lagging):
-    """One node's replica."""
+class Replica(WritePath):
+    """One node's replica. Only `step` changes it."""
+
+    def __init__(self, durable: DurableState, nodelist: Nodelist, contact: str = "") -> None:
+        super().__init__(durable, nodelist, contact)
+        self.reads = ReadQueue()
+        self.behind: tuple[LateMember, ...] = ()  # as of the last Tick
+
+    def step(self, event: events.Event) -> list[Effect]:
+        """Handle one event, and return the effects in the order in which they must be performed."""
+        effects: list[Effect] = []
+        if self.phase is not Phase.FAILED or isinstance(event, CLIENT_EVENTS):
+            EVENT_HANDLERS[type(event)](self, event, effects)
+        if self.reads:
+            self._advance_reads(effects)
+        return effects
 
     @property
     def writable(self) -> bool:
@@ -83,177 +47,192 @@ class Replica(Lagging):
 
     @property
     def members(self) -> tuple[int, ...]:
-        return self.work.members
+        return self.view.members
 
-    # --- events -----------------------------------------------------------------------------------------------------
+    def outcome(self, request_id: str) -> Outcome | None:
+        """None if this node has no record of the request."""
+        result = self.machine.remembered.get(request_id)
+        if result is not None:
+            return outcome_of(result)
+        is_pending = request_id in self.machine.proposals.pending
+        return Unknown("The change is in progress on this node.") if is_pending else None
 
-    def step(self, event: Event) -> list[Effect]:
-        """Take one event; returns the effects, in the order they must be performed."""
-        now: list[Effect] = []
-        if self.phase is not Phase.FAILED or isinstance(event, ASKED):
-            EVENTS[type(event)](self, event, now)
-        if self.reads:
-            self._advance_reads(now)
-        return now
+    def depends_on(self, node_id: int) -> bool:
+        """Whether the node votes in the current or a pending electorate. If so, it must not be powered off yet."""
+        change = self.view.proposed_change
+        if change is not None and change.before == self.machine.electorate and node_id in change.after:
+            return True
+        return any(node_id in voters.votes for voters in self.machine.electorates())
 
-    def _on_view(self, event: ViewChanged, now: list[Effect]) -> None:
-        view = view_name(event.ring, event.members)
-        members = tuple(member.node_id for member in event.members)
-        self.work = Work(view, view + self.uuid.encode()[:8], event.ring.sequence, members)
-        self._become(Phase.COLLECTING, AGREEING)
-        now.append(SetTimer(f"silence {view.hex()}", SILENCE_MS))
-        self._drop_unclaimed(now)
-        self._send_state(now)
+    # --- dispatch ---------------------------------------------------------------------------------------------------
 
-    def _on_view_lost(self, event: ViewLost, now: list[Effect]) -> None:
-        self._be_sure_of_all()
-        self.work = Work()
-        self._become(Phase.OFFLINE, event.reason)
-        self._fail_unsent(now)
+    def _on_delivered(self, event: events.Delivered, effects: list[Effect]) -> None:
+        self._receive(event.sender, event.payload, effects)
 
-    def _on_delivered(self, event: Delivered, now: list[Effect]) -> None:
-        self._receive(event.sender, event.payload, now)
-
-    def _receive(self, sender: int, payload: bytes, now: list[Effect], *, in_pieces: bool = False) -> None:
+    def _receive(self, sender: int, payload: bytes, effects: list[Effect], *, reassembled: bool = False) -> None:
         try:
             message = decode(payload)
         except InvalidInput as error:
-            now.append(Alarm(f"Node {sender} sent {error.message}."))
+            effects.append(Alarm(f"Node {sender} sent {error.message}."))
             return
-        if in_pieces and isinstance(message, Part):
-            now.append(Alarm(f"Node {sender} sent nested fragments; they are ignored."))
+        if reassembled and isinstance(message, messages.Fragment):
+            effects.append(Alarm(f"Node {sender} sent nested fragments; they are ignored."))
             return
-        handler = DELIVERIES.get(self.phase, {}).get(type(message))
-        expected = self.work.view if isinstance(message, (State, Proceed)) else self.work.session
-        if handler is not None and message.view == expected and sender in self.work.members:
-            handler(self, sender, message, now)
+        handler = MESSAGE_HANDLERS.get(self.phase, {}).get(type(message))
+        expected = self.view.id if isinstance(message, (messages.State, messages.Proceed)) else self.view.session
+        if handler is not None and message.view == expected and sender in self.view.members:
+            handler(self, sender, message, effects)
 
-    def _on_persisted(self, event: Persisted, now: list[Effect]) -> None:
-        self._persisted = max(self._persisted, event.ticket)
-        work = self.work
-        if self.phase in (Phase.COLLECTING, Phase.READ_ONLY):
-            self._send_state(now)
-        elif self.phase is Phase.PROMISING and not work.promise_sent and self._persisted >= work.promise_ticket:
-            work.promise_sent = True
-            now.append(Multicast(encode(Promise(work.session, work.epoch))))
-        elif self.phase is Phase.INSTALLING and self._persisted >= work.install_ticket:
-            self._finish_install(now)
-        elif self.phase in (Phase.INSTALLED, Phase.ACTIVE):
-            self._count_own(now)
-            self._commit(now)
+    def _receive_fragment(self, sender: int, message: messages.Fragment, effects: list[Effect]) -> None:
+        payload = self.view.fragments.pop(sender, b"") + message.data
+        if message.last:
+            self._receive(sender, payload, effects, reassembled=True)
+        elif len(payload) <= MESSAGE_BYTES_MAX:
+            self.view.fragments[sender] = payload
+        else:
+            effects.append(Alarm(f"Node {sender} sent an oversized message; it is ignored."))
 
-    def _on_persist_failed(self, event: PersistFailed, now: list[Effect]) -> None:
+    def _on_persisted(self, event: events.Persisted, effects: list[Effect]) -> None:
+        self._flushed_ticket = max(self._flushed_ticket, event.ticket)
+        if self.phase in REPLICATING:
+            self._acknowledge(effects)
+            self._commit(effects)
+        elif self.phase in (Phase.COLLECTING, Phase.READ_ONLY):
+            self._send_state(effects)
+        elif self.phase is Phase.PROMISING:
+            self._send_promise(effects)
+        elif self.phase is Phase.INSTALLING and self._flushed_ticket >= self.view.election.install_ticket:
+            self._finish_install(effects)
+
+    def _on_persist_failed(self, event: events.PersistFailed, effects: list[Effect]) -> None:
+        """The disk's content is unknown after a failed flush, so this replica never acknowledges again."""
         self._become(Phase.FAILED, event.reason)
         self.failed_errno = event.errno
-        now.append(Resign(event.reason))
-        now += self.machine.proposals.give_up_all(event.reason, event.errno)
+        effects.append(LeaveGroup(event.reason))
+        effects += self.machine.proposals.abandon_all(event.reason, event.errno)
 
-    def _on_timer(self, event: TimerFired, now: list[Effect]) -> None:
-        work = self.work
-        if self.phase is Phase.COLLECTING and event.name == f"silence {work.view.hex()}":
-            if work.states and self.node_id == min(work.states):
-                now.append(Multicast(encode(Proceed(work.view))))
-            now.append(SetTimer(event.name, SILENCE_MS))
-        elif self.phase is Phase.FETCHING and event.name == f"fetch {work.epoch}":
-            self._fetch(now)
-        elif self.phase in (Phase.INSTALLED, Phase.ACTIVE) and event.name == self._ack_timer():
-            self._on_ack_timer(now)
-        elif event.name == GATHER_TIMER:
-            self._on_gathered(now)
+    def _on_timer(self, event: events.TimerFired, effects: list[Effect]) -> None:
+        if self.phase is Phase.COLLECTING and event.name == self._state_timer():
+            self._on_state_timer(effects)
+        elif self.phase is Phase.FETCHING and event.name == f"fetch {self.view.epoch}":
+            self._fetch(effects)
+        elif self.phase in REPLICATING and event.name == self._ack_timer():
+            self._on_ack_timer(effects)
+        elif event.name == BATCH_TIMER:
+            self._on_batch_timer(effects)
 
-    # --- writing ----------------------------------------------------------------------------------------------------
+    # --- linearizable reads; `reads.py` has the argument ------------------------------------------------------------
 
-    def _finish_install(self, now: list[Effect]) -> None:
-        work = self.work
-        self._become(Phase.INSTALLED, Message("Waiting until a majority of the votes holds the latest state."))
-        work.unacked = [(work.install_ticket, self.machine.log.last)]
-        self._count_own(now)
-        queued, work.queue, work.queue_bytes = work.queue, [], 0
-        for sender, message in queued:
-            self._append(sender, message, now)
-        self._commit(now)
-
-    def _queue_append(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
-        """A member that is still installing keeps what comes: dropping it would lose acknowledged writes."""
-        assert isinstance(message, Append)
-        self.work.queue.append((sender, message))
-        self.work.queue_bytes += sum(map(len, message.bodies))
-        if self.work.queue_bytes > QUEUE_BYTES_MAX:
-            self._resign(Message("This node fell too far behind and is resynchronizing."), now)
-
-    def _receive_part(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
-        assert isinstance(message, Part)
-        whole = self.work.parts.pop(sender, b"") + message.data
-        if message.last:
-            self._receive(sender, whole, now, in_pieces=True)
-        elif len(whole) <= WHOLE_BYTES_MAX:
-            self.work.parts[sender] = whole
+    def _on_read_requested(self, event: events.ReadAsked, effects: list[Effect]) -> None:
+        if self.reads.accepts():
+            self.reads.add(event.read_id)
         else:
-            now.append(Alarm(f"Node {sender} sent an oversized message; it is ignored."))
+            effects.append(ReadRefused((event.read_id,), "busy", "Too many reads are waiting on this node."))
 
-    def _append(self, sender: int, message: AnyMessage, now: list[Effect]) -> None:
-        assert isinstance(message, Append)
-        work, log = self.work, self.machine.log
-        if message.epoch != work.epoch:
+    def _on_read_cancelled(self, event: events.ReadGivenUp, effects: list[Effect]) -> None:
+        self.reads.cancel(event.read_id)
+
+    def _receive_barrier(self, sender: int, message: messages.Barrier, effects: list[Effect]) -> None:
+        view = self.view
+        if message.epoch == view.epoch and sender != self.node_id:  # the sender has counted itself
+            confirm = messages.Confirm(view.session, view.epoch, sender, message.number, view.progress.flushed.index)
+            effects.append(Multicast(encode(confirm)))
+
+    def _receive_confirm(self, sender: int, message: messages.Confirm, effects: list[Effect]) -> None:
+        round_ = self.reads.round
+        if round_ is not None and message.node_id == self.node_id and round_.matches(message.epoch, message.number):
+            round_.confirmed[sender] = message.index
+
+    def _advance_reads(self, effects: list[Effect]) -> None:
+        """Complete the current round if possible, and start the next. Reads wait during a view change."""
+        if self.phase in UNAVAILABLE:
+            reason = Message("This node cannot confirm that its state is current: {reason}", reason=self.reason)
+            effects.append(ReadRefused(self.reads.take_all(), "no-quorum", reason))
+        elif self.phase is not Phase.ACTIVE:
+            self.reads.requeue()
+        else:
+            if self.reads.round is not None and self.reads.round.epoch != self.view.epoch:
+                self.reads.requeue()
+            self._complete_round(effects)
+            if (round_ := self.reads.begin(self.view.epoch)) is not None:
+                round_.confirmed[self.node_id] = self.view.progress.flushed.index
+                if not self._complete_round(effects):
+                    effects.append(Multicast(encode(messages.Barrier(self.view.session, round_.epoch, round_.number))))
+
+    def _complete_round(self, effects: list[Effect]) -> bool:
+        round_ = self.reads.round
+        if round_ is None or self.machine.log.commit.index < max(round_.confirmed.values()):
+            return False
+        if not votes.is_quorum(self.machine.electorates(), round_.confirmed):
+            return False
+        self.reads.round = None
+        effects.append(ReadReady(round_.read_ids))
+        return True
+
+    # --- lagging members --------------------------------------------------------------------------------------------
+
+    def _on_tick(self, event: events.Tick, effects: list[Effect]) -> None:
+        """The engine has no back-pressure, so messages pile up on a slow member until it resynchronizes."""
+        view = self.view
+        if self.phase is not Phase.ACTIVE:
+            self.behind = ()
             return
-        if not all(may_come_from(body, sender) for body in message.bodies):
-            now.append(Alarm(f"Node {sender} sent entries in another node's name; they are ignored."))
-            return
-        fresh = []
-        for body in message.bodies:
-            work.position += 1
-            if work.position > log.last.index:
-                fresh.append(log.append(work.epoch, body))
-        work.lag.appended(work.position, sum(map(len, message.bodies)))
-        if fresh:
-            work.unacked.append((self._persist(AppendRecord(tuple(fresh)), now), log.last))
-        if sender == self.node_id:
-            work.own_index = work.position
-            self.machine.proposals.one_returned()
-            self._send_proposals(now)
+        others = {node_id: index for node_id, index in view.acked.items() if node_id != self.node_id}
+        self.behind = view.lag.late_members(event.now_ms, others, self.machine.log.last.index)
+        late = {member.node_id for member in self.behind}
+        if self.node_id != min({self.node_id, *others} - late):
+            return  # one sender is enough
+        for member in self.behind:
+            if member.bytes > BACKLOG_BYTES_MAX and member.node_id not in view.resync_sent:
+                view.resync_sent.add(member.node_id)
+                effects.append(Multicast(encode(messages.Resync(view.session, view.epoch, member.node_id))))
+
+    def _receive_resync(self, sender: int, message: messages.Resync, effects: list[Effect]) -> None:
+        if message.epoch == self.view.epoch and message.node_id == self.node_id:
+            size = BACKLOG_BYTES_MAX >> 20
+            reason = Message("This node is more than {size} MiB behind the others and is resynchronizing.", size=size)
+            self._leave_group(reason, effects)
 
 
-ASKED = Proposed | Expired | ReadAsked | ReadGivenUp  # answered even after the disk has failed
+CLIENT_EVENTS = (events.Proposed, events.Expired, events.ReadAsked, events.ReadGivenUp)  # handled even when FAILED
 
-Handler = Callable[[Replica, int, AnyMessage, list[Effect]], None]
+Handlers = dict[type, Callable[..., None]]
 
-# Any other message is ignored.
-DELIVERIES: dict[Phase, dict[type[AnyMessage], Handler]] = {
-    Phase.COLLECTING: {State: Replica._receive_state, Proceed: Replica._receive_proceed},
-    Phase.READ_ONLY: {State: Replica._receive_late_state, Gone: Replica._receive_gone},
-    Phase.PROMISING: {Promise: Replica._receive_promise},
-    Phase.FETCHING: {Append: Replica._queue_append, Ack: Replica._receive_ack, Part: Replica._receive_part},
-    Phase.INSTALLING: {Append: Replica._queue_append, Ack: Replica._receive_ack, Part: Replica._receive_part},
-    Phase.INSTALLED: {
-        Append: Replica._append,
-        Ack: Replica._receive_ack,
-        Part: Replica._receive_part,
-        Barrier: Replica._receive_barrier,
-        StartAgain: Replica._receive_start_again,
-    },
-    Phase.ACTIVE: {
-        Append: Replica._append,
-        Ack: Replica._receive_ack,
-        Part: Replica._receive_part,
-        Barrier: Replica._receive_barrier,
-        StartAgain: Replica._receive_start_again,
-        Confirm: Replica._receive_confirm,
-    },
+_BEFORE_INSTALL: Handlers = {
+    messages.Append: Replica._queue_append,
+    messages.Ack: Replica._receive_ack,
+    messages.Fragment: Replica._receive_fragment,
+}
+_AFTER_INSTALL: Handlers = {
+    **_BEFORE_INSTALL,
+    messages.Append: Replica._receive_append,
+    messages.Barrier: Replica._receive_barrier,
+    messages.Resync: Replica._receive_resync,
+}
+# A phase ignores every message that it does not list.
+MESSAGE_HANDLERS: dict[Phase, Handlers] = {
+    Phase.COLLECTING: {messages.State: Replica._receive_state, messages.Proceed: Replica._receive_proceed},
+    Phase.READ_ONLY: {messages.State: Replica._receive_late_state, messages.NodeLost: Replica._receive_node_lost},
+    Phase.PROMISING: {messages.Promise: Replica._receive_promise},
+    Phase.FETCHING: _BEFORE_INSTALL,
+    Phase.INSTALLING: _BEFORE_INSTALL,
+    Phase.INSTALLED: _AFTER_INSTALL,
+    Phase.ACTIVE: {**_AFTER_INSTALL, messages.Confirm: Replica._receive_confirm},
 }
 
-EVENTS: dict[type, Callable[..., None]] = {
-    ViewChanged: Replica._on_view,
-    ViewLost: Replica._on_view_lost,
-    Delivered: Replica._on_delivered,
-    Persisted: Replica._on_persisted,
-    PersistFailed: Replica._on_persist_failed,
-    HistoryFetched: Replica._on_fetched,
-    FetchFailed: Replica._on_fetch_failed,
-    Proposed: Replica._on_proposed,
-    Expired: Replica._on_expired,
-    ReadAsked: Replica._on_read_asked,
-    ReadGivenUp: Replica._on_read_given_up,
-    Declared: Replica._on_declared,
-    Looked: Replica._on_looked,
-    TimerFired: Replica._on_timer,
+EVENT_HANDLERS: Handlers = {
+    events.ViewChanged: Replica._on_view_changed,
+    events.ViewLost: Replica._on_view_lost,
+    events.Delivered: Replica._on_delivered,
+    events.Persisted: Replica._on_persisted,
+    events.PersistFailed: Replica._on_persist_failed,
+    events.HistoryFetched: Replica._on_fetched,
+    events.FetchFailed: Replica._on_fetch_failed,
+    events.Proposed: Replica._on_proposed,
+    events.Expired: Replica._on_expired,
+    events.ReadAsked: Replica._on_read_requested,
+    events.ReadGivenUp: Replica._on_read_cancelled,
+    events.DeclaredLost: Replica._on_declared_lost,
+    events.Tick: Replica._on_tick,
+    events.TimerFired: Replica._on_timer,
 }

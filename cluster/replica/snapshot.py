@@ -11,11 +11,8 @@ from cluster.replica.messages import Point
 from cluster.replica.tree import Entry as TreeEntry
 
 
-class Remembered(msgspec.Struct, frozen=True, gc=False):
-    """The outcome of a request, kept so that a retry with the same id is answered and not applied again.
-
-    `errno` is 0 for a command that was applied, else the number it was refused with.
-    """
+class RequestResult(msgspec.Struct, frozen=True, gc=False):
+    """The result of a committed command, which a retry with the same ID receives. `errno` is 0 on success."""
 
     request_id: str
     epoch: int
@@ -27,12 +24,12 @@ class Remembered(msgspec.Struct, frozen=True, gc=False):
 
 @dataclass(frozen=True, slots=True)
 class Snapshot:
-    """`entries` is every tree entry but the root; of the root, `version`, `mtime_s` and `writer` are told."""
+    """`entries` excludes the root, which `version`, `mtime_s` and `writer` describe."""
 
     point: Point = FIRST
     version: int = 1
     mtime_s: int = 0
     entries: tuple[TreeEntry, ...] = ()
     electorate: dict[int, int] = field(default_factory=dict)
-    remembered: tuple[Remembered, ...] = ()
+    remembered: tuple[RequestResult, ...] = ()
     writer: int = 0

@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from cluster.errors import StoreRefusal
 from cluster.replica import locks
-from cluster.replica.entries import Entries
+from cluster.replica.entries import TreeIndex
 from cluster.replica.entry import (
     ENTRIES_MAX,
     FILE_SIZE_MAX,
@@ -24,7 +24,6 @@ from cluster.replica.entry import (
     PathChange,
     clean,
     parts_of,
-    refuse,
 )
 from cluster.replica.guests import guest_id_of, place_of
 from cluster.replica.operations import (
@@ -47,36 +46,34 @@ __all__ = [
 ]  # fmt: skip
 
 
-class Tree(Entries):
-    """The tree in memory. `version` never goes down except when a command is taken back."""
-
-    # --- changing ---------------------------------------------------------------------------------------------------
+class Tree(TreeIndex):
+    """The tree in memory. `version` decreases only when a refused command is rolled back."""
 
     def apply(self, command: Command) -> Applied:
-        """Do all of a command's operations, or none. Raises `StoreRefusal` with the tree as it was."""
+        """Apply a command atomically. Raises StoreRefusal, and leaves the tree unchanged, if any operation fails."""
         version, size = self.version, self.size
-        self._before = {}
+        self._undo = {}
         paths: dict[str, PathChange] = {}
         try:
             for operation in command.operations:
-                for change in self._do(operation, command):
+                for change in self._apply_operation(operation, command):
                     paths[change.path] = change
         except StoreRefusal:
-            self._take_back(version, size)
+            self._roll_back(version, size)
             raise
-        touched = self._before
-        self._before = {}
+        touched = self._undo
+        self._undo = {}
         if touched:
             root = self.entries[ROOT]
             self.entries[ROOT] = replace(
                 root, version=self.version, writer=command.node_id, mtime_s=command.time_ms // 1000
             )
-        kept = tuple(self.entries[inode] for inode in touched if inode in self.entries)
-        gone = tuple(inode for inode, old in touched.items() if inode not in self.entries and old is not None)
+        written = tuple(self.entries[inode] for inode in touched if inode in self.entries)
+        removed = tuple(inode for inode, old in touched.items() if inode not in self.entries and old is not None)
         before = tuple(old for old in touched.values() if old is not None)
-        return Applied(kept, gone, tuple(paths.values()), before)
+        return Applied(written, removed, tuple(paths.values()), before)
 
-    def _do(self, operation: AnyOperation, command: Command) -> list[PathChange]:
+    def _apply_operation(self, operation: AnyOperation, command: Command) -> list[PathChange]:
         if isinstance(operation, Write):
             return self._write(operation, command)
         if isinstance(operation, Mkdir):
@@ -94,23 +91,23 @@ class Tree(Entries):
 
     def _write(self, operation: Write, command: Command) -> list[PathChange]:
         if len(operation.data) > FILE_SIZE_MAX:
-            raise refuse(errno.EFBIG, f"{operation.path} would be larger than {FILE_SIZE_MAX} bytes")
-        parent, name = self._place(operation.path)
+            raise StoreRefusal(errno.EFBIG, f"{operation.path} would be larger than {FILE_SIZE_MAX} bytes")
+        parent, name = self._resolve_parent(operation.path)
         self.check_guest(parent, name)
         inode = self.children[parent.inode].get(name)
         old = self.entries[inode] if inode is not None else None
         if old is not None and old.is_dir:
-            raise refuse(errno.EISDIR, f"{operation.path} is a directory")
+            raise StoreRefusal(errno.EISDIR, f"{operation.path} is a directory")
         if old is not None and operation.create:
-            raise refuse(errno.EEXIST, f"{operation.path} exists already")
+            raise StoreRefusal(errno.EEXIST, f"{operation.path} exists already")
         if self.size - (old.size if old else 0) + len(operation.data) > TREE_SIZE_MAX:
-            raise refuse(errno.ENOSPC, f"the store is full ({TREE_SIZE_MAX} bytes)")
+            raise StoreRefusal(errno.ENOSPC, f"the store is full ({TREE_SIZE_MAX} bytes)")
         self.version += 1
-        made = Entry(
+        entry = Entry(
             old.inode if old else self.version, parent.inode, name, self.version, command.node_id,
             command.time_ms // 1000, operation.data, self.version,
         )  # fmt: skip
-        self._put(made)
+        self._put(entry)
         return [PathChange(clean(operation.path), "file")]
 
     def _mkdir(self, operation: Mkdir, command: Command) -> list[PathChange]:
@@ -118,15 +115,15 @@ class Tree(Entries):
         if operation.parents:
             parts = parts_of(operation.path)
             for depth in range(1, len(parts)):
-                above = "/".join(parts[:depth])
-                if self.find(above) is None:
-                    changes += self._mkdir(Mkdir(above), command)
-        parent, name = self._place(operation.path)
+                ancestor = "/".join(parts[:depth])
+                if self.find(ancestor) is None:
+                    changes += self._mkdir(Mkdir(ancestor), command)
+        parent, name = self._resolve_parent(operation.path)
         inode = self.children[parent.inode].get(name)
         if inode is not None:
             if operation.parents and self.entries[inode].is_dir:
                 return changes
-            raise refuse(errno.EEXIST, f"{operation.path} exists already")
+            raise StoreRefusal(errno.EEXIST, f"{operation.path} exists already")
         self.version += 1
         self._put(Entry(self.version, parent.inode, name, self.version, command.node_id, command.time_ms // 1000, None))
         return [*changes, PathChange(clean(operation.path), "dir")]
@@ -134,14 +131,14 @@ class Tree(Entries):
     def _rename(self, operation: Rename, command: Command) -> list[PathChange]:
         source = self._existing(operation.source)
         if source.is_dir and self.children[source.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{operation.source} is a directory that is not empty")
+            raise StoreRefusal(errno.ENOTEMPTY, f"{operation.source} is a directory that is not empty")
         if self._lock(operation.source) is not None:
-            raise refuse(errno.EACCES, f"{operation.source} is a lock, which cannot be renamed")
-        parent, name = self._place(operation.target)
+            raise StoreRefusal(errno.EACCES, f"{operation.source} is a lock, which cannot be renamed")
+        parent, name = self._resolve_parent(operation.target)
         if not source.is_dir:
             self.check_guest(parent, name, source)
         if parent.inode == source.inode:
-            raise refuse(errno.EINVAL, f"{operation.source} cannot be moved into itself")
+            raise StoreRefusal(errno.EINVAL, f"{operation.source} cannot be moved into itself")
         inode = self.children[parent.inode].get(name)
         if inode == source.inode:
             return []
@@ -160,18 +157,18 @@ class Tree(Entries):
 
     def _check_replace(self, source: Entry, target: Entry, path: str) -> None:
         if target.is_dir and not source.is_dir:
-            raise refuse(errno.EISDIR, f"{path} is a directory")
+            raise StoreRefusal(errno.EISDIR, f"{path} is a directory")
         if source.is_dir and not target.is_dir:
-            raise refuse(errno.ENOTDIR, f"{path} is a file")
+            raise StoreRefusal(errno.ENOTDIR, f"{path} is a file")
         if target.is_dir and self.children[target.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{path} is a directory that is not empty")
+            raise StoreRefusal(errno.ENOTEMPTY, f"{path} is a directory that is not empty")
 
     def _remove(self, operation: Remove) -> list[PathChange]:
         if operation.missing_ok and self.find(operation.path) is None:
             return []
         entry = self._existing(operation.path)
         if entry.is_dir and self.children[entry.inode]:
-            raise refuse(errno.ENOTEMPTY, f"{operation.path} is a directory that is not empty")
+            raise StoreRefusal(errno.ENOTEMPTY, f"{operation.path} is a directory that is not empty")
         self.version += 1
         self._drop(entry)
         return [PathChange(clean(operation.path), "removed")]
@@ -181,7 +178,9 @@ class Tree(Entries):
         if self._lock(operation.path) is not None and (
             command.node_id != entry.writer or operation.mtime_s < entry.mtime_s
         ):
-            raise refuse(errno.EACCES, f"{operation.path} is a lock held by another node, or refreshed to the past")
+            raise StoreRefusal(
+                errno.EACCES, f"{operation.path} is a lock held by another node, or refreshed to the past"
+            )
         self.version += 1
         self._put(replace(entry, version=self.version, writer=command.node_id, mtime_s=operation.mtime_s))
         return [PathChange(clean(operation.path), "dir" if entry.is_dir else "file")]
@@ -189,45 +188,44 @@ class Tree(Entries):
     def _expire(self, operation: Expire) -> list[PathChange]:
         entry = self._lock(operation.path)
         if entry is None or entry.version != operation.version:
-            raise refuse(errno.ESTALE, f"the lock {operation.path} was replaced or refreshed")
+            raise StoreRefusal(errno.ESTALE, f"the lock {operation.path} was replaced or refreshed")
         return self._remove(Remove(operation.path))
 
     def _check(self, condition: Expect | Holding) -> None:
-        """The operations that change nothing, and refuse the command unless something holds."""
+        """Evaluate a precondition."""
         if isinstance(condition, Holding):
             entry = self._lock(condition.lock)
             if entry is None or entry.inode != condition.token:
-                raise refuse(errno.ESTALE, f"the lock {condition.lock} was lost meanwhile")
+                raise StoreRefusal(errno.ESTALE, f"the lock {condition.lock} was lost meanwhile")
             return
         data = self.read(condition.path)
-        have = digest_of(data) if data is not None else ""
-        if have != condition.digest:
-            raise refuse(errno.ESTALE, f"{condition.path} was changed by someone else; read it again")
+        actual = digest_of(data) if data is not None else ""
+        if actual != condition.digest:
+            raise StoreRefusal(errno.ESTALE, f"{condition.path} was changed by someone else; read it again")
 
-    # --- where an operation takes place -------------------------------------------------------------------------------
+    # --- path resolution ----------------------------------------------------------------------------------------------
 
     def _existing(self, path: str) -> Entry:
         entry = self.find(path)
         if entry is None:
-            raise refuse(errno.ENOENT, f"{path} does not exist")
+            raise StoreRefusal(errno.ENOENT, f"{path} does not exist")
         if entry.inode == ROOT:
-            raise refuse(errno.EACCES, "the root of the store cannot be changed")
+            raise StoreRefusal(errno.EACCES, "the root of the store cannot be changed")
         return entry
 
-    def _place(self, path: str) -> tuple[Entry, str]:
-        """The directory a path's last component lives in, and that component, checked."""
+    def _resolve_parent(self, path: str) -> tuple[Entry, str]:
+        """The parent directory and the validated name."""
         parts = parts_of(path)
         if not parts:
-            raise refuse(errno.EACCES, "the root of the store cannot be changed")
+            raise StoreRefusal(errno.EACCES, "the root of the store cannot be changed")
         parent = self.find("/".join(parts[:-1]))
         if parent is None:
-            raise refuse(errno.ENOENT, f"{'/'.join(parts[:-1])} does not exist")
+            raise StoreRefusal(errno.ENOENT, f"{'/'.join(parts[:-1])} does not exist")
         if not parent.is_dir:
-            raise refuse(errno.ENOTDIR, f"{'/'.join(parts[:-1])} is a file")
+            raise StoreRefusal(errno.ENOTDIR, f"{'/'.join(parts[:-1])} is a file")
         return parent, parts[-1]
 
     def _lock(self, path: str) -> Entry | None:
-        """The lock at a path, or None when what is there is no lock."""
         entry = self.find(path)
         return entry if entry is not None and locks.is_lock(clean(path).split("/"), is_dir=entry.is_dir) else None
 
@@ -239,4 +237,4 @@ class Tree(Entries):
         if known is None or place is None or place == (known.node, known.kind):
             return
         if moved is None or moved.inode != known.inode:
-            raise refuse(errno.EEXIST, f"guest {guest_id} exists already, on node {known.node}")
+            raise StoreRefusal(errno.EEXIST, f"guest {guest_id} exists already, on node {known.node}")

@@ -16,7 +16,7 @@ from typing import Protocol
 
 from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
 from cluster.replica.log import Entry
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.replica.messages import Point
 
 Record = PromiseRecord | AppendRecord | InstallRecord
@@ -58,7 +58,7 @@ class Disk(Protocol):
     def identity(self) -> tuple[str, int]:
         """The lineage's uuid and this node's id in it."""
 
-    def load(self) -> Durable:
+    def load(self) -> DurableState:
         """What a replica wakes up with. Raises `StoreDamaged` when what is there cannot be trusted."""
 
     def start(

@@ -22,7 +22,7 @@ from cluster.errors import Conflict as ConflictError
 from cluster.errors import QuireError, StoreDamaged, Unavailable
 from cluster.replica.effects import Committed
 from cluster.replica.log import Entry, is_chain
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.replica.messages import Point
 from cluster.store import mark as marks
 from cluster.store import schema
@@ -64,7 +64,7 @@ class SqliteDisk:
             header = schema.read_header(connection)
             return header.uuid, header.node_id
 
-    def load(self) -> Durable:
+    def load(self) -> DurableState:
         durable, _ = load(self.path)
         self._mark = marks.read(self.path) or self._mark
         objection = marks.objection(marks.read(self.path), durable)

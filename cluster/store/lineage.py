@@ -13,7 +13,7 @@ from pathlib import Path
 
 from cluster.replica.effects import Effect
 from cluster.replica.log import FIRST
-from cluster.replica.machine import Machine
+from cluster.replica.machine import StateMachine
 from cluster.replica.operations import Command, Remove
 from cluster.replica.snapshot import Snapshot
 from cluster.store import mark, schema
@@ -58,16 +58,16 @@ def blank(path: Path, uuid: str, node_id: int) -> None:
         records.become(uuid, node_id, Snapshot(point=FIRST), blank=True, dropped=())
 
 
-def _committed_machine(path: Path) -> Machine:
+def _committed_machine(path: Path) -> StateMachine:
     """The tree with all that is known to be committed; the rest is in its log's suffix."""
     durable, _ = load(path)
-    machine = Machine(durable, lambda text: {})
+    machine = StateMachine(durable, lambda text: {})
     ignored: list[Effect] = []
     machine.commit({durable.node_id: machine.log.last.index}, ignored)
     return machine
 
 
-def _begin_anew(path: Path, machine: Machine, uuid: str, node_id: int, votes: int) -> None:
+def _begin_anew(path: Path, machine: StateMachine, uuid: str, node_id: int, votes: int) -> None:
     snapshot = renumbered(machine.snapshot(), first_point(uuid), {node_id: votes})
     with _changing(path) as records:
         records.become(uuid, node_id, snapshot, blank=False, dropped=tuple(machine.log.suffix))

@@ -15,10 +15,10 @@ import msgspec
 
 from cluster.errors import StoreDamaged, StoreRefusal
 from cluster.replica.log import Entry, chained
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Write, decode_body
-from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Entry as TreeEntry
 from cluster.replica.tree import Tree
 from cluster.store.schema import (
@@ -36,7 +36,7 @@ from cluster.store.schema import (
 Place = tuple[int, int]  # log index, number of the operation in the command there
 
 
-def load(path: Path) -> tuple[Durable, Header]:
+def load(path: Path) -> tuple[DurableState, Header]:
     """Everything a replica needs. Raises `StoreDamaged`, or `Unavailable` when the file cannot be read at all."""
     connection = connect(path, read_only=True)
     try:
@@ -56,7 +56,7 @@ def _check_pages(connection: sqlite3.Connection) -> None:
         raise StoreDamaged(f"The store's file is damaged: {found}.")
 
 
-def _load(connection: sqlite3.Connection) -> tuple[Durable, Header]:
+def _load(connection: sqlite3.Connection) -> tuple[DurableState, Header]:
     header = read_header(connection)
     places = {
         (index, operation)
@@ -78,7 +78,7 @@ def _load(connection: sqlite3.Connection) -> tuple[Durable, Header]:
     snapshot = Snapshot(
         header.kept, header.version, header.mtime_s, entries, dict(header.electorate), remembered, header.writer
     )
-    return Durable(header.uuid, header.node_id, header.blank, header.promised, snapshot, suffix), header
+    return DurableState(header.uuid, header.node_id, header.blank, header.promised, snapshot, suffix), header
 
 
 def read_log(connection: sqlite3.Connection, after: int, until: int | None = None) -> Iterator[Entry]:
@@ -176,13 +176,13 @@ def verified_entry(row: tuple[Any, ...], logged: Callable[[Place], bytes | None]
     return entry, checksum
 
 
-def read_remembered(connection: sqlite3.Connection) -> Iterator[Remembered]:
+def read_remembered(connection: sqlite3.Connection) -> Iterator[RequestResult]:
     """Outcomes remembered for retries, oldest first. Raises `StoreDamaged`."""
     rows = connection.execute(
         "SELECT request_id, epoch, idx, errno, message, time_ms, checksum FROM remembered ORDER BY idx"
     )
     for request_id, epoch, index, errno, message, time_ms, checksum in rows:
-        one = Remembered(request_id, epoch, index, errno, message, time_ms)
+        one = RequestResult(request_id, epoch, index, errno, message, time_ms)
         if remembered_checksum(one) != checksum:
             raise StoreDamaged(f"The remembered outcome of log entry {index} does not match its checksum.")
         yield one

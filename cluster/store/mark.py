@@ -13,7 +13,7 @@ from pathlib import Path
 
 import msgspec
 
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.store.schema import CHECKSUM_BYTES, digest
 
 RECORD_BYTES = 512  # one sector: it is written whole or not at all
@@ -64,7 +64,7 @@ def write(store: Path, mark: Mark) -> None:
         marker.flush()
 
 
-def objection(mark: Mark | None, durable: Durable) -> str:
+def objection(mark: Mark | None, durable: DurableState) -> str:
     """Why what was read cannot be this node's store as it left it: a sentence, or "". A blank store claims nothing."""
     if mark is None:
         return ""

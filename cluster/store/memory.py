@@ -14,9 +14,9 @@ from pathlib import Path
 from cluster.errors import Unavailable
 from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
 from cluster.replica.log import FIRST, Entry
-from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS, Durable
+from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS, DurableState
 from cluster.replica.messages import Point
-from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Entry as TreeEntry
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Change, Conflict, Counters, Record, first_point
 
@@ -79,13 +79,13 @@ class MemoryDisk:
     def identity(self) -> tuple[str, int]:
         return self.uuid, self.node_id
 
-    def load(self) -> Durable:
+    def load(self) -> DurableState:
         snapshot = Snapshot(
             self._kept, self._version, self._mtime_s, tuple(self._tree[inode] for inode in sorted(self._tree)),
             dict(self._electorate), tuple(self._remembered.values()), self._writer,
         )  # fmt: skip
         suffix = tuple(entry for entry in self.log if entry.point.index > self._kept.index)
-        return Durable(self.uuid, self.node_id, self._blank, self._promised, snapshot, suffix)
+        return DurableState(self.uuid, self.node_id, self._blank, self._promised, snapshot, suffix)
 
     def start(
         self,
@@ -204,7 +204,7 @@ class MemoryDisk:
         self._version, self._mtime_s, self._writer = snapshot.version, snapshot.mtime_s, snapshot.writer
         self._tree: dict[int, TreeEntry] = {entry.inode: entry for entry in snapshot.entries}
         self._electorate = dict(snapshot.electorate)
-        self._remembered: dict[str, Remembered] = {one.request_id: one for one in snapshot.remembered}
+        self._remembered: dict[str, RequestResult] = {one.request_id: one for one in snapshot.remembered}
 
     def _keep(self, committed: tuple[Committed, ...]) -> None:
         for one in committed:
@@ -224,7 +224,7 @@ class MemoryDisk:
             if one.remembered is not None:
                 self._remember(one.remembered)
 
-    def _remember(self, one: Remembered) -> None:
+    def _remember(self, one: RequestResult) -> None:
         self._remembered[one.request_id] = one
         while True:
             oldest = next(iter(self._remembered.values()))

@@ -21,7 +21,7 @@ from cluster.replica.effects import AppendRecord, Committed, InstallRecord, Prom
 from cluster.replica.log import Entry
 from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS
 from cluster.replica.messages import Point
-from cluster.replica.snapshot import Remembered, Snapshot
+from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Entry as TreeEntry
 from cluster.store import conflicts
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters, Record
@@ -149,7 +149,7 @@ class Records:
     def keep(self, committed: Sequence[Committed]) -> None:
         """Bring the tree tables up to the last of these entries, which follow what is kept."""
         rows: dict[int, Row | None] = {}
-        remembered: list[Remembered] = []
+        remembered: list[RequestResult] = []
         changes: list[Committed] = []
         replaced = list({old.inode for one in committed if one.applied is not None for old in one.applied.before})
         unlogged = {row[0] for row in self._among("SELECT inode FROM tree WHERE log_idx IS NULL AND inode", replaced)}
@@ -244,8 +244,8 @@ class Records:
         self._delete("tree WHERE inode", [one[0] for one in old])
         self._delete("content WHERE version", unused)
 
-    def _remember(self, outcomes: Sequence[Remembered]) -> None:
-        """As `Machine` does it, row for row: what is remembered must be the same on every node, always."""
+    def _remember(self, outcomes: Sequence[RequestResult]) -> None:
+        """As `StateMachine` does it, row for row: what is remembered must be the same on every node, always."""
         if not outcomes:
             return
         values: list[Values] = []

@@ -18,7 +18,7 @@ import msgspec
 
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
 from cluster.replica.messages import Point
-from cluster.replica.snapshot import Remembered
+from cluster.replica.snapshot import RequestResult
 from cluster.replica.tree import Entry as TreeEntry
 
 APPLICATION_ID = 0x51756972
@@ -171,7 +171,7 @@ def tree_checksum(entry: TreeEntry) -> bytes:
     return digest(msgspec.msgpack.encode(told), entry.data or b"")
 
 
-def remembered_checksum(one: Remembered) -> bytes:
+def remembered_checksum(one: RequestResult) -> bytes:
     told = (one.index, one.epoch, one.request_id, one.errno, one.message, one.time_ms)
     return digest(msgspec.msgpack.encode(told))
 

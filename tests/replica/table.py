@@ -13,14 +13,14 @@ from cluster.model import Member, RingId
 from cluster.replica.effects import (
     Effect,
     Fetch,
-    Keep,
+    LeaveGroup,
     Multicast,
     Outcome,
     Persist,
     ReadReady,
     ReadRefused,
     Reply,
-    Resign,
+    SaveApplied,
 )
 from cluster.replica.events import (
     Delivered,
@@ -37,10 +37,10 @@ from cluster.replica.events import (
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.messages import AnyMessage, decode, encode
 from cluster.replica.operations import Command, Write, encode_body
-from cluster.replica.proposing import GATHER_TIMER
 from cluster.replica.replica import Phase, Replica
 from cluster.replica.snapshot import Snapshot
 from cluster.replica.tree import AnyOperation, Entry
+from cluster.replica.writes import BATCH_TIMER
 from cluster.store.base import first_point
 from cluster.store.memory import MemoryDisk
 
@@ -90,7 +90,7 @@ class Seat:
                 self.outbox.append(effect.payload)
             elif isinstance(effect, Persist):
                 self.disk.persist(effect.ticket, effect.record)
-            elif isinstance(effect, Keep):
+            elif isinstance(effect, SaveApplied):
                 self.disk.keep(effect.committed)
             elif isinstance(effect, Reply):
                 self.answers[effect.request_id] = effect.outcome
@@ -206,11 +206,11 @@ class Table:
         """The time for silent members is over, on these nodes."""
         for node_id in node_ids:
             seat = self.seats[node_id]
-            seat.step(TimerFired(f"silence {seat.replica.work.view.hex()}"))
+            seat.step(TimerFired(f"state {seat.replica.view.id.hex()}"))
 
     def stop_gathering(self, node_id: int) -> None:
         """The time is over for which a node keeps changes back while a message of its own is not committed."""
-        self.seats[node_id].step(TimerFired(GATHER_TIMER))
+        self.seats[node_id].step(TimerFired(BATCH_TIMER))
 
     # --- asking -----------------------------------------------------------------------------------------------------
 
@@ -248,4 +248,4 @@ def body_of_request(request_id: str, node_id: int, *operations: AnyOperation, ti
 
 
 def resigned(effects: list[Effect]) -> bool:
-    return any(isinstance(effect, Resign) for effect in effects)
+    return any(isinstance(effect, LeaveGroup) for effect in effects)

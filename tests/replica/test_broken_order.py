@@ -162,7 +162,7 @@ def test_misplaced_entries_do_not_win_after_a_restart(beta_knows: str) -> None:
 def test_a_fork_that_the_present_nodes_cannot_resolve_waits_for_the_missing_node() -> None:
     table = forked(beta_knows="nothing")
     assert not table[ALPHA].replica.writable and "different last changes" in table[BETA].replica.reason
-    assert not table[BETA].replica.may_go_on_without(GAMMA)
+    assert not table[BETA].replica.can_continue_without(GAMMA)
     table[GAMMA].sit_down()
     table.form()
     assert {table[node_id].read("user.cfg") for node_id in (ALPHA, BETA, GAMMA)} == {b"acknowledged"}

@@ -7,15 +7,15 @@ from itertools import combinations
 import pytest
 
 from cluster.replica.electorate import (
-    are_enough,
-    index_held_by_majority,
     is_majority,
+    is_quorum,
+    majority_flushed_index,
     needed,
     next_step,
     present,
-    without,
+    without_lost_node,
 )
-from cluster.replica.messages import InForce
+from cluster.replica.messages import VoterSet
 
 
 @pytest.mark.parametrize(("votes", "majority"), [(1, 1), (2, 2), (3, 2), (4, 3), (5, 3), (6, 4), (7, 4)])
@@ -32,13 +32,13 @@ def test_votes_have_weight_and_strangers_have_none() -> None:
 
 
 def test_nobody_is_no_majority() -> None:
-    assert not is_majority({}, {1}) and not are_enough([], {1}) and not are_enough([InForce(0, {})], {1})
+    assert not is_majority({}, {1}) and not is_quorum([], {1}) and not is_quorum([VoterSet(0, {})], {1})
 
 
 def test_where_several_electorates_may_count_a_majority_of_each_is_needed() -> None:
-    both = [InForce(0, {1: 1, 2: 1}), InForce(5, {1: 1, 2: 1, 3: 1})]
-    assert are_enough(both, {1, 2})
-    assert not are_enough(both, {1, 3})
+    both = [VoterSet(0, {1: 1, 2: 1}), VoterSet(5, {1: 1, 2: 1, 3: 1})]
+    assert is_quorum(both, {1, 2})
+    assert not is_quorum(both, {1, 3})
 
 
 @pytest.mark.parametrize("count", range(1, 7))
@@ -48,9 +48,9 @@ def test_any_two_groups_that_may_decide_have_a_member_in_common(count: int) -> N
     weights = [dict.fromkeys(nodes, 1), {node_id: 2 if node_id == 1 else 1 for node_id in nodes}]
     groups = [set(some) for size in nodes for some in combinations(nodes, size)]
     for electorate in weights:
-        before = [InForce(0, electorate)]
-        ways = [before, without(before, count)] if count > 1 else [before]
-        may = [group for way in ways for group in groups if are_enough(way, group)]
+        before = [VoterSet(0, electorate)]
+        ways = [before, without_lost_node(before, count)] if count > 1 else [before]
+        may = [group for way in ways for group in groups if is_quorum(way, group)]
         assert may and all(one & other for one, other in combinations(may, 2))
 
 
@@ -70,7 +70,7 @@ def test_any_two_groups_that_may_decide_have_a_member_in_common(count: int) -> N
 def test_what_a_majority_holds_is_counted_by_votes(
     electorate: dict[int, int], held: dict[int, int], index: int
 ) -> None:
-    assert index_held_by_majority(electorate, held) == index
+    assert majority_flushed_index(electorate, held) == index
 
 
 def test_who_left_goes_first_then_weights_then_those_who_are_ready() -> None:

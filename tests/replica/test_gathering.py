@@ -2,12 +2,12 @@
 
 from __future__ import annotations
 
-from cluster.replica.effects import Done, NotDone, SetTimer
+from cluster.replica.effects import Done, NotSent, SetTimer
 from cluster.replica.events import Expired
 from cluster.replica.messages import Append
 from cluster.replica.operations import Write
 from cluster.replica.proposals import BATCH_BYTES_MAX
-from cluster.replica.proposing import GATHER_MS, GATHER_TIMER
+from cluster.replica.writes import BATCH_DELAY_MS, BATCH_TIMER
 from tests.replica.table import ALPHA, BETA, GAMMA, Table
 
 
@@ -30,7 +30,7 @@ def to_be_sent(table: Table) -> list[int]:
 
 
 def test_a_lone_change_leaves_at_once_and_sets_no_timer() -> None:
-    assert SetTimer(GATHER_TIMER, GATHER_MS) not in with_one_under_way()[ALPHA].effects
+    assert SetTimer(BATCH_TIMER, BATCH_DELAY_MS) not in with_one_under_way()[ALPHA].effects
 
 
 def test_what_is_asked_meanwhile_leaves_together_when_the_last_message_is_committed() -> None:
@@ -45,7 +45,7 @@ def test_what_is_asked_meanwhile_leaves_together_when_the_last_message_is_commit
 def test_on_slow_links_it_leaves_when_the_time_for_gathering_is_over() -> None:
     table = with_one_under_way()
     ask(table, 5)
-    assert table[ALPHA].effects.count(SetTimer(GATHER_TIMER, GATHER_MS)) == 1  # later changes do not put it off
+    assert table[ALPHA].effects.count(SetTimer(BATCH_TIMER, BATCH_DELAY_MS)) == 1  # later changes do not put it off
     table.stop_gathering(ALPHA)
     assert to_be_sent(table) == [5]
 
@@ -64,7 +64,7 @@ def test_what_the_engine_had_no_room_for_is_not_forgotten() -> None:
     assert to_be_sent(table) == [1, 1]
     table[ALPHA].effects.clear()
     table.settle()
-    assert SetTimer(GATHER_TIMER, GATHER_MS) in table[ALPHA].effects
+    assert SetTimer(BATCH_TIMER, BATCH_DELAY_MS) in table[ALPHA].effects
     table.stop_gathering(ALPHA)
     assert to_be_sent(table) == [1]
 
@@ -88,4 +88,4 @@ def test_what_was_only_gathered_when_its_asker_gave_up_has_certainly_not_happene
     (request_id,) = ask(table, 1)
     table[ALPHA].step(Expired(request_id))
     table.stop_gathering(ALPHA)
-    assert isinstance(table[ALPHA].answers[request_id], NotDone) and to_be_sent(table) == []
+    assert isinstance(table[ALPHA].answers[request_id], NotSent) and to_be_sent(table) == []

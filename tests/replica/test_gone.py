@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.replica.effects import Done, NotDone
-from cluster.replica.events import Declared
-from cluster.replica.operations import ElectorateChange, encode_body, may_come_from
+from cluster.replica.effects import Done, NotSent
+from cluster.replica.events import DeclaredLost
+from cluster.replica.operations import ElectorateChange, encode_body, may_propose
 from cluster.replica.replica import Phase
 from tests.replica.table import ALPHA, BETA, DELTA, EPSILON, GAMMA, Table
 
 
 def declare(table: Table, asked: int, gone: int) -> None:
-    table[asked].step(Declared(gone))
+    table[asked].step(DeclaredLost(gone))
     table.settle()
 
 
@@ -32,8 +32,8 @@ def two() -> Table:
 
 
 def test_the_survivor_of_two_writes_once_the_other_is_declared_gone(two: Table) -> None:
-    assert isinstance(two.write(ALPHA, "new", b"1"), NotDone)
-    assert two[ALPHA].replica.may_go_on_without(BETA)
+    assert isinstance(two.write(ALPHA, "new", b"1"), NotSent)
+    assert two[ALPHA].replica.can_continue_without(BETA)
     declare(two, ALPHA, BETA)
     assert isinstance(two.write(ALPHA, "new", b"2"), Done)
     assert (two[ALPHA].read("user.cfg"), voters(two, ALPHA)) == (b"kept", {ALPHA})
@@ -49,7 +49,7 @@ def test_a_survivor_that_loses_power_goes_on_by_itself(two: Table) -> None:
 
 def test_a_survivor_that_is_killed_at_once_goes_on_by_itself(two: Table) -> None:
     """Then its disk has what was declared, and not yet that it is committed."""
-    two[ALPHA].step(Declared(BETA))
+    two[ALPHA].step(DeclaredLost(BETA))
     while two[ALPHA].phase is not Phase.ACTIVE:
         if two[ALPHA].outbox:
             two.deliver_one(ALPHA)
@@ -68,7 +68,7 @@ def test_half_of_four_go_on_and_the_other_absent_one_counts_as_before() -> None:
     assert isinstance(table.write(ALPHA, "new", b"1"), Done)
     assert voters(table, ALPHA) == voters(table, BETA) == {ALPHA, BETA, GAMMA}
     table.form(ALPHA)
-    assert isinstance(table.write(ALPHA, "new", b"2"), NotDone)
+    assert isinstance(table.write(ALPHA, "new", b"2"), NotSent)
 
 
 @pytest.mark.parametrize(
@@ -85,7 +85,7 @@ def test_less_than_half_may_lack_what_was_acknowledged_and_does_not_go_on(
     table = Table(*nodes)
     table.form()
     table.form(*here)
-    assert not table[ALPHA].replica.may_go_on_without(gone)
+    assert not table[ALPHA].replica.can_continue_without(gone)
     declare(table, ALPHA, gone)
     assert table[ALPHA].phase is Phase.READ_ONLY and voters(table, ALPHA) == set(nodes)
 
@@ -95,7 +95,7 @@ def test_a_node_that_is_here_or_unknown_is_not_gone() -> None:
     table.form()
     table.form(ALPHA, BETA)
     for other in (ALPHA, BETA, EPSILON):
-        assert not table[ALPHA].replica.may_go_on_without(other)
+        assert not table[ALPHA].replica.can_continue_without(other)
         declare(table, ALPHA, other)
         assert table[ALPHA].phase is Phase.READ_ONLY
 
@@ -104,7 +104,7 @@ def test_where_a_majority_is_here_nothing_is_declared() -> None:
     table = Table(ALPHA, BETA, GAMMA)
     table.form()
     table.form(ALPHA, BETA)
-    assert not table[ALPHA].replica.may_go_on_without(GAMMA)
+    assert not table[ALPHA].replica.can_continue_without(GAMMA)
     declare(table, ALPHA, GAMMA)
     assert voters(table, ALPHA) == {ALPHA, BETA, GAMMA}
 
@@ -120,5 +120,5 @@ def test_one_that_was_not_gone_after_all_takes_the_others_history_and_votes_agai
 
 def test_no_node_can_declare_another_gone_by_an_entry_of_its_own() -> None:
     change = ElectorateChange({1: 1, 2: 1}, {1: 1}, declared=True)
-    assert not may_come_from(encode_body(change), ALPHA)
-    assert may_come_from(encode_body(ElectorateChange({1: 1, 2: 1}, {1: 1})), ALPHA)
+    assert not may_propose(encode_body(change), ALPHA)
+    assert may_propose(encode_body(ElectorateChange({1: 1, 2: 1}, {1: 1})), ALPHA)

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from cluster.model import Revision
-from cluster.replica.effects import AppendRecord, Committed, Done, Effect, Expose, Keep, Refused, Reply
+from cluster.replica.effects import AppendRecord, Committed, Done, Effect, Publish, Refused, Reply, SaveApplied
 from cluster.replica.log import Entry
-from cluster.replica.machine import REMEMBERED_MS, Durable, Machine
-from cluster.replica.messages import InForce
+from cluster.replica.machine import REMEMBERED_MS, DurableState, StateMachine
+from cluster.replica.messages import VoterSet
 from cluster.replica.operations import Command, ElectorateChange, EpochStart, Write, encode_body
 from cluster.replica.tree import AnyOperation
 from cluster.store.memory import MemoryDisk
@@ -15,25 +15,25 @@ from tests.replica.table import nodelist
 ALL = 1 << 30
 
 
-def machine(**votes: int) -> Machine:
+def machine(**votes: int) -> StateMachine:
     electorate = {int(name[1:]): count for name, count in votes.items()} or {1: 1}
-    made = Machine(Durable("lineage", 1), nodelist)
+    made = StateMachine(DurableState("lineage", 1), nodelist)
     made.electorate = electorate
     return made
 
 
-def add(target: Machine, request_id: str, *operations: AnyOperation, time_ms: int = 5_000) -> Entry:
+def add(target: StateMachine, request_id: str, *operations: AnyOperation, time_ms: int = 5_000) -> Entry:
     return target.log.append(1, encode_body(Command(request_id, 1, time_ms, "bob@pve", "cli", operations)))
 
 
-def commit(target: Machine, **held: int) -> list[Effect]:
+def commit(target: StateMachine, **held: int) -> list[Effect]:
     effects: list[Effect] = []
     target.commit({int(name[1:]): index for name, index in held.items()} or {1: ALL}, effects)
     return effects
 
 
 def committed(effects: list[Effect]) -> list[Committed]:
-    return [one for effect in effects if isinstance(effect, Keep) for one in effect.committed]
+    return [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
 
 
 def test_a_committed_command_is_kept_shown_and_answered_to_who_waits() -> None:
@@ -42,7 +42,7 @@ def test_a_committed_command_is_kept_shown_and_answered_to_who_waits() -> None:
     alpha.proposals.add("r1", entry.body)
     effects = commit(alpha)
     (one,) = committed(effects)
-    assert effects == [Reply("r1", Done(Revision(1, 1))), Keep((one,)), Expose((one,))]
+    assert effects == [Reply("r1", Done(Revision(1, 1))), SaveApplied((one,)), Publish((one,))]
     assert (one.point, one.version, one.user, one.door, one.node_id, one.time_ms) == (
         entry.point, 2, "bob@pve", "cli", 1, 5_000,
     )  # fmt: skip
@@ -56,8 +56,8 @@ def test_what_may_not_be_committed_yet_is_told_by_path_the_newest_first() -> Non
     add(alpha, "r2", Write("motd", b"2"), Write("other", b"x"), Write("motd", b"3"))
     alpha.log.append(1, encode_body(EpochStart(1)))
     add(alpha, "r3", Write("motd", b"4"))
-    assert alpha.not_yet_committed("motd") == [b"4", b"3", b"2"]
-    assert alpha.not_yet_committed("motd/1") == []
+    assert alpha.uncommitted_writes("motd") == [b"4", b"3", b"2"]
+    assert alpha.uncommitted_writes("motd/1") == []
 
 
 def test_a_refused_command_is_kept_and_remembered_and_shown_to_nobody() -> None:
@@ -116,7 +116,7 @@ def test_a_change_of_voters_is_committed_by_both_and_from_then_on_the_new_ones_c
     alpha = machine(n1=1)
     change = alpha.log.append(1, encode_body(ElectorateChange({1: 1}, {1: 1, 2: 1})))
     add(alpha, "r1", Write("motd", b"x"))
-    assert alpha.electorates() == (InForce(0, {1: 1}), InForce(1, {1: 1, 2: 1}))
+    assert alpha.electorates() == (VoterSet(0, {1: 1}), VoterSet(1, {1: 1, 2: 1}))
     assert commit(alpha, n1=2) == []
     (one,) = committed(commit(alpha, n1=2, n2=1))
     assert one.point == change.point and one.electorate == alpha.electorate == {1: 1, 2: 1}
@@ -128,7 +128,7 @@ def test_a_change_made_for_another_electorate_is_void() -> None:
     alpha = machine(n1=1, n2=1)
     alpha.log.append(1, encode_body(ElectorateChange({1: 1}, {1: 1, 3: 1})))
     alpha.log.append(1, encode_body(ElectorateChange({1: 1, 2: 1}, {})))
-    assert alpha.electorates() == (InForce(0, {1: 1, 2: 1}),)
+    assert alpha.electorates() == (VoterSet(0, {1: 1, 2: 1}),)
     assert [one.electorate for one in committed(commit(alpha, n1=2, n2=2))] == [None, None]
     assert alpha.electorate == {1: 1, 2: 1}
 
@@ -137,7 +137,7 @@ def test_of_two_changes_in_a_row_the_first_wins() -> None:
     alpha = machine(n1=1)
     for newcomer in (2, 3):
         alpha.log.append(1, encode_body(ElectorateChange({1: 1}, {1: 1, newcomer: 1})))
-    assert alpha.electorates()[-1] == InForce(1, {1: 1, 2: 1})
+    assert alpha.electorates()[-1] == VoterSet(1, {1: 1, 2: 1})
     commit(alpha, n1=2, n2=2, n3=2)
     assert alpha.electorate == {1: 1, 2: 1}
 
@@ -147,8 +147,10 @@ def test_what_is_known_to_be_committed_needs_no_votes_but_must_be_ours() -> None
     entries = [add(alpha, f"r{number}", Write("motd", b"%d" % number)) for number in range(3)]
     elsewhere = machine()
     add(elsewhere, "other", Write("motd", b"other"))
-    assert not alpha.commit({}, effects, elsewhere.log.last)
-    assert alpha.commit({}, effects, entries[1].point) and alpha.log.commit == entries[1].point
+    alpha.commit({}, effects, elsewhere.log.last)
+    assert effects == []
+    alpha.commit({}, effects, entries[1].point)
+    assert effects and alpha.log.commit == entries[1].point
     assert alpha.tree.read("motd") == b"1"
 
 
@@ -161,7 +163,7 @@ def test_a_machine_made_of_a_snapshot_goes_on_alike() -> None:
     add(alpha, "r2", Write("no/such", b"x"))
     commit(alpha, n1=2, n2=2)
     waiting = add(alpha, "r3", Write("motd", b"y"))
-    beta = Machine(Durable("lineage", 2, snapshot=alpha.snapshot(), suffix=(waiting,)), nodelist)
+    beta = StateMachine(DurableState("lineage", 2, snapshot=alpha.snapshot(), suffix=(waiting,)), nodelist)
     assert beta.tree.entries == alpha.tree.entries and beta.remembered == alpha.remembered
     for one in (alpha, beta):
         commit(one, n1=3, n2=3)
@@ -178,7 +180,7 @@ def test_what_a_disk_kept_and_the_rest_of_the_log_make_the_same_machine() -> Non
     kept = committed(commit(alpha, n1=5))
     disk.keep(tuple(kept))
     disk.close()
-    again = Machine(disk.load(), nodelist)
+    again = StateMachine(disk.load(), nodelist)
     assert again.log.commit.index == 5 and len(again.log.suffix) == 4
     commit(again)
     commit(alpha)

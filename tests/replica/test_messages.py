@@ -10,37 +10,37 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.model import Member, RingId
 from cluster.replica.messages import (
-    PART_BYTES,
+    FRAGMENT_BYTES,
     VERSION,
     Ack,
     AnyMessage,
     Append,
     Barrier,
     Confirm,
-    InForce,
-    Part,
+    Fragment,
     Point,
     Proceed,
     Promise,
-    StartAgain,
+    Resync,
     State,
+    VoterSet,
     decode,
     encode,
     split,
-    view_name,
+    view_id,
 )
 from cluster.replica.operations import Command, ElectorateChange, EpochStart, Write, decode_body, encode_body
 
 MESSAGES = [
-    State(b"view", "uuid", True, Point(3, 7, b"h"), 9, Point(2, 5, b"g"), (InForce(0, {1: 2, 3: 1}),), "contact"),
+    State(b"view", "uuid", True, Point(3, 7, b"h"), 9, Point(2, 5, b"g"), (VoterSet(0, {1: 2, 3: 1}),), "contact"),
     Proceed(b"view"),
     Promise(b"view", 1 << 40),
     Append(b"view", 4 << 20, (b"", b"body")),
     Ack(b"view", 4 << 20, 17),
     Barrier(b"view", 4 << 20, 3),
     Confirm(b"view", 4 << 20, 2, 3, 17),
-    StartAgain(b"view", 4 << 20, 2),
-    Part(b"view", b"piece", False),
+    Resync(b"view", 4 << 20, 2),
+    Fragment(b"view", b"piece", False),
 ]
 
 
@@ -96,13 +96,13 @@ def test_a_message_that_fits_travels_whole() -> None:
     assert split(MESSAGES[3]) == [encode(MESSAGES[3])]
 
 
-@pytest.mark.parametrize("size", [PART_BYTES, PART_BYTES * 2 - 30, PART_BYTES * 3, 4 << 20])
+@pytest.mark.parametrize("size", [FRAGMENT_BYTES, FRAGMENT_BYTES * 2 - 30, FRAGMENT_BYTES * 3, 4 << 20])
 def test_a_large_message_travels_in_pieces_that_make_it_again(size: int) -> None:
     message = Append(b"view", 1, (random.Random(size).randbytes(size),))
     parts = [decode(payload) for payload in split(message)]
-    assert all(isinstance(part, Part) and len(part.data) <= PART_BYTES for part in parts)
-    assert [part.last for part in parts if isinstance(part, Part)] == [False] * (len(parts) - 1) + [True]
-    assert decode(b"".join(part.data for part in parts if isinstance(part, Part))) == message
+    assert all(isinstance(part, Fragment) and len(part.data) <= FRAGMENT_BYTES for part in parts)
+    assert [part.last for part in parts if isinstance(part, Fragment)] == [False] * (len(parts) - 1) + [True]
+    assert decode(b"".join(part.data for part in parts if isinstance(part, Fragment))) == message
 
 
 # --- views ------------------------------------------------------------------------------------------------------------
@@ -111,13 +111,13 @@ def test_a_large_message_travels_in_pieces_that_make_it_again(size: int) -> None
 def test_a_view_is_named_by_its_ring_and_its_processes() -> None:
     members = (Member(1, 100), Member(2, 200))
     names = {
-        view_name(RingId(4, 1), members),
-        view_name(RingId(8, 1), members),
-        view_name(RingId(4, 2), members),
-        view_name(RingId(4, 1), members[:1]),
-        view_name(RingId(4, 1), (Member(1, 100), Member(2, 201))),
+        view_id(RingId(4, 1), members),
+        view_id(RingId(8, 1), members),
+        view_id(RingId(4, 2), members),
+        view_id(RingId(4, 1), members[:1]),
+        view_id(RingId(4, 1), (Member(1, 100), Member(2, 201))),
     }
-    assert len(names) == 5 and view_name(RingId(4, 1), members) in names
+    assert len(names) == 5 and view_id(RingId(4, 1), members) in names
 
 
 # --- bodies -----------------------------------------------------------------------------------------------------------

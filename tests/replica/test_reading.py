@@ -108,7 +108,7 @@ def test_readers_who_come_during_a_round_wait_for_the_next_one_together() -> Non
 def test_an_answer_to_another_question_or_another_node_counts_for_nothing() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
     first, second = table.ask_to_read(ALPHA), table.ask_to_read(BETA)
-    session, epoch = table[ALPHA].replica.work.session, table[ALPHA].replica.work.epoch
+    session, epoch = table[ALPHA].replica.view.session, table[ALPHA].replica.view.epoch
     table[ALPHA].outbox.clear()
     table[BETA].outbox.clear()
     for forged in (
@@ -200,7 +200,7 @@ def test_too_many_readers_are_sent_away() -> None:
 
 def test_a_node_that_is_not_up_to_date_yet_confirms_nothing() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
-    session, epoch = table[ALPHA].replica.work.session, table[ALPHA].replica.work.epoch
+    session, epoch = table[ALPHA].replica.view.session, table[ALPHA].replica.view.epoch
     table[GAMMA].replica.phase = Phase.FETCHING
     table.say(ALPHA, Barrier(session, epoch, 1))
     table.deliver_one(ALPHA)
@@ -209,9 +209,9 @@ def test_a_node_that_is_not_up_to_date_yet_confirms_nothing() -> None:
 
 def test_strangers_questions_are_not_heard() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
-    epoch = table[ALPHA].replica.work.epoch
+    epoch = table[ALPHA].replica.view.epoch
     table.say(GAMMA, Barrier(b"another view", epoch, 1))
-    table.say(GAMMA, Barrier(table[ALPHA].replica.work.session, epoch - 1, 1))
+    table.say(GAMMA, Barrier(table[ALPHA].replica.view.session, epoch - 1, 1))
     table.settle()
     assert not any(isinstance(effect, Alarm) for effect in table[ALPHA].effects)
     assert not any(isinstance(message, Confirm | Ack) for message in table[ALPHA].said())

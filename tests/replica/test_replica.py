@@ -12,16 +12,16 @@ from cluster.replica.effects import (
     AppendRecord,
     Done,
     Effect,
-    Expose,
     InstallRecord,
-    Keep,
+    LeaveGroup,
     Multicast,
-    NotDone,
+    NotSent,
     Persist,
     PromiseRecord,
+    Publish,
     Refused,
     Reply,
-    Resign,
+    SaveApplied,
     SetTimer,
     Unknown,
 )
@@ -37,7 +37,7 @@ from cluster.replica.events import (
 )
 from cluster.replica.log import chained
 from cluster.replica.machine import CONFIGURATION
-from cluster.replica.messages import Ack, Append, InForce, Part, Point, Promise, State, decode, encode, split
+from cluster.replica.messages import Ack, Append, Fragment, Point, Promise, State, VoterSet, decode, encode, split
 from cluster.replica.operations import EpochStart, Touch, Write, encode_body
 from cluster.replica.replica import Phase
 from cluster.replica.snapshot import Snapshot
@@ -73,7 +73,7 @@ def test_a_node_alone_becomes_writable_in_these_steps() -> None:
     alpha.effects.clear()
     table.flush(ALPHA)
     assert [decode(effect.payload) for effect in alpha.effects if isinstance(effect, Multicast)] == [
-        Promise(alpha.replica.work.session, 4 << 20)
+        Promise(alpha.replica.view.session, 4 << 20)
     ]
     alpha.effects.clear()
     table.deliver_one(ALPHA)
@@ -81,9 +81,9 @@ def test_a_node_alone_becomes_writable_in_these_steps() -> None:
     assert alpha.effects == [Persist(2, InstallRecord(4 << 20, 0, None, (start,), ()))]
     alpha.effects.clear()
     table.flush(ALPHA)
-    ack = Ack(alpha.replica.work.session, 4 << 20, 1, start.point.hash[:8])
+    ack = Ack(alpha.replica.view.session, 4 << 20, 1, start.point.hash[:8])
     assert alpha.said() == [ack] and alpha.replica.writable
-    assert kinds(alpha.effects) == [Multicast, Keep]
+    assert kinds(alpha.effects) == [Multicast, SaveApplied]
 
 
 def test_a_write_is_ordered_then_kept_then_answered_then_shown() -> None:
@@ -95,7 +95,7 @@ def test_a_write_is_ordered_then_kept_then_answered_then_shown() -> None:
     table.deliver_one(ALPHA)
     assert kinds(alpha.effects) == [Multicast, Persist] and alpha.read("motd") is None
     table.flush(ALPHA)
-    assert kinds(alpha.effects) == [Multicast, Persist, Multicast, Reply, Keep, Expose]
+    assert kinds(alpha.effects) == [Multicast, Persist, Multicast, Reply, SaveApplied, Publish]
     assert alpha.answers == {"alice-1": Done(Revision(4 << 20, 2))} and alpha.read("motd") == b"hello"
 
 
@@ -158,7 +158,7 @@ def test_an_acknowledgement_that_commits_nothing_is_said_a_little_later() -> Non
     for node_id in (ALPHA, BETA):
         table.flush(node_id)
     table.settle()
-    gamma, session = table[GAMMA], table[GAMMA].replica.work.session
+    gamma, session = table[GAMMA], table[GAMMA].replica.view.session
     table.flush(GAMMA)
     assert gamma.said() == [] and isinstance(gamma.effects[-1], SetTimer)
     gamma.step(TimerFired(gamma.effects[-1].name))
@@ -197,7 +197,7 @@ def test_an_acknowledgement_that_was_put_off_names_its_own_entry_though_more_is_
     table.settle()
     assert isinstance(timer, SetTimer) and gamma.replica.machine.log.commit.index == 3
     gamma.step(TimerFired(timer.name))
-    assert gamma.said() == [Ack(gamma.replica.work.session, 4 << 20, 2, mark)]
+    assert gamma.said() == [Ack(gamma.replica.view.session, 4 << 20, 2, mark)]
 
 
 # --- three nodes ------------------------------------------------------------------------------------------------------
@@ -234,7 +234,7 @@ def test_the_window_of_a_proposer_is_bounded() -> None:
     table[BETA].disk_works = table[GAMMA].disk_works = False
     asked = [table.propose(ALPHA, Write("motd", b"%d" % number)) for number in range(70)]
     busy = [table[ALPHA].answers[request_id] for request_id in asked[64:]]
-    assert {type(outcome) for outcome in busy} == {NotDone} and {outcome.code for outcome in busy} == {"busy"}
+    assert {type(outcome) for outcome in busy} == {NotSent} and {outcome.code for outcome in busy} == {"busy"}
     assert len(table[ALPHA].outbox) == 1  # the rest waits to travel together
     table[BETA].disk_works = table[GAMMA].disk_works = True
     table.settle()
@@ -278,7 +278,7 @@ def test_a_minority_is_read_only_and_says_how_many_votes_are_missing() -> None:
     assert gamma.phase is Phase.READ_ONLY and gamma.replica.reason == "1 of the 2 votes needed to write are present."
     assert gamma.read("motd") == b"hello"
     outcome = table.write(GAMMA, "motd", b"alone")
-    assert outcome == NotDone("no-quorum", f"The store is read-only: {gamma.replica.reason}")
+    assert outcome == NotSent("no-quorum", f"The store is read-only: {gamma.replica.reason}")
 
 
 def test_what_a_minority_had_not_got_to_a_majority_is_dropped_at_the_merge_and_journalled() -> None:
@@ -387,7 +387,7 @@ def test_the_engine_gone_means_nothing_can_be_written() -> None:
     table = table_of(ALPHA)
     table[ALPHA].step(ViewLost("corosync has stopped."))
     assert table[ALPHA].phase is Phase.OFFLINE
-    assert table.write(ALPHA, "motd", b"x") == NotDone("no-quorum", "The store is read-only: corosync has stopped.")
+    assert table.write(ALPHA, "motd", b"x") == NotSent("no-quorum", "The store is read-only: corosync has stopped.")
 
 
 # --- silent members ---------------------------------------------------------------------------------------------------
@@ -543,7 +543,7 @@ def test_a_change_of_voters_that_is_still_on_its_way_counts_as_a_dependence() ->
     table.form()
     table.propose(ALPHA, Write(CONFIGURATION, b"1 4"))
     table.propose(ALPHA, Write(CONFIGURATION, b"1"))
-    while table[ALPHA].replica.work.asked is None:
+    while table[ALPHA].replica.view.proposed_change is None:
         table.flush(ALPHA)
         table.deliver_one(ALPHA)
     alpha = table[ALPHA].replica
@@ -560,8 +560,8 @@ def test_nodes_are_added_to_the_voters_one_at_a_time() -> None:
     table.form()
     changes = [
         one.electorate
-        for effect in table[ALPHA].all_of(Keep)
-        if isinstance(effect, Keep)
+        for effect in table[ALPHA].all_of(SaveApplied)
+        if isinstance(effect, SaveApplied)
         for one in effect.committed
         if one.electorate is not None
     ]
@@ -766,7 +766,7 @@ def test_a_request_that_was_sent_and_expires_is_unknown_and_one_that_was_not_has
     unsent = table.propose(ALPHA, Write("motd", b"2"))
     table[ALPHA].step(Expired(sent))
     table[ALPHA].step(Expired(unsent))
-    assert isinstance(table[ALPHA].answers[sent], Unknown) and isinstance(table[ALPHA].answers[unsent], NotDone)
+    assert isinstance(table[ALPHA].answers[sent], Unknown) and isinstance(table[ALPHA].answers[unsent], NotSent)
     assert table[ALPHA].step(Expired(unsent)) == []
 
 
@@ -777,7 +777,7 @@ def test_losing_the_majority_fails_what_was_never_sent_and_nothing_else() -> Non
     table.seat((ALPHA, BETA, GAMMA))
     unsent = table.propose(ALPHA, Write("motd", b"2"))
     table.form(ALPHA)
-    assert list(table[ALPHA].answers) == [unsent] and isinstance(table[ALPHA].answers[unsent], NotDone)
+    assert list(table[ALPHA].answers) == [unsent] and isinstance(table[ALPHA].answers[unsent], NotSent)
     table.form()
     assert isinstance(table[ALPHA].answers[sent], Done)
 
@@ -792,7 +792,7 @@ def test_asking_again_for_what_may_have_been_sent_is_never_answered_with_failed(
         table[ALPHA].answers.clear()
     table.form(ALPHA)
     table.propose(ALPHA, Write("motd", b"1"), request_id="bob-1")
-    assert not isinstance(table[ALPHA].answers.get("bob-1"), NotDone)
+    assert not isinstance(table[ALPHA].answers.get("bob-1"), NotSent)
     table[ALPHA].step(Expired("bob-1"))
     assert isinstance(table[ALPHA].answers["bob-1"], Unknown)
     table.form()
@@ -808,16 +808,16 @@ def test_a_node_whose_disk_fails_resigns_and_tells_those_who_wait() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
     sent = table.propose(ALPHA, Write("motd", b"1"))
     effects = table[ALPHA].step(PersistFailed("The disk is full."))
-    assert effects == [Resign("The disk is full."), Reply(sent, Unknown("The disk is full."))]
+    assert effects == [LeaveGroup("The disk is full."), Reply(sent, Unknown("The disk is full."))]
     assert table[ALPHA].phase is Phase.FAILED
-    assert table.write(ALPHA, "motd", b"2") == NotDone("unavailable", "The disk is full.", errno.EIO)
+    assert table.write(ALPHA, "motd", b"2") == NotSent("unavailable", "The disk is full.", errno.EIO)
     assert table[ALPHA].step(ViewChanged(RingId(99, ALPHA), (Member(ALPHA, 101),))) == []
 
 
 def test_a_failed_disk_s_errno_is_what_a_program_is_told() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
     table[ALPHA].step(PersistFailed("The disk is full.", errno.ENOSPC))
-    assert table.write(ALPHA, "motd", b"2") == NotDone("unavailable", "The disk is full.", errno.ENOSPC)
+    assert table.write(ALPHA, "motd", b"2") == NotSent("unavailable", "The disk is full.", errno.ENOSPC)
 
 
 def test_of_two_nodes_the_one_that_lost_its_disk_is_filled_by_the_other() -> None:
@@ -866,10 +866,10 @@ def test_a_malformed_message_raises_an_alarm_and_nothing_else(payload: bytes) ->
 
 def test_a_node_cannot_put_entries_in_the_log_in_the_name_of_another() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
-    work = table[BETA].replica.work
-    table.say(BETA, Append(work.session, work.epoch, (body_of_request("x", ALPHA, Write("motd", b"forged")),)))
-    table.say(BETA, Append(work.session, work.epoch, (encode_body(EpochStart(work.epoch)),)))
-    table.say(BETA, Append(work.session, work.epoch, (b"\xc1",)))
+    view = table[BETA].replica.view
+    table.say(BETA, Append(view.session, view.epoch, (body_of_request("x", ALPHA, Write("motd", b"forged")),)))
+    table.say(BETA, Append(view.session, view.epoch, (encode_body(EpochStart(view.epoch)),)))
+    table.say(BETA, Append(view.session, view.epoch, (b"\xc1",)))
     last = table[ALPHA].replica.machine.log.last
     table.settle()
     assert {seat.replica.machine.log.last for seat in table.seats.values()} == {last}
@@ -882,19 +882,19 @@ def test_one_node_cannot_acknowledge_or_promise_for_others() -> None:
         seat.disk_works = False
     request_id = table.propose(ALPHA, Write("motd", b"x"))
     table.settle()
-    work = table[BETA].replica.work
+    view = table[BETA].replica.view
     for _ in range(5):
-        table.say(BETA, Ack(work.session, work.epoch, 2))
-        table.say(BETA, Promise(work.session, work.epoch))
+        table.say(BETA, Ack(view.session, view.epoch, 2))
+        table.say(BETA, Promise(view.session, view.epoch))
     table.settle()
     assert request_id not in table[ALPHA].answers
 
 
 def test_an_acknowledgement_of_what_does_not_exist_commits_no_more_than_there_is() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
-    work = table[BETA].replica.work
+    view = table[BETA].replica.view
     for node_id in (BETA, GAMMA):
-        table.say(node_id, Ack(work.session, work.epoch, 1 << 40))
+        table.say(node_id, Ack(view.session, view.epoch, 1 << 40))
     table.settle()
     assert table[ALPHA].replica.machine.log.commit.index == 1
 
@@ -902,8 +902,8 @@ def test_an_acknowledgement_of_what_does_not_exist_commits_no_more_than_there_is
 def test_who_is_not_in_the_view_is_not_heard() -> None:
     table = table_of(ALPHA, BETA, GAMMA)
     table.form(ALPHA, BETA)
-    work = table[ALPHA].replica.work
-    table.say(GAMMA, Append(work.session, work.epoch, (body_of_request("x", GAMMA, Write("motd", b"x")),)))
+    view = table[ALPHA].replica.view
+    table.say(GAMMA, Append(view.session, view.epoch, (body_of_request("x", GAMMA, Write("motd", b"x")),)))
     table.groups = [(ALPHA, BETA, GAMMA)]
     table.deliver_one(GAMMA)
     assert table[ALPHA].replica.machine.log.last.index == 2
@@ -915,8 +915,8 @@ def test_who_is_not_in_the_view_is_not_heard() -> None:
         {"electorates": ()},
         {"promised": 1 << 63},
         {"promised": -1},
-        {"electorates": (InForce(0, {BETA: -1}),)},
-        {"electorates": (InForce(0, {1 << 70: 1}),)},
+        {"electorates": (VoterSet(0, {BETA: -1}),)},
+        {"electorates": (VoterSet(0, {1 << 70: 1}),)},
         {"commit": Point(0, 1 << 60, b"nowhere")},
     ],
     ids=[
@@ -947,11 +947,11 @@ def test_a_state_with_impossible_values_harms_nobody(change: dict[str, object]) 
 
 def test_a_body_nested_beyond_reason_is_ignored_by_all() -> None:
     table = table_of(ALPHA, BETA)
-    work = table[BETA].replica.work
+    view = table[BETA].replica.view
     honest = body_of_request("x", BETA, Write("motd", b"x"))
     assert honest[0] == 0x97
     deep = b"\x98" + honest[1:] + b"\x91" * 200_000 + b"\xc0"
-    table.say(BETA, Append(work.session, work.epoch, (deep,)))
+    table.say(BETA, Append(view.session, view.epoch, (deep,)))
     table.settle()
     assert table[ALPHA].replica.machine.log.last.index == 1
     assert isinstance(table.write(ALPHA, "motd", b"x"), Done)
@@ -961,7 +961,7 @@ def test_a_large_change_travels_in_pieces() -> None:
     table = table_of(ALPHA, BETA)
     operations = [Write(f"file-{number}", bytes([number]) * 700_000) for number in range(3)]
     request_id = table.propose(ALPHA, *operations)
-    assert [type(message) for message in table[ALPHA].said()] == [Part] * 3
+    assert [type(message) for message in table[ALPHA].said()] == [Fragment] * 3
     table.settle()
     assert isinstance(table[ALPHA].answers[request_id], Done) and table[BETA].read("file-2") == b"\x02" * 700_000
 
@@ -985,10 +985,10 @@ def test_a_change_that_no_node_would_accept_is_refused_before_it_is_sent() -> No
 
 def test_pieces_of_pieces_are_not_taken_apart() -> None:
     table = table_of(ALPHA, BETA)
-    session = table[BETA].replica.work.session
-    inner = encode(Part(session, b"", True))
+    session = table[BETA].replica.view.session
+    inner = encode(Fragment(session, b"", True))
     for _ in range(3000):
-        inner = encode(Part(session, inner, True))
+        inner = encode(Fragment(session, inner, True))
     table[BETA].outbox.append(inner)
     table.settle()
     assert isinstance(table.write(ALPHA, "motd", b"x"), Done)
@@ -996,12 +996,12 @@ def test_pieces_of_pieces_are_not_taken_apart() -> None:
 
 def test_a_message_in_pieces_without_an_end_is_forgotten() -> None:
     table = table_of(ALPHA, BETA)
-    session = table[BETA].replica.work.session
+    session = table[BETA].replica.view.session
     for _ in range(9):
-        table.say(BETA, Part(session, bytes(1 << 20), False))
+        table.say(BETA, Fragment(session, bytes(1 << 20), False))
     table.settle()
-    assert len(table[ALPHA].replica.work.parts.get(BETA, b"")) <= 5 << 20
-    table[BETA].outbox.extend(split(Part(session, b"", True)))
+    assert len(table[ALPHA].replica.view.fragments.get(BETA, b"")) <= 5 << 20
+    table[BETA].outbox.extend(split(Fragment(session, b"", True)))
     table.settle()
     assert isinstance(table.write(BETA, "motd", b"x"), Done)
 
@@ -1013,7 +1013,7 @@ def test_of_five_any_three_can_go_on_and_two_cannot() -> None:
     table = table_of(ALPHA, BETA, GAMMA, DELTA, EPSILON)
     table.seat((ALPHA, BETA), (GAMMA, DELTA, EPSILON))
     table.settle()
-    assert isinstance(table.write(ALPHA, "motd", b"two"), NotDone)
+    assert isinstance(table.write(ALPHA, "motd", b"two"), NotSent)
     assert isinstance(table.write(EPSILON, "motd", b"three"), Done)
     table.seat((ALPHA, BETA, GAMMA), (DELTA, EPSILON))
     table.settle()

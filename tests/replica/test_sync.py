@@ -8,9 +8,9 @@ import pytest
 
 from cluster.replica.events import HistoryFetched
 from cluster.replica.log import FIRST, chained
-from cluster.replica.messages import InForce, Point, State
+from cluster.replica.messages import Point, State, VoterSet
 from cluster.replica.snapshot import Snapshot
-from cluster.replica.sync import EPOCHS_PER_RING, Choice, Impasse, choose, fits, in_force
+from cluster.replica.sync import EPOCHS_PER_RING, Choice, NoChoice, choose, in_force, is_valid_history
 
 UUID = "lineage"
 THREE = {1: 1, 2: 1, 3: 1}
@@ -24,7 +24,7 @@ def state(
     blank: bool = False,
     uuid: str = UUID,
     commit: int = 0,
-    electorates: tuple[InForce, ...] = (InForce(0, THREE),),
+    electorates: tuple[VoterSet, ...] = (VoterSet(0, THREE),),
 ) -> State:
     point = Point(epoch, index, b"%d.%d" % (epoch, index))
     return State(b"v", uuid, blank, point, promised, Point(0, commit, b"c"), electorates, f"contact of {index}")
@@ -75,25 +75,25 @@ def test_the_epoch_is_the_ring_s_or_greater_than_any_that_was_promised() -> None
 )
 def test_without_a_majority_of_holders_there_is_no_choice(states: dict[int, State], votes: tuple[int, int]) -> None:
     outcome = choose(states, UUID, 1)
-    assert isinstance(outcome, Impasse) and (outcome.present_votes, outcome.needed_votes) == votes
+    assert isinstance(outcome, NoChoice) and (outcome.present_votes, outcome.needed_votes) == votes
 
 
 def test_without_anyone_who_has_the_store_there_is_no_choice() -> None:
-    assert choose({1: state(blank=True), 2: state(uuid="x")}, UUID, 1) == Impasse(
+    assert choose({1: state(blank=True), 2: state(uuid="x")}, UUID, 1) == NoChoice(
         "No node that is present has the cluster's store yet."
     )
 
 
 def test_the_source_s_electorates_decide_all_that_are_in_force() -> None:
-    growing = (InForce(3, THREE), InForce(8, {**THREE, 4: 1}))
+    growing = (VoterSet(3, THREE), VoterSet(8, {**THREE, 4: 1}))
     states = {1: state(5, 7), 2: state(6, 9, electorates=growing)}
-    assert isinstance(choose(states, UUID, 1), Impasse)
+    assert isinstance(choose(states, UUID, 1), NoChoice)
     assert chosen({**states, 4: state()} | {3: state()}).electorates == growing
 
 
 def test_an_electorate_that_somebody_knows_to_be_past_does_not_count() -> None:
-    shrinking = (InForce(3, THREE), InForce(8, {1: 1, 2: 1}), InForce(9, {1: 1}))
-    assert isinstance(choose({1: state(6, 9, electorates=shrinking)}, UUID, 1), Impasse)
+    shrinking = (VoterSet(3, THREE), VoterSet(8, {1: 1, 2: 1}), VoterSet(9, {1: 1}))
+    assert isinstance(choose({1: state(6, 9, electorates=shrinking)}, UUID, 1), NoChoice)
     known = {1: state(6, 9, electorates=shrinking), 9: state(6, 9, commit=9)}
     assert chosen(known).electorates == shrinking[2:] and chosen(known).committed.index == 9
     assert in_force(shrinking, 8) == shrinking[1:]
@@ -137,4 +137,4 @@ def fetched(common: Point | None = None, snapshot: Point | None = None, *entries
     ],
 )
 def test_a_history_leads_from_what_we_have_to_what_was_chosen(event: HistoryFetched, good: bool) -> None:
-    assert fits(event, TWO.point, 7, (FIRST,)) is good
+    assert is_valid_history(event, TWO.point, 7, (FIRST,)) is good

@@ -7,8 +7,8 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from cluster.replica.effects import Done
-from cluster.replica.events import Declared
-from cluster.replica.machine import CONFIGURATION, Machine
+from cluster.replica.events import DeclaredLost
+from cluster.replica.machine import CONFIGURATION, StateMachine
 from cluster.replica.operations import Remove, Write
 from tests.simulation.process import configuration, nodelist
 
@@ -64,7 +64,7 @@ class Administrator:
             return
         for process in others:
             if process.member.node_id != gone:
-                process.feed(Declared(gone))
+                process.feed(DeclaredLost(gone))
         world.clock.after(0.5, self._declare, gone)
 
     def _retire(self, node_id: int) -> None:
@@ -82,11 +82,11 @@ class Administrator:
 
     def in_force(self, node_id: int) -> list[dict[int, int]]:
         """Whose votes count, and whose would if what is under way were committed, as a node's disk and memory tell."""
-        found = [one.votes for one in Machine(self.world.disks[node_id].load(), nodelist).electorates()]
+        found = [one.votes for one in StateMachine(self.world.disks[node_id].load(), nodelist).electorates()]
         if node_id in self.world.processes:
             replica = self.world.processes[node_id].replica
             found += [one.votes for one in replica.machine.electorates()]
-            found += [replica.work.asked.after] if replica.work.asked is not None else []
+            found += [replica.view.proposed_change.after] if replica.view.proposed_change is not None else []
         return found
 
     def _reconfigure(self, votes: dict[int, int], then: Callable[[], None]) -> None:

@@ -9,7 +9,7 @@ from __future__ import annotations
 import errno
 from typing import TYPE_CHECKING
 
-from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
+from cluster.replica.effects import Done, NotSent, Outcome, Refused, Unknown
 from cluster.replica.events import ReadAsked, ReadGivenUp
 from cluster.replica.operations import AnyOperation, Expect, Expire, Holding, Mkdir, Remove, Write, digest_of
 from tests.history.call import Call, Recorder
@@ -123,7 +123,7 @@ class Clients:
             client.floor = max(client.floor, place.index if place is not None else 0)
             tells = call.kind in ("create", "cas", "remove") and outcome.errno in SAYS_WHY
             client.recorder.returned(call, "REFUSED" if tells else "FAILED", revision=revision)
-        elif isinstance(outcome, NotDone):
+        elif isinstance(outcome, NotSent):
             client.recorder.returned(call, "FAILED")
         else:
             assert isinstance(outcome, Unknown)

@@ -13,18 +13,17 @@ from typing import Any
 from unittest.mock import patch
 
 from cluster.model import Revision
-from cluster.replica import agreement, electorate, sync
-from cluster.replica.agreement import Agreement
+from cluster.replica import electorate, sync, view_change
 from cluster.replica.effects import Done, Effect, ReadReady, Reply
 from cluster.replica.events import Persisted, PersistFailed
 from cluster.replica.log import Entry
-from cluster.replica.machine import Machine, body_of
-from cluster.replica.messages import AnyMessage, Append, InForce, Promise, State
+from cluster.replica.machine import StateMachine, body_of
+from cluster.replica.messages import AnyMessage, Append, Promise, State, VoterSet
 from cluster.replica.operations import AnyOperation, Command, Holding
-from cluster.replica.reading import Reading
-from cluster.replica.replica import DELIVERIES, EVENTS, Phase, Replica
-from cluster.replica.sync import EPOCHS_PER_RING, Choice, Impasse, choose
+from cluster.replica.replica import EVENT_HANDLERS, MESSAGE_HANDLERS, Phase, Replica
+from cluster.replica.sync import EPOCHS_PER_RING, Choice, NoChoice, choose
 from cluster.replica.tree import Tree
+from cluster.replica.view_change import ViewChange
 from tests.simulation.witness import witness_vote_counts, witness_vote_counts_out_of_a_writable_view
 
 Broken = Callable[[ExitStack], None]
@@ -32,66 +31,68 @@ WRITING = (Phase.INSTALLED, Phase.ACTIVE)
 
 
 def ack_before_fsync(stack: ExitStack) -> None:
-    def append(self: Replica, sender: int, message: AnyMessage, now: list[Effect]) -> None:
-        Replica._append(self, sender, message, now)
-        self._persisted = self._ticket
-        self._count_own(now)
-        self._commit(now)
+    def append(self: Replica, sender: int, message: AnyMessage, effects: list[Effect]) -> None:
+        Replica._receive_append(self, sender, message, effects)
+        self._flushed_ticket = self._last_ticket
+        self._acknowledge(effects)
+        self._commit(effects)
 
     for phase in WRITING:
-        stack.enter_context(patch.dict(DELIVERIES[phase], {Append: append}))
+        stack.enter_context(patch.dict(MESSAGE_HANDLERS[phase], {Append: append}))
 
 
 def ack_on_local_delivery(stack: ExitStack) -> None:
     """As pmxcfs does: the writer is answered as soon as its own message came back in its place."""
 
-    def append(self: Replica, sender: int, message: AnyMessage, now: list[Effect]) -> None:
+    def append(self: Replica, sender: int, message: AnyMessage, effects: list[Effect]) -> None:
         before = self.machine.log.last.index
-        Replica._append(self, sender, message, now)
+        Replica._receive_append(self, sender, message, effects)
         for entry in self.machine.log.after(before) if sender == self.node_id else ():
             body = body_of(entry)
             if isinstance(body, Command) and self.machine.proposals.remove(body.request_id) is not None:
-                now.append(Reply(body.request_id, Done(Revision(entry.point.epoch, entry.point.index))))
+                effects.append(Reply(body.request_id, Done(Revision(entry.point.epoch, entry.point.index))))
 
     for phase in WRITING:
-        stack.enter_context(patch.dict(DELIVERIES[phase], {Append: append}))
+        stack.enter_context(patch.dict(MESSAGE_HANDLERS[phase], {Append: append}))
 
 
 def skip_epoch_check(stack: ExitStack) -> None:
     """An epoch is its ring's sequence and nothing else, whoever has promised or begun it already."""
 
-    def of_the_ring(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int = 0) -> Choice | Impasse:
-        choice = choose(states, uuid, ring_sequence, gone)
+    def of_the_ring(
+        states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0
+    ) -> Choice | NoChoice:
+        choice = choose(states, uuid, ring_sequence, lost_node)
         return replace(choice, epoch=ring_sequence * EPOCHS_PER_RING) if isinstance(choice, Choice) else choice
 
-    choose_and_go_on = Agreement._choose
+    choose_and_go_on = ViewChange._choose
 
-    def unchecked(self: Agreement, now: list[Effect], gone: int = 0) -> None:
+    def unchecked(self: ViewChange, effects: list[Effect], lost_node: int = 0) -> None:
         self.promised = 0
-        choose_and_go_on(self, now, gone)
+        choose_and_go_on(self, effects, lost_node)
 
-    _set(stack, agreement, "choose", of_the_ring)
-    _set(stack, Agreement, "_choose", unchecked)
+    _set(stack, view_change, "choose", of_the_ring)
+    _set(stack, ViewChange, "_choose", unchecked)
 
 
 def drop_while_installing(stack: ExitStack) -> None:
     for phase in (Phase.FETCHING, Phase.INSTALLING):
-        without = {kind: handler for kind, handler in DELIVERIES[phase].items() if kind is not Append}
-        stack.enter_context(patch.dict(DELIVERIES, {phase: without}))
+        without = {kind: handler for kind, handler in MESSAGE_HANDLERS[phase].items() if kind is not Append}
+        stack.enter_context(patch.dict(MESSAGE_HANDLERS, {phase: without}))
 
 
 def merge_by_mtime(stack: ExitStack) -> None:
     """The history that was written to last goes on, by the clocks of those who wrote."""
-    send_state = Agreement._send_state
+    send_state = ViewChange._send_state
 
-    def with_mtime(self: Agreement, now: list[Effect]) -> None:
+    def with_mtime(self: ViewChange, effects: list[Effect]) -> None:
         bodies = [body_of(entry) for entry in self.machine.log.suffix]
         times = [body.time_ms for body in bodies if isinstance(body, Command)]
         remembered = list(self.machine.remembered.values())
         self.contact = str(max(times + [one.time_ms for one in remembered[-1:]], default=0))
-        send_state(self, now)
+        send_state(self, effects)
 
-    _set(stack, Agreement, "_send_state", with_mtime)
+    _set(stack, ViewChange, "_send_state", with_mtime)
     _prefer(stack, lambda state: int(state.contact))
 
 
@@ -101,21 +102,21 @@ def merge_by_length(stack: ExitStack) -> None:
 
 
 def stale_read(stack: ExitStack) -> None:
-    def at_once(self: Reading, now: list[Effect]) -> None:
-        now.append(ReadReady(self.reads.take_all()))
+    def at_once(self: Replica, effects: list[Effect]) -> None:
+        effects.append(ReadReady(self.reads.take_all()))
 
-    _set(stack, Reading, "_advance_reads", at_once)
+    _set(stack, Replica, "_advance_reads", at_once)
 
 
 def double_apply(stack: ExitStack) -> None:
     """A request that comes again is applied again."""
-    apply = Machine._apply_command
+    apply = StateMachine._apply_command
 
-    def again(self: Machine, entry: Entry, command: Command, now: list[Effect]) -> Any:
+    def again(self: StateMachine, entry: Entry, command: Command, effects: list[Effect]) -> Any:
         self.remembered.pop(command.request_id, None)
-        return apply(self, entry, command, now)
+        return apply(self, entry, command, effects)
 
-    _set(stack, Machine, "_apply_command", again)
+    _set(stack, StateMachine, "_apply_command", again)
 
 
 def lock_without_fencing(stack: ExitStack) -> None:
@@ -135,76 +136,76 @@ def half_of_the_votes(stack: ExitStack) -> None:
 def epoch_is_max_plus_one(stack: ExitStack) -> None:
     """The next number after the highest one seen, and nobody promised it."""
 
-    def counting(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int = 0) -> Choice | Impasse:
-        choice = choose(states, uuid, 0, gone)
+    def counting(states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0) -> Choice | NoChoice:
+        choice = choose(states, uuid, 0, lost_node)
         if isinstance(choice, Choice):
             ours = [state for state in states.values() if state.uuid == uuid]
             return replace(choice, epoch=max(state.last.epoch for state in ours) + 1)
         return choice
 
-    choose_and_go_on = Agreement._choose
+    choose_and_go_on = ViewChange._choose
 
-    def unpromised(self: Agreement, now: list[Effect], gone: int = 0) -> None:
+    def unpromised(self: ViewChange, effects: list[Effect], lost_node: int = 0) -> None:
         self.promised = 0
-        choose_and_go_on(self, now, gone)
-        if self.phase is Phase.PROMISING and self.work.choice is not None:
-            self.work.promise_sent = True
-            self._take_history(self.work.choice, now)
+        choose_and_go_on(self, effects, lost_node)
+        if self.phase is Phase.PROMISING and self.view.election.choice is not None:
+            self.view.election.promise_sent = True
+            self._adopt_log(effects)
 
-    _set(stack, agreement, "choose", counting)
-    _set(stack, Agreement, "_choose", unpromised)
-    without = {kind: handler for kind, handler in DELIVERIES[Phase.PROMISING].items() if kind is not Promise}
-    stack.enter_context(patch.dict(DELIVERIES, {Phase.PROMISING: without}))
+    _set(stack, view_change, "choose", counting)
+    _set(stack, ViewChange, "_choose", unpromised)
+    without = {kind: handler for kind, handler in MESSAGE_HANDLERS[Phase.PROMISING].items() if kind is not Promise}
+    stack.enter_context(patch.dict(MESSAGE_HANDLERS, {Phase.PROMISING: without}))
 
 
 def electorate_without_the_new_majority(stack: ExitStack) -> None:
-    def index_to_commit(self: Machine, held: dict[int, int]) -> int:
-        return min(electorate.index_held_by_majority(self.electorate, held), self.log.last.index)
+    def index_to_commit(self: StateMachine, held: dict[int, int]) -> int:
+        return min(electorate.majority_flushed_index(self.electorate, held), self.log.last.index)
 
-    _set(stack, Machine, "index_to_commit", index_to_commit)
+    _set(stack, StateMachine, "index_to_commit", index_to_commit)
 
 
 def whoever_is_left_goes_on(stack: ExitStack) -> None:
     """Once a node is declared gone, however few: as a forced mode would have it."""
-    enough, all_see = electorate.are_enough, electorate.all_see_what_a_majority_kept
+    enough, all_see = electorate.is_quorum, electorate.covers_committed_entries
 
-    def are_enough(in_force: Sequence[InForce], nodes: Collection[int]) -> bool:
+    def is_quorum(in_force: Sequence[VoterSet], nodes: Collection[int]) -> bool:
         return any(one.half for one in in_force) or enough(in_force, nodes)
 
-    def all_have_seen(in_force: Sequence[InForce], nodes: Collection[int]) -> bool:
+    def all_have_seen(in_force: Sequence[VoterSet], nodes: Collection[int]) -> bool:
         return any(one.half for one in in_force) or all_see(in_force, nodes)
 
-    _set(stack, electorate, "are_enough", are_enough)
-    _set(stack, electorate, "all_see_what_a_majority_kept", all_have_seen)
+    _set(stack, electorate, "is_quorum", is_quorum)
+    _set(stack, electorate, "covers_committed_entries", all_have_seen)
 
 
 def forgetting_request_ids(stack: ExitStack) -> None:
-    _set(stack, Machine, "_remember", lambda self, one: None)
+    _set(stack, StateMachine, "_remember", lambda self, one: None)
 
 
 def going_on_after_a_failed_fsync(stack: ExitStack) -> None:
-    def as_if_written(self: Replica, event: PersistFailed, now: list[Effect]) -> None:
-        self._on_persisted(Persisted(self._ticket), now)
+    def as_if_written(self: Replica, event: PersistFailed, effects: list[Effect]) -> None:
+        self._on_persisted(Persisted(self._last_ticket), effects)
 
-    persist = Agreement._persist
+    persist = ViewChange._persist
 
-    def persist_and_say_so(self: Any, record: Any, now: list[Effect]) -> int:
-        ticket = persist(self, record, now)
+    def persist_and_say_so(self: Any, record: Any, effects: list[Effect]) -> int:
+        ticket = persist(self, record, effects)
         if getattr(self, "failed_before", False):
-            self._persisted = ticket
+            self._flushed_ticket = ticket
         return ticket
 
-    def remember(self: Any, event: PersistFailed, now: list[Effect]) -> None:
+    def remember(self: Any, event: PersistFailed, effects: list[Effect]) -> None:
         self.failed_before = True
-        as_if_written(self, event, now)
+        as_if_written(self, event, effects)
 
-    _set(stack, Agreement, "_persist", persist_and_say_so)
-    stack.enter_context(patch.dict(EVENTS, {PersistFailed: remember}))
+    _set(stack, ViewChange, "_persist", persist_and_say_so)
+    stack.enter_context(patch.dict(EVENT_HANDLERS, {PersistFailed: remember}))
 
 
 def dropping_silently(stack: ExitStack) -> None:
     """What is dropped leaves nothing in the journal."""
-    _set(stack, Machine, "would_lose", lambda self, entry: False)
+    _set(stack, StateMachine, "is_unapplied_command", lambda self, entry: False)
 
 
 def ignoring_forks(stack: ExitStack) -> None:
@@ -254,12 +255,12 @@ def _set(stack: ExitStack, owner: Any, name: str, value: Any) -> None:
 def _prefer(stack: ExitStack, rank: Callable[[State], int]) -> None:
     """Another rule for whose history goes on."""
 
-    def by_rank(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int = 0) -> Choice | Impasse:
-        choice = choose(states, uuid, ring_sequence, gone)
-        if isinstance(choice, Impasse):
+    def by_rank(states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0) -> Choice | NoChoice:
+        choice = choose(states, uuid, ring_sequence, lost_node)
+        if isinstance(choice, NoChoice):
             return choice
         holders = [node_id for node_id, state in states.items() if not state.blank and state.uuid == uuid]
         first = max(sorted(holders), key=lambda node_id: rank(states[node_id]))
         return replace(choice, source=first, contact=states[first].contact, want=states[first].last)
 
-    _set(stack, agreement, "choose", by_rank)
+    _set(stack, view_change, "choose", by_rank)

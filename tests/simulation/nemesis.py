@@ -185,7 +185,7 @@ class Nemesis:
     def wipe_disk(self) -> None:
         """A voter loses its disk for good and comes back blank, as long as the others have what a majority kept."""
         node_id = self.someone()
-        bearable = self.can_do_without({node_id}, votes.sees_what_a_majority_kept)
+        bearable = self.can_do_without({node_id}, votes.intersects_every_majority)
         if node_id in self.world.votes and bearable and not self.world.administrator.busy:
             self.world.wipe(node_id)
             self.world.clock.after(self.dice.uniform(0.2, 5), self._boot, node_id)

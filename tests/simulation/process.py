@@ -11,15 +11,15 @@ from cluster.model import Member, RingId
 from cluster.replica.effects import (
     Alarm,
     Effect,
-    Expose,
     Fetch,
-    Keep,
+    LeaveGroup,
     Multicast,
     Persist,
+    Publish,
     ReadReady,
     ReadRefused,
     Reply,
-    Resign,
+    SaveApplied,
     SetTimer,
 )
 from cluster.replica.events import Delivered, Event, Persisted, PersistFailed, TimerFired, ViewChanged
@@ -85,7 +85,7 @@ class Process:
         if phase is not replica.phase:
             world.judge.saw_phase(self, phase)
         for effect in effects:
-            if type(effect) is Keep:
+            if type(effect) is SaveApplied:
                 world.judge.saw_commits(self, effect.committed)
         for effect in effects:
             PERFORM[type(effect)](self, effect)
@@ -103,7 +103,7 @@ class Process:
         self.disk.persist(effect.ticket, effect.record)
         self._flush_soon()
 
-    def _keep(self, effect: Keep) -> None:
+    def _keep(self, effect: SaveApplied) -> None:
         self.disk.keep(effect.committed)
         if self.disk.waiting:
             self._flush_soon()
@@ -119,7 +119,7 @@ class Process:
         for read_id in effect.read_ids:
             self.world.clients.may_not_read(read_id)
 
-    def _expose(self, effect: Expose) -> None:
+    def _expose(self, effect: Publish) -> None:
         if effect.whole:
             self.world.judge.saw_snapshot(self)
 
@@ -130,7 +130,7 @@ class Process:
         number = self._timers[effect.name] = self._timers.get(effect.name, 0) + 1
         self.world.clock.after(effect.delay_ms / 1000, self._fire, effect.name, number)
 
-    def _resign(self, effect: Resign) -> None:
+    def _resign(self, effect: LeaveGroup) -> None:
         self.world.judge.saw("resigned")
         self.world.resigned(self)
 
@@ -157,13 +157,13 @@ class Process:
 PERFORM: dict[type[Effect], Callable[..., None]] = {
     Multicast: Process._multicast,
     Persist: Process._persist,
-    Keep: Process._keep,
+    SaveApplied: Process._keep,
     Reply: Process._reply,
     ReadReady: Process._read_ready,
     ReadRefused: Process._read_refused,
-    Expose: Process._expose,
+    Publish: Process._expose,
     Fetch: Process._fetch,
     SetTimer: Process._set_timer,
-    Resign: Process._resign,
+    LeaveGroup: Process._resign,
     Alarm: Process._alarm,
 }

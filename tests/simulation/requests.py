@@ -6,7 +6,7 @@ from collections.abc import Callable
 from typing import TYPE_CHECKING
 
 from cluster.model import Member
-from cluster.replica.effects import NotDone, Outcome, Unknown
+from cluster.replica.effects import NotSent, Outcome, Unknown
 from cluster.replica.events import Expired, Proposed
 from cluster.replica.operations import AnyOperation, Command, encode_body
 
@@ -94,7 +94,7 @@ class Requests:
         self.world.judge.saw_answer(process, asked, outcome)
         if isinstance(outcome, Unknown) and not asked.patient and not asked.waiting_on:
             self._settle(asked, outcome)
-        elif isinstance(outcome, Unknown | NotDone):
+        elif isinstance(outcome, Unknown | NotSent):
             again = asked.tries > 1 or asked.stubborn or isinstance(outcome, Unknown)
             if again or self.world.dice.random() < 0.5:
                 self.world.clock.after(self.world.dice.uniform(0.3, 4.0), self.put, asked)  # perhaps to another node
@@ -106,7 +106,7 @@ class Requests:
 
     def _settle(self, asked: Asked, outcome: Outcome) -> None:
         first = asked.outcome is None
-        if first or not isinstance(outcome, Unknown | NotDone):
+        if first or not isinstance(outcome, Unknown | NotSent):
             asked.outcome = outcome
         if first:
             self.open.pop(asked.request_id, None)

@@ -87,9 +87,9 @@ def _nodes(world: World) -> Iterator[str]:
             yield f"  node {node_id}   not running; {on_disk}"
             continue
         replica = process.replica
-        log, work = replica.machine.log, replica.work
+        log, view = replica.machine.log, replica.view
         phase = replica.phase.value + (" (stands still)" if process.paused else "")
         yield (
-            f"  node {node_id}   {phase}, epoch {work.epoch}, "
-            f"committed {log.commit.index}, last {log.last.epoch}.{log.last.index}; acks heard {work.acked}; {on_disk}"
+            f"  node {node_id}   {phase}, epoch {view.epoch}, "
+            f"committed {log.commit.index}, last {log.last.epoch}.{log.last.index}; acks heard {view.acked}; {on_disk}"
         )

@@ -23,7 +23,7 @@ ALL_HOURS = 1000
 FIRST_SEED = int(os.environ.get("QUIRE_SIMULATION_SEED", "1"))
 LONG_SEED_S = LONG.faults_s + MAJORITY_S + SETTLE_S
 ALSO_HAPPENS = (
-    "answered Done", "answered Refused", "answered NotDone", "answered Unknown", "alarm", "newcomer", "removal",
+    "answered Done", "answered Refused", "answered NotSent", "answered Unknown", "alarm", "newcomer", "removal",
     "resigned", "snapshot taken", "fetch failed", "disk wiped", "another cluster's node", "linearizable read",
 )  # fmt: skip
 

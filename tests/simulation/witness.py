@@ -12,13 +12,13 @@ from contextlib import ExitStack
 from typing import Any
 from unittest.mock import patch
 
-from cluster.replica import agreement, electorate
-from cluster.replica.agreement import Agreement
+from cluster.replica import electorate, view_change
 from cluster.replica.effects import Effect
 from cluster.replica.events import Event, ViewChanged
 from cluster.replica.messages import State
-from cluster.replica.replica import EVENTS, Phase, Replica
-from cluster.replica.sync import Choice, Impasse, choose
+from cluster.replica.replica import EVENT_HANDLERS, Phase, Replica
+from cluster.replica.sync import Choice, NoChoice, choose
+from cluster.replica.view_change import ViewChange
 from tests.simulation.network import Network
 
 Votes = Mapping[int, int]
@@ -70,43 +70,45 @@ def counting(stack: ExitStack, *, by_the_rule: bool) -> None:
             witness.look(self)
         original_reform(self, number)
 
-    def on_view(self: Replica, event: ViewChanged, now: list[Effect]) -> None:
+    def on_view(self: Replica, event: ViewChanged, effects: list[Effect]) -> None:
         self.contact = "writable" if self.phase is Phase.ACTIVE else ""
-        original_on_view(self, event, now)
+        original_on_view(self, event, effects)
 
     def step(self: Replica, event: Event) -> list[Effect]:
         witness.counts = getattr(self, "witness_counts", False)
         return original_step(self, event)
 
-    def choose_with_it(states: Mapping[int, State], uuid: str, ring_sequence: int, gone: int = 0) -> Choice | Impasse:
+    def choose_with_it(
+        states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0
+    ) -> Choice | NoChoice:
         witness.counts = False
-        outcome = choose(states, uuid, ring_sequence, gone)
+        outcome = choose(states, uuid, ring_sequence, lost_node)
         may_count = not by_the_rule or all(state.contact for state in states.values())
-        if isinstance(outcome, Impasse) and may_count:
+        if isinstance(outcome, NoChoice) and may_count:
             witness.counts = True
-            outcome = choose(states, uuid, ring_sequence, gone)
+            outcome = choose(states, uuid, ring_sequence, lost_node)
         return outcome
 
-    def choose_and_remember(self: Agreement, now: list[Effect], gone: int = 0) -> None:
-        original_choose(self, now, gone)
+    def choose_and_remember(self: ViewChange, effects: list[Effect], lost_node: int = 0) -> None:
+        original_choose(self, effects, lost_node)
         self.witness_counts = witness.counts  # type: ignore[attr-defined]
 
-    original_reform, original_on_view, original_step = Network._reform, Replica._on_view, Replica.step
-    original_choose, original_sees = Agreement._choose, electorate.sees_what_a_majority_kept
+    original_reform, original_on_view, original_step = Network._reform, Replica._on_view_changed, Replica.step
+    original_choose, original_sees = ViewChange._choose, electorate.intersects_every_majority
     patches: list[tuple[Any, str, Any]] = [
         (electorate, "needed", witness.needed),
         (electorate, "is_majority", witness.is_majority),
-        (electorate, "index_held_by_majority", witness.index_held),
-        (electorate, "sees_what_a_majority_kept",
+        (electorate, "majority_flushed_index", witness.index_held),
+        (electorate, "intersects_every_majority",
          lambda votes, nodes: original_sees(votes, nodes) or witness.is_majority(votes, nodes)),
         (Network, "_reform", reform),
         (Replica, "step", step),
-        (agreement, "choose", choose_with_it),
-        (Agreement, "_choose", choose_and_remember),
+        (view_change, "choose", choose_with_it),
+        (ViewChange, "_choose", choose_and_remember),
     ]  # fmt: skip
     for owner, name, value in patches:
         stack.enter_context(patch.object(owner, name, value))
-    stack.enter_context(patch.dict(EVENTS, {ViewChanged: on_view}))
+    stack.enter_context(patch.dict(EVENT_HANDLERS, {ViewChanged: on_view}))
 
 
 def witness_vote_counts(stack: ExitStack) -> None:

@@ -194,7 +194,7 @@ class World:
         self.clock.after(self.dice.random() * (3.0 if slow else 0.05), self._arrive, process, fetched)
 
     def _arrive(self, process: Process, fetched: HistoryFetched) -> None:
-        if fetched.snapshot is not None and not (process.alive and process.replica.work.epoch == fetched.epoch):
+        if fetched.snapshot is not None and not (process.alive and process.replica.view.epoch == fetched.epoch):
             self.judge.saw("S5 snapshot interrupted")
         process.feed(fetched)
 

@@ -8,9 +8,9 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
-from cluster.replica.effects import AppendRecord, Committed, Effect, Keep
+from cluster.replica.effects import AppendRecord, Committed, Effect, SaveApplied
 from cluster.replica.log import Entry
-from cluster.replica.machine import Durable, Machine
+from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Write, encode_body
 from cluster.replica.tree import AnyOperation
 from cluster.store import disk as store
@@ -20,7 +20,7 @@ EPOCH = 1 << 20
 DEADLINE_S = 20.0
 
 
-def read_back(path: Path) -> Durable:
+def read_back(path: Path) -> DurableState:
     """What a replica would wake up with."""
     disk = store.open_disk(path)
     try:
@@ -66,7 +66,7 @@ class Scribe:
         if make:
             store.create(path, LINEAGE, 1, 1)
         self.disk = store.open_disk(path)
-        self.machine = Machine(self.disk.load(), lambda text: {})
+        self.machine = StateMachine(self.disk.load(), lambda text: {})
         self.ear = Ear()
         self.ticket = 0
         self.requests = self.machine.log.last.index
@@ -90,7 +90,7 @@ class Scribe:
         """Everything in the log becomes committed, and is handed over to be kept."""
         effects: list[Effect] = []
         self.machine.commit(dict.fromkeys(range(9), self.machine.log.last.index), effects)
-        kept = [one for effect in effects if isinstance(effect, Keep) for one in effect.committed]
+        kept = [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
         self.disk.keep(tuple(kept))
         return tuple(kept)
 

@@ -10,7 +10,7 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import StoreDamaged, Unavailable
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import schema
 from cluster.store.disk import open_disk
@@ -20,7 +20,7 @@ FLIPS = 300
 
 
 @pytest.fixture(scope="module")
-def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Durable]:
+def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, DurableState]:
     """A store with a tree, contents inside and outside the log, and entries that are not kept."""
     scribe = Scribe(tmp_path_factory.mktemp("written") / "store.db")
     scribe.append(Mkdir("nodes"))
@@ -36,7 +36,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, Durable]:
     return scribe.path, read_back(scribe.path)
 
 
-def test_a_flipped_bit_is_noticed_or_changes_nothing(written: tuple[Path, Durable], tmp_path: Path) -> None:
+def test_a_flipped_bit_is_noticed_or_changes_nothing(written: tuple[Path, DurableState], tmp_path: Path) -> None:
     original, expected = written
     dice, noticed, path = random.Random(1), 0, tmp_path / "store.db"
     content = original.read_bytes()
@@ -54,7 +54,7 @@ def test_a_flipped_bit_is_noticed_or_changes_nothing(written: tuple[Path, Durabl
     assert noticed > FLIPS / 5  # the rest hit pages that are not in use
 
 
-def test_a_store_cut_short_is_noticed(written: tuple[Path, Durable], tmp_path: Path) -> None:
+def test_a_store_cut_short_is_noticed(written: tuple[Path, DurableState], tmp_path: Path) -> None:
     original, _ = written
     content, path = original.read_bytes(), tmp_path / "store.db"
     for length in (0, 1, 100, 4096, len(content) // 2, len(content) - 4096):
@@ -87,7 +87,7 @@ def test_a_store_cut_short_is_noticed(written: tuple[Path, Durable], tmp_path: P
     ],
 )
 def test_rows_changed_by_hand_are_noticed_and_named(
-    written: tuple[Path, Durable], tmp_path: Path, statement: str, told: str
+    written: tuple[Path, DurableState], tmp_path: Path, statement: str, told: str
 ) -> None:
     path = tmp_path / "store.db"
     shutil.copy(written[0], path)
@@ -100,7 +100,9 @@ def test_rows_changed_by_hand_are_noticed_and_named(
     disk.close()
 
 
-def test_another_stores_write_ahead_log_is_not_taken_for_ours(written: tuple[Path, Durable], tmp_path: Path) -> None:
+def test_another_stores_write_ahead_log_is_not_taken_for_ours(
+    written: tuple[Path, DurableState], tmp_path: Path
+) -> None:
     other = Scribe(tmp_path / "other.db")
     for number in range(50):
         other.append(Write(f"strange-{number}", b"x" * 500))

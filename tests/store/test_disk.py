@@ -25,7 +25,7 @@ from cluster.replica.operations import (
     Write,
     encode_body,
 )
-from cluster.replica.snapshot import Remembered
+from cluster.replica.snapshot import RequestResult
 from cluster.store import conflicts, lineage, schema, writer
 from cluster.store import disk as store
 from cluster.store.base import first_point
@@ -394,4 +394,4 @@ def test_the_outcome_of_a_refused_request_is_kept_with_its_reason(scribe: Scribe
     scribe.commit()
     scribe.disk.close()
     remembered = read_back(scribe.path).snapshot.remembered
-    assert remembered == (Remembered("request-1", EPOCH, 1, 2, "no does not exist", 1000),)
+    assert remembered == (RequestResult("request-1", EPOCH, 1, 2, "no does not exist", 1000),)

@@ -9,7 +9,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.replica.machine import Machine
+from cluster.replica.machine import StateMachine
 from cluster.replica.operations import Mkdir, Write
 from tests.store.scribe import Scribe, read_back
 
@@ -43,7 +43,7 @@ def test_a_store_of_ten_thousand_files_is_loaded(tmp_path: Path, say: Say) -> No
     began_s = time.monotonic()
     durable = read_back(scribe.path)
     loaded_s = time.monotonic()
-    assert len(Machine(durable, lambda text: {}).tree.entries) == FILES + 101
+    assert len(StateMachine(durable, lambda text: {}).tree.entries) == FILES + 101
     say(
         f"{FILES} files of 1 kB: opened and verified in {loaded_s - began_s:.2f} s, the tree made in "
         f"{time.monotonic() - loaded_s:.2f} s, {scribe.path.stat().st_size / FILES:.0f} bytes a file on disk"

@@ -13,7 +13,7 @@ import pytest
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
 from cluster.node.store.opening import wake, wake_blank
 from cluster.replica.effects import InstallRecord
-from cluster.replica.machine import Durable, Machine
+from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Write, decode_body
 from cluster.store import disk as store
 from cluster.store import mark as marks
@@ -43,13 +43,13 @@ def scribe(tmp_path: Path) -> Scribe:
     return made
 
 
-def woken(path: Path) -> Durable:
+def woken(path: Path) -> DurableState:
     disk, durable = wake(path)
     disk.close()
     return durable
 
 
-def names(durable: Durable) -> list[str]:
+def names(durable: DurableState) -> list[str]:
     found = [decode_body(entry.body) for entry in durable.suffix]
     return [body.operations[0].path for body in found if isinstance(body, Command)]  # type: ignore[union-attr]
 
@@ -176,13 +176,13 @@ def cut_power(*_: object) -> None:
 def test_changes_not_known_to_be_committed_go_to_the_journal_unless_the_cluster_has_them(scribe: Scribe) -> None:
     disk, durable = wake_blank(scribe.path, "A scrub found something.", OURS)
     assert durable.blank and names(durable) == ["charlie-1", "charlie-2"]
-    others = Machine(Durable(LINEAGE, 2, snapshot=scribe.machine.snapshot()), lambda text: {})
+    others = StateMachine(DurableState(LINEAGE, 2, snapshot=scribe.machine.snapshot()), lambda text: {})
     others.log.suffix.append(durable.suffix[0])  # the first one reached a majority
     others.commit(dict.fromkeys(range(9), durable.suffix[0].point.index), [])
-    mine = Machine(durable, lambda text: {})
+    mine = StateMachine(durable, lambda text: {})
     dropped = mine.log.after(mine.log.commit.index)
     mine.adopt(others.snapshot())
-    told = tuple(entry for entry in dropped if mine.would_lose(entry))
+    told = tuple(entry for entry in dropped if mine.is_unapplied_command(entry))
     disk.close()
     again = Scribe(scribe.path, make=False)
     snapshot = others.snapshot()

@@ -102,7 +102,7 @@ def _side(configured: Configured, scenario: Scenario, group: Sequence[Node], wit
         writable=None if apart else electorate.is_majority(votes, present),
         store_votes=electorate.present(votes, present),
         store_needed=electorate.needed(votes),
-        complete=electorate.sees_what_a_majority_kept(votes, present),
+        complete=electorate.intersects_every_majority(votes, present),
         waits_for_all=quorum.still_waiting(votes, present, options, waiting=scenario.anew),
         apart=apart,
     )

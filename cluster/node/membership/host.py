@@ -40,7 +40,7 @@ from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.default_layout import missing_folders
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import cleans, writes
-from cluster.replica.events import Declared
+from cluster.replica.events import DeclaredLost
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 from cluster.storage import definition
@@ -268,7 +268,7 @@ class NodeHost:
         return replica.writable and all(node_id not in one.votes for one in replica.machine.electorates())
 
     async def may_go_on_without(self, node_id: int) -> bool:
-        return self._local_store.replica.may_go_on_without(node_id)
+        return self._local_store.replica.can_continue_without(node_id)
 
     async def members_before(self, release: str) -> tuple[str, ...]:
         online = [node for node in self._local_store.nodes() if node.node_id in self._board.members]
@@ -276,7 +276,7 @@ class NodeHost:
         return tuple(name for name, one in announcements.items() if one is not None and is_before(one.version, release))
 
     async def declare_gone(self, node_id: int) -> None:
-        self._local_store.driver.feed(Declared(node_id))
+        self._local_store.driver.feed(DeclaredLost(node_id))
         timeout_message = "The node is declared gone, but the other nodes have not confirmed that yet. Try again."
         await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
 

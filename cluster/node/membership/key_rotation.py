@@ -161,7 +161,7 @@ class KeyRotation:
     def _newest(self, path: str) -> bytes | None:
         """After a power cut, the last changes are in the log, but not in the tree until there is quorum."""
         replica = self._local_store.replica
-        pending = () if replica.writable else replica.machine.not_yet_committed(path)
+        pending = () if replica.writable else replica.machine.uncommitted_writes(path)
         return next(iter(pending), self._local_store.tree.read(path))
 
     async def _reload_with(self, key: bytes) -> None:
@@ -178,7 +178,7 @@ class KeyRotation:
     def _is_replicated(self) -> bool:
         replica = self._local_store.replica
         index = replica.machine.log.commit.index
-        return all(replica.work.acked.get(node_id, 0) >= index for node_id in replica.members)
+        return all(replica.view.acked.get(node_id, 0) >= index for node_id in replica.members)
 
     async def _propose(self, operations: Sequence[AnyOperation]) -> None:
         await self._local_store.driver.propose(tuple(operations), user="root@pam", door="node")

@@ -168,7 +168,7 @@ class Readmission:
         """The certificates that the members may have for this node: uncommitted, current and archived."""
         path, local_store = first_start.certificate_paths(self._options.name)[0], self._local_store
         kept = (local_store.tree.read(path), local_store.tree.read(tombstone.archived(path, self._options.name)))
-        found = [*local_store.replica.machine.not_yet_committed(path), *(one for one in kept if one is not None)]
+        found = [*local_store.replica.machine.uncommitted_writes(path), *(one for one in kept if one is not None)]
         return found[:CERTIFICATES_MAX]
 
     async def _apply(self, by: str, status: MembershipStatus) -> None:

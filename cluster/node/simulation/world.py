@@ -28,7 +28,7 @@ from cluster.node.simulation.peer import SimulatedPeer
 from cluster.node.store import catch_up
 from cluster.replica.effects import Fetch
 from cluster.replica.events import HistoryFetched
-from cluster.replica.machine import Machine
+from cluster.replica.machine import StateMachine
 from cluster.replica.replica import Replica
 from cluster.store.base import Disk
 
@@ -144,7 +144,7 @@ class World:
         found = msgspec.msgpack.decode(data, type=catch_up.History)
         return HistoryFetched(wanted.epoch, found.common, found.snapshot, found.entries)
 
-    def _source(self, node_id: int) -> tuple[Disk, Machine]:
+    def _source(self, node_id: int) -> tuple[Disk, StateMachine]:
         if node_id == 1:
             return self._own_disk, self._own_replica.machine
         for peer in self.peers:

@@ -7,7 +7,7 @@ import time
 
 from cluster.errors import QuireError
 from cluster.node.store.driver import Driver
-from cluster.replica.reading import CANNOT_TELL
+from cluster.replica.phases import UNAVAILABLE
 
 TIMEOUT_S, POLL_S = 5.0, 0.02
 
@@ -23,8 +23,8 @@ async def applied_everywhere(driver: Driver, timeout_s: float = TIMEOUT_S) -> bo
         marker = await driver.propose((), user="root@pam", door="node", timeout_s=timeout_s)
     except QuireError:
         return False
-    while replica.phase not in CANNOT_TELL and time.monotonic() < end_s:  # also across a membership change
-        if replica.writable and all(replica.work.acked.get(each, 0) >= marker.index for each in replica.members):
+    while replica.phase not in UNAVAILABLE and time.monotonic() < end_s:  # also across a membership change
+        if replica.writable and all(replica.view.acked.get(each, 0) >= marker.index for each in replica.members):
             return True
         await asyncio.sleep(POLL_S)
     return False

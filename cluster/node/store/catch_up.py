@@ -17,7 +17,7 @@ from cluster.message import Message
 from cluster.replica.effects import Fetch
 from cluster.replica.events import HistoryFetched
 from cluster.replica.log import Entry
-from cluster.replica.machine import Machine
+from cluster.replica.machine import StateMachine
 from cluster.replica.messages import Point
 from cluster.replica.snapshot import Snapshot
 from cluster.store.base import Disk
@@ -36,7 +36,7 @@ class History(msgspec.Struct, array_like=True, frozen=True):
     entries: tuple[Entry, ...]
 
 
-async def serve(body: bytes, disk: Disk, machine: Machine, damaged: Callable[[str], None]) -> bytes:
+async def serve(body: bytes, disk: Disk, machine: StateMachine, damaged: Callable[[str], None]) -> bytes:
     """This node's answer to another member; `damaged` is told when its log cannot give it, and memory does. Raises
     InvalidInput for a request that makes no sense."""
     try:

@@ -14,7 +14,7 @@ from cluster.message import Message
 from cluster.node.status.messages import Compared
 from cluster.replica import electorate as votes
 from cluster.replica.effects import Committed
-from cluster.replica.entries import Entries
+from cluster.replica.entries import TreeIndex
 from cluster.store.schema import NOTHING, digest, tree_checksum, xor
 
 KEPT = 4096  # changes whose digests are remembered
@@ -33,7 +33,7 @@ class Digests:
         self._total = NOTHING
         self._after: deque[tuple[int, bytes]] = deque(maxlen=KEPT)  # log index, digest
 
-    def begin(self, tree: Entries, index: int) -> None:
+    def begin(self, tree: TreeIndex, index: int) -> None:
         self._sums = {entry.inode: tree_checksum(entry) for entry in tree.entries.values() if entry.inode}
         self._total = NOTHING
         for each in self._sums.values():

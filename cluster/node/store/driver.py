@@ -25,18 +25,18 @@ from cluster.replica.effects import (
     Committed,
     Done,
     Effect,
-    Expose,
     Fetch,
-    Keep,
+    LeaveGroup,
     Multicast,
-    NotDone,
+    NotSent,
     Outcome,
     Persist,
+    Publish,
     ReadReady,
     ReadRefused,
     Refused,
     Reply,
-    Resign,
+    SaveApplied,
     SetTimer,
     Unknown,
 )
@@ -46,10 +46,10 @@ from cluster.replica.events import (
     Expired,
     FetchFailed,
     HistoryFetched,
-    Looked,
     Persisted,
     PersistFailed,
     Proposed,
+    Tick,
     TimerFired,
     ViewChanged,
     ViewLost,
@@ -153,7 +153,7 @@ class Driver:
 
     def _look(self) -> None:
         self._looking = self._loop.call_later(LOOK_EVERY_S, self._look)
-        self.feed(Looked(int(self._loop.time() * 1000)))
+        self.feed(Tick(int(self._loop.time() * 1000)))
 
     def _standing(self) -> tuple[Phase, str, tuple[int, ...]]:
         replica = self.replica
@@ -166,21 +166,21 @@ class Driver:
             self._multicast(effect.payload)
         elif isinstance(effect, Persist):
             self._disk.persist(effect.ticket, effect.record)
-        elif isinstance(effect, Keep):
+        elif isinstance(effect, SaveApplied):
             self._disk.keep(effect.committed)
             self.readers.committed()
         elif isinstance(effect, Reply):
             self._reply(effect)
         elif isinstance(effect, (ReadReady, ReadRefused)):
             self.readers.hear(effect)
-        elif isinstance(effect, Expose):
+        elif isinstance(effect, Publish):
             self._on_committed(effect.committed, effect.whole)
             self.readers.committed()
         elif isinstance(effect, Fetch):
             self._start(self._fetch(effect))
         elif isinstance(effect, SetTimer):
             self._set_timer(effect)
-        elif isinstance(effect, Resign):
+        elif isinstance(effect, LeaveGroup):
             log.warning("The store leaves the group: %s", effect.reason)
             self._start(self._rejoin())
         elif isinstance(effect, Alarm):
@@ -202,7 +202,7 @@ class Driver:
         if waiting.done() or self._closed:  # `close` answers whoever still waits
             return
         self.feed(Expired(request_id))
-        self._reply(Reply(request_id, NotDone("unavailable", Message("The store did not respond."))))
+        self._reply(Reply(request_id, NotSent("unavailable", Message("The store did not respond."))))
 
     def _set_timer(self, effect: SetTimer) -> None:
         old = self._timers.pop(effect.name, None)
@@ -293,8 +293,8 @@ def _revision_of(outcome: Outcome, request_id: str) -> Revision:
     if isinstance(outcome, Refused):
         at = outcome.revision
         raise StoreRefusal(outcome.errno, outcome.message, (at.epoch, at.index) if at is not None else None)
-    if isinstance(outcome, NotDone) and outcome.errno:
+    if isinstance(outcome, NotSent) and outcome.errno:
         raise StoreRefusal(outcome.errno, outcome.message)
-    if isinstance(outcome, NotDone):
+    if isinstance(outcome, NotSent):
         raise {"no-quorum": NoQuorum, "busy": Busy}.get(outcome.code, Unavailable)(outcome.message)
     raise OutcomeUnknown(outcome.message, request_id)

@@ -18,7 +18,7 @@ from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.node.store.permissions import Viewer
-from cluster.replica.effects import Done, NotDone, Outcome, Refused, Unknown
+from cluster.replica.effects import Done, NotSent, Outcome, Refused, Unknown
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Expect, Holding, digest_of
@@ -54,7 +54,7 @@ class StoreHandlers:
     async def outcome(self, request: requests.StoreOutcome) -> requests.ChangeOutcome:
         outcome = await self._outcome(request.request_id)
         at = outcome.revision if isinstance(outcome, Done | Refused) else None
-        failed = isinstance(outcome, Refused | NotDone)
+        failed = isinstance(outcome, Refused | NotSent)
         return {
             "request_id": request.request_id,
             "outcome": "ok" if isinstance(outcome, Done) else "failed" if failed else "unknown",

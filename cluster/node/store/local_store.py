@@ -30,7 +30,7 @@ from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import ALONE_NODE_ID, wake, wake_blank
 from cluster.replica.effects import Committed
 from cluster.replica.events import ViewLost
-from cluster.replica.machine import CONFIGURATION, Durable
+from cluster.replica.machine import CONFIGURATION, DurableState
 from cluster.replica.replica import Replica
 from cluster.replica.tree import Tree
 from cluster.store import disk as store
@@ -135,7 +135,7 @@ class LocalStore(NodeService):
         """Wake the store, or make a stand-alone one. Raises StoreDamaged, Unavailable."""
         self._live(*wake(self.path))
 
-    def _live(self, disk: Disk, durable: Durable) -> None:
+    def _live(self, disk: Disk, durable: DurableState) -> None:
         self.disk, self.damage = disk, ""
         self._held = HeldConfiguration(self._name, durable.node_id, self._read_own_copy)
         self.replica = Replica(durable, votes_of, self._contact())

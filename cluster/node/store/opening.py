@@ -11,7 +11,7 @@ import uuid
 from pathlib import Path
 
 from cluster.errors import StoreDamaged, StoreTooNew
-from cluster.replica.machine import Durable
+from cluster.replica.machine import DurableState
 from cluster.store import disk as store
 from cluster.store import mark as marks
 from cluster.store.base import Disk
@@ -21,7 +21,7 @@ from cluster.store.start_blank import begin_again, was_interrupted
 ALONE_NODE_ID = 0
 
 
-def wake(path: Path, known: Mark | None = None) -> tuple[Disk, Durable]:
+def wake(path: Path, known: Mark | None = None) -> tuple[Disk, DurableState]:
     """Open and verify. `known` is whose store it must be, where the caller knows better than the mark on disk.
 
     Raises StoreDamaged when it is damaged and nobody could fill another, StoreTooNew, Unavailable.
@@ -41,13 +41,13 @@ def wake(path: Path, known: Mark | None = None) -> tuple[Disk, Durable]:
         return _opened(path)
 
 
-def wake_blank(path: Path, reason: str, known: Mark) -> tuple[Disk, Durable]:
+def wake_blank(path: Path, reason: str, known: Mark) -> tuple[Disk, DurableState]:
     """What is there is not to be trusted, whatever it says. Raises as `wake`."""
     begin_again(path, reason, marks.read(path) or known, int(time.time()))
     return _opened(path)
 
 
-def _opened(path: Path) -> tuple[Disk, Durable]:
+def _opened(path: Path) -> tuple[Disk, DurableState]:
     disk = store.open_disk(path)
     try:
         return disk, disk.load()

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from cluster.errors import Busy, NoQuorum, Unavailable
 from cluster.model import ClusterState
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.operations import AnyOperation, Command, decode_body
+from cluster.replica.operations import AnyOperation
 
 CONFIRM_S = 30.0  # covers a membership change
 
@@ -51,5 +51,4 @@ class StoreQuorum:
         return not self.store.clustered or self.is_overridden()
 
     def uncommitted(self) -> list[AnyOperation]:
-        bodies = (decode_body(entry.body) for entry in self.store.replica.machine.log.suffix)
-        return [operation for body in bodies if isinstance(body, Command) for operation in body.operations]
+        return self.store.replica.machine.uncommitted_operations()

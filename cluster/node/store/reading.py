@@ -1,4 +1,4 @@
-"""Reads that wait for the latest state (see `cluster/replica/reading.py`), or for a point that a session has seen.
+"""Reads that wait for the latest state (see `cluster/replica/reads.py`), or for a point that a session has seen.
 
 A point is eight characters of the store's UUID, then an epoch and an index. A session carries it from one request to
 the next, possibly to another node. A point of another store, for example from before a join, is ignored.

@@ -85,11 +85,11 @@ class LocalStore:
     def replica(self) -> Any:
         members = tuple(one.number for one in self._office.here)
         log = SimpleNamespace(commit=SimpleNamespace(index=1))
-        machine = SimpleNamespace(log=log, not_yet_committed=lambda path: [])
+        machine = SimpleNamespace(log=log, uncommitted_writes=lambda path: [])
         acked = dict.fromkeys(members, 1) | dict.fromkeys(self._office.behind, 0)
         return SimpleNamespace(
             writable=self._office.writable, members=members, node_id=self._member.number,
-            machine=machine, work=SimpleNamespace(acked=acked), phase=Phase.ACTIVE,
+            machine=machine, view=SimpleNamespace(acked=acked), phase=Phase.ACTIVE,
         )  # fmt: skip
 
     async def propose(self, operations: Any, user: str, door: str, timeout_s: float = 0) -> Any:

@@ -11,7 +11,7 @@ from cluster.node.status.messages import Compared
 from cluster.node.store import comparison
 from cluster.node.store.comparison import Comparison, Digests
 from cluster.replica.effects import Committed
-from cluster.replica.machine import Durable, Machine
+from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Mkdir, Remove, Write, encode_body
 from cluster.replica.snapshot import Snapshot
 from cluster.replica.tree import AnyOperation
@@ -20,18 +20,18 @@ from tests.store.scribe import EPOCH
 VOTES = {1: 1, 2: 1, 3: 1}
 
 
-def machine() -> Machine:
-    return Machine(Durable("lineage", 1, snapshot=Snapshot(electorate={1: 1})), lambda text: {})
+def machine() -> StateMachine:
+    return StateMachine(DurableState("lineage", 1, snapshot=Snapshot(electorate={1: 1})), lambda text: {})
 
 
-def commit(one: Machine, *operations: AnyOperation) -> tuple[Committed, ...]:
-    from cluster.replica.effects import Effect, Keep
+def commit(one: StateMachine, *operations: AnyOperation) -> tuple[Committed, ...]:
+    from cluster.replica.effects import Effect, SaveApplied
 
     name = f"request-{one.log.last.index}"
     one.log.append(EPOCH, encode_body(Command(name, 1, 1000, "alice@pve", "api", operations)))
     effects: list[Effect] = []
     one.commit({1: one.log.last.index}, effects)
-    return tuple(each for effect in effects if isinstance(effect, Keep) for each in effect.committed)
+    return tuple(each for effect in effects if isinstance(effect, SaveApplied) for each in effect.committed)
 
 
 def test_a_digest_kept_up_is_that_of_the_whole_tree() -> None:

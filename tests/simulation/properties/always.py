@@ -11,10 +11,11 @@ import msgspec
 
 from cluster.replica import electorate as votes
 from cluster.replica import tree as limits
-from cluster.replica.effects import Committed, InstallRecord, Outcome, PromiseRecord
+from cluster.replica.effects import Committed, Done, InstallRecord, NotSent, Outcome, PromiseRecord, Refused
 from cluster.replica.messages import Point, decode, encode
 from cluster.replica.proposals import BYTES_MAX, COMMANDS_MAX
-from cluster.replica.replica import QUEUE_BYTES_MAX, Phase
+from cluster.replica.replica import Phase
+from cluster.replica.writes import QUEUE_BYTES_MAX
 from cluster.store.base import Record
 from cluster.store.memory import MemoryDisk
 
@@ -36,10 +37,10 @@ def a1_committed_prefixes_agree(judge: Judge, process: Process, one: Committed) 
 
 def a2_an_epoch_is_writable_in_one_view(judge: Judge, process: Process) -> str | None:
     """Ring sequences may repeat; the epochs that are written in must not."""
-    work = process.replica.work
-    known = judge.writable.setdefault(work.epoch, work.session)
-    if known != work.session:
-        return f"node {process.member.node_id} writes in epoch {work.epoch}, which another view has written in"
+    view = process.replica.view
+    known = judge.writable.setdefault(view.epoch, view.session)
+    if known != view.session:
+        return f"node {process.member.node_id} writes in epoch {view.epoch}, which another view has written in"
     return None
 
 
@@ -139,11 +140,11 @@ def a11_limits_hold(judge: Judge, process: Process) -> str | None:
 
 
 def a14_queues_are_bounded(judge: Judge, process: Process) -> str | None:
-    proposals, work = process.replica.machine.proposals, process.replica.work
+    proposals, backlog = process.replica.machine.proposals, process.replica.view.election.backlog_bytes
     within = len(proposals.pending) <= COMMANDS_MAX and proposals.bytes <= BYTES_MAX
-    if within and work.queue_bytes <= QUEUE_BYTES_MAX:
+    if within and backlog <= QUEUE_BYTES_MAX:
         return None
-    return f"node {process.member.node_id} keeps {len(proposals.pending)} changes and {work.queue_bytes} bytes waiting"
+    return f"node {process.member.node_id} keeps {len(proposals.pending)} changes and {backlog} bytes waiting"
 
 
 def a15_no_content_is_told(text: str) -> str | None:
@@ -172,12 +173,11 @@ def a19_only_a_writable_node_writes(judge: Judge, process: Process, payload: byt
 def answered_as_it_happened(judge: Judge, request_id: str, outcome: Outcome) -> str | None:
     """Part of A9 and C6: what the client hears is what the order says."""
     place = judge.happened.get(request_id)
-    kind = type(outcome).__name__
-    if kind == "Done" and place != outcome.revision.index:  # type: ignore[union-attr]
+    if isinstance(outcome, Done) and place != outcome.revision.index:
         return f"{request_id} is answered {outcome} but happened at {place}"
-    if kind == "Refused" and place is None:
+    if isinstance(outcome, Refused) and place is None:
         return f"{request_id} is refused without a place in the order"
-    if kind == "NotDone" and judge.world.requests.asked[request_id].tries == 1 and place is not None:
+    if isinstance(outcome, NotSent) and judge.world.requests.asked[request_id].tries == 1 and place is not None:
         return f"{request_id} happened and is answered {outcome}"
     return None
 

@@ -29,15 +29,19 @@ SOMETIMES = (
 
 def look_at_phase(judge: Judge, process: Process) -> None:
     replica = process.replica
-    log, work = replica.machine.log, replica.work
-    if replica.phase is Phase.ACTIVE and work.choice is not None and work.choice.gone:
+    log, view = replica.machine.log, replica.view
+    if replica.phase is Phase.ACTIVE and view.election.choice is not None and view.election.choice.lost_node:
         judge.saw("S15 half goes on without one that was declared gone")
-    if replica.phase is Phase.INSTALLING and work.choice is not None and work.choice.want.index > judge.reached():
+    if (
+        replica.phase is Phase.INSTALLING
+        and view.election.choice is not None
+        and view.election.choice.want.index > judge.reached()
+    ):
         if any(isinstance(body_of(entry), Command) for entry in log.suffix if entry.point.index > judge.reached()):
             judge.saw("S1 uncommitted entry adopted by new epoch")
     elif replica.phase is Phase.READ_ONLY:
         voters = replica.machine.electorate
-        if len(work.members) == 2 and len(voters) == 5 and log.last.index > judge.reached():
+        if len(view.members) == 2 and len(voters) == 5 and log.last.index > judge.reached():
             judge.saw("S6 minority of 2 in 5 with longer log")
 
 
