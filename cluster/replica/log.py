@@ -28,11 +28,14 @@ def chained(before: Point, epoch: int, body: bytes) -> Entry:
     return Entry(Point(epoch, index, hashlib.sha256(before.hash + place + body).digest()), body)
 
 
+def follows(before: Point, entry: Entry) -> bool:
+    return chained(before, entry.point.epoch, entry.body).point == entry.point
+
+
 def is_chain(before: Point, entries: tuple[Entry, ...]) -> bool:
     """Whether the entries continue the hash chain from `before`, with non-decreasing epochs."""
     for entry in entries:
-        expected = chained(before, entry.point.epoch, entry.body)
-        if expected.point != entry.point or entry.point.epoch < before.epoch:
+        if not follows(before, entry) or entry.point.epoch < before.epoch:
             return False
         before = entry.point
     return True

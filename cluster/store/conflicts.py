@@ -1,8 +1,4 @@
-"""The journal of what this node had and the cluster did not keep: written here, in somebody's transaction.
-
-Bounded in rows and bytes, the oldest going first; none goes for its age. Whether an entry was dropped is the replica's
-word, how it is shown and made again `cluster/node/store/conflict_handlers.py`'s.
-"""
+"""Writes the journal of discarded log entries, within the caller's transaction. It is limited by size, not by age."""
 
 from __future__ import annotations
 
@@ -13,8 +9,8 @@ from cluster.replica.log import Entry
 
 ROWS_MAX, BYTES_MAX = 10_000, 64 << 20
 INSERT = "INSERT INTO conflicts (time_s, idx, epoch, hash, body) VALUES (?, ?, ?, ?, ?)"
-# The very newest stays whatever its size.
-FORGET = """
+# The newest row is always retained.
+EVICT = """
 DELETE FROM conflicts WHERE id <= (
     SELECT id FROM (
         SELECT id, row_number() OVER newest AS number, sum(length(body)) OVER newest AS bytes
@@ -24,12 +20,12 @@ DELETE FROM conflicts WHERE id <= (
 
 
 def journal(connection: sqlite3.Connection, dropped: Iterable[Entry], now_s: int) -> list[int]:
-    """Keep these, and forget what no longer fits. → the bytes of each."""
+    """Insert the entries and evict the oldest rows. Returns the entries' sizes."""
     sizes = []
     for entry in dropped:
         point = entry.point
         connection.execute(INSERT, (now_s, point.index, point.epoch, point.hash, entry.body))
         sizes.append(len(entry.body))
     if sizes:
-        connection.execute(FORGET, (ROWS_MAX, BYTES_MAX))
+        connection.execute(EVICT, (ROWS_MAX, BYTES_MAX))
     return sizes

@@ -1,9 +1,6 @@
-"""The store of one node on disk: one SQLite file, one writing thread (`writer.py`), readers of their own.
+"""A node's store on disk: one SQLite file in WAL mode, one writer thread, and a connection for each reader.
 
-What is reported as persisted survives a power cut: WAL with synchronous=FULL. Only one process may have a store open.
-Acts on a store that nobody has open are functions on the path: `create` and `restore` here, those that change its
-lineage in `lineage.py`. Tables: `schema.py`; what records do to them: `records.py`; how it is read back:
-`load.py`.
+A lock file restricts a store to one process. `create` and `restore` require a closed store.
 """
 
 from __future__ import annotations
@@ -16,34 +13,23 @@ from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
 from pathlib import Path
 
-import msgspec
-
 from cluster.errors import Conflict as ConflictError
 from cluster.errors import QuireError, StoreDamaged, Unavailable
-from cluster.replica.effects import Committed
+from cluster.replica.effects import Committed, Record
 from cluster.replica.log import Entry, is_chain
 from cluster.replica.machine import DurableState
 from cluster.replica.messages import Point
 from cluster.store import mark as marks
 from cluster.store import schema
-from cluster.store.base import (
-    KEEP_LOG_BYTES,
-    KEEP_LOG_ENTRIES,
-    Change,
-    Conflict,
-    Counters,
-    Record,
-    first_point,
-)
-from cluster.store.load import load, read_log
-from cluster.store.schema import told
+from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Conflict, Counters, first_point
+from cluster.store.fsync import fsync
+from cluster.store.load import has_point, load, read_log
+from cluster.store.schema import translate_errors
 from cluster.store.writer import Writer
-
-_decode_paths = msgspec.msgpack.Decoder(tuple[tuple[str, str], ...]).decode
 
 
 class SqliteDisk:
-    """A store that is open here and nowhere else. `load` first, then `start`, then `persist` and `keep`."""
+    """Implements `Disk`. Call `load`, then `start`, before writing."""
 
     def __init__(self, path: Path) -> None:
         self.path = path
@@ -52,38 +38,29 @@ class SqliteDisk:
         self._inodes: dict[str, int] = {}
         self._lock: int | None = _lock(path)
         try:
-            _settle(path)
+            _checkpoint(path)
         except BaseException:
             self.close()
             raise
 
     # --- reading ----------------------------------------------------------------------------------------------------
 
-    def identity(self) -> tuple[str, int]:
-        with self._reading() as connection:
-            header = schema.read_header(connection)
-            return header.uuid, header.node_id
-
     def load(self) -> DurableState:
         durable, _ = load(self.path)
         self._mark = marks.read(self.path) or self._mark
-        objection = marks.objection(marks.read(self.path), durable)
-        if objection:
-            raise StoreDamaged(objection)
+        problem = marks.mismatch(marks.read(self.path), durable)
+        if problem:
+            raise StoreDamaged(problem)
         return durable
 
     def history(self, have: Sequence[Point], want: Point) -> tuple[Point, tuple[Entry, ...]] | None:
-        with self._reading() as connection:
+        with schema.read_transaction(self.path) as connection:
             base = schema.read_header(connection).base
 
-            def holds(point: Point) -> bool:
-                row = connection.execute("SELECT epoch, hash FROM log WHERE idx = ?", (point.index,)).fetchone()
-                return point == base or row == (point.epoch, point.hash)
-
-            if not holds(want):
+            if not has_point(connection, base, want):
                 return None
             candidates = sorted((p for p in have if base.index <= p.index <= want.index), key=lambda p: -p.index)
-            common = next((point for point in candidates if holds(point)), None)
+            common = next((point for point in candidates if has_point(connection, base, point)), None)
             if common is None:
                 return None
             entries = tuple(read_log(connection, common.index, want.index))
@@ -91,24 +68,8 @@ class SqliteDisk:
                 raise StoreDamaged("The log is corrupt.")
             return common, entries
 
-    def changes(self, path: str | None = None, limit: int = 100, before: int | None = None) -> tuple[Change, ...]:
-        found: list[Change] = []
-        with self._reading() as connection:
-            rows = connection.execute(
-                "SELECT epoch, idx, hash, time_ms, user, door, node_id, paths FROM history WHERE idx < ?"
-                " ORDER BY idx DESC",
-                (before if before is not None else (1 << 63) - 1,),
-            )
-            for epoch, index, hashed, time_ms, user, door, node_id, encoded in rows:
-                paths = _decode_paths(encoded)
-                if path is None or any(_is_within(changed, path) for changed, _ in paths):
-                    found.append(Change(Point(epoch, index, hashed), time_ms, user, door, node_id, paths))
-                if len(found) >= limit:
-                    break
-        return tuple(found)
-
     def conflicts(self, limit: int = 1000) -> tuple[Conflict, ...]:
-        with self._reading() as connection:
+        with schema.read_transaction(self.path) as connection:
             rows = connection.execute(
                 "SELECT time_s, epoch, idx, hash, body FROM conflicts ORDER BY id DESC LIMIT ?", (limit,)
             )
@@ -117,19 +78,12 @@ class SqliteDisk:
     def verify(self) -> tuple[str, ...]:
         findings: list[str] = []
         try:
-            with self._reading() as connection:
+            with schema.read_transaction(self.path) as connection:
                 findings += [row[0] for row in connection.execute("PRAGMA integrity_check(20)") if row[0] != "ok"]
             load(self.path)
         except QuireError as error:
             findings.append(error.message)
         return tuple(findings)
-
-    @contextmanager
-    def _reading(self) -> Iterator[sqlite3.Connection]:
-        """A connection that sees one moment of the store. Raises `Unavailable`."""
-        with closing(schema.connect(self.path, read_only=True)) as connection, told(self.path):
-            connection.execute("BEGIN")
-            yield connection
 
     # --- writing ----------------------------------------------------------------------------------------------------
 
@@ -146,9 +100,9 @@ class SqliteDisk:
         if self._writer is not None:
             self._writer.persist(ticket, record)
 
-    def keep(self, committed: tuple[Committed, ...]) -> None:
+    def save_applied(self, committed: tuple[Committed, ...]) -> None:
         if self._writer is not None:
-            self._writer.keep(committed)
+            self._writer.save_applied(committed)
 
     def write_out(self, then: Callable[[], None]) -> None:
         if self._writer is not None:
@@ -162,8 +116,8 @@ class SqliteDisk:
         if self._writer is None:
             return ""
         for suffix in ("", "-wal"):
-            now = _inode(self.path.with_name(self.path.name + suffix))
-            if now != self._inodes.setdefault(suffix, now):
+            inode = _inode(self.path.with_name(self.path.name + suffix))
+            if inode != self._inodes.setdefault(suffix, inode):
                 return "The store's file was removed or replaced while it was open."
         return ""
 
@@ -171,7 +125,7 @@ class SqliteDisk:
         return self._writer.counters if self._writer is not None else Counters()
 
     def backup_to(self, path: Path) -> None:
-        with self._reading() as connection:
+        with schema.read_transaction(self.path) as connection:
             _copy(connection, path)
 
     def close(self) -> None:
@@ -183,48 +137,48 @@ class SqliteDisk:
             self._lock = None
 
 
-# --- a store that nobody has open -------------------------------------------------------------------------------------
+# --- closed stores ----------------------------------------------------------------------------------------------------
 
 
 def open_disk(path: Path) -> SqliteDisk:
-    """Open a store. Raises `Unavailable` when it is open elsewhere or cannot be read, `StoreDamaged`."""
+    """Raises StoreDamaged, or Unavailable if the store is unreadable or open in another process."""
     return SqliteDisk(path)
 
 
 def create(path: Path, uuid: str, node_id: int, votes: int) -> None:
-    """A new, empty store of a stand-alone node. Raises `Conflict` when there is one already."""
+    """Create a standalone node's empty store. Raises Conflict if one exists."""
     if path.exists():
         raise ConflictError(f"There is a store at {path} already.")
-    with locked(path), told(path):
-        marks.forget(path)
+    with locked(path), translate_errors(path):
+        marks.delete(path)
         new = path.with_name(path.name + ".new")
-        schema.make(new)
+        schema.create(new)
         header = schema.Header(uuid, node_id, False, 0, first_point(uuid), first_point(uuid), 1, 0, 0, {node_id: votes})
         with closing(schema.connect(new)) as connection:
             schema.write_header(connection, header)
-        put_in_place(new, path)
+        replace_database(new, path)
 
 
 def restore(path: Path, backup: Path) -> None:
-    """The store becomes what a backup holds. Raises `StoreDamaged` when the backup cannot be trusted.
+    """Replace the store with a backup. Raises StoreDamaged if the backup fails verification.
 
-    A backup forgets what was promised and acknowledged since: never bring one back into a cluster that went on.
+    A backup lacks all later promises and acknowledgements, so it must never rejoin a cluster that has continued.
     """
     load(backup)
-    with locked(path), told(path), closing(schema.connect(backup, read_only=True)) as connection:
+    with locked(path), translate_errors(path), closing(schema.connect(backup, read_only=True)) as connection:
         new = path.with_name(path.name + ".new")
         _copy(connection, new)
-        marks.forget(path)
-        put_in_place(new, path)
+        marks.delete(path)
+        replace_database(new, path)
 
 
-# --- small things -----------------------------------------------------------------------------------------------------
+# --- files ------------------------------------------------------------------------------------------------------------
 
 
-def _settle(path: Path) -> None:
-    """Make certain that what can be read is what is on disk, also after a flush that failed in an earlier life: move
-    everything from the write-ahead log into the file, and flush that."""
-    with told(path), closing(schema.connect(path)) as connection:
+def _checkpoint(path: Path) -> None:
+    """Move the WAL into the database and flush it. After an earlier failed flush, the page cache may hold data that is
+    not on disk."""
+    with translate_errors(path), closing(schema.connect(path)) as connection:
         os.chmod(path, 0o600)
         schema.check_format(connection, path)
         connection.execute("PRAGMA journal_mode = WAL")
@@ -234,7 +188,7 @@ def _settle(path: Path) -> None:
 
 
 def _lock(path: Path) -> int:
-    """Let nobody else have this store. Raises `Unavailable`."""
+    """Take the store's exclusive lock. Raises Unavailable."""
     try:
         descriptor = os.open(path.with_name(path.name + ".lock"), os.O_CREAT | os.O_RDWR | os.O_CLOEXEC, 0o600)
     except OSError as error:
@@ -257,36 +211,27 @@ def locked(path: Path) -> Iterator[None]:
 
 
 def _copy(source: sqlite3.Connection, path: Path) -> None:
-    """A copy of what `source` sees, whole or not at all."""
+    """Copy the database atomically."""
     part = path.with_name(path.name + ".part")
-    with told(path):
+    with translate_errors(path):
         part.unlink(missing_ok=True)
         os.close(os.open(part, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
         with closing(sqlite3.connect(part)) as target:
             source.backup(target)
-        put_in_place(part, path)
+        replace_database(part, path)
 
 
-def put_in_place(new: Path, path: Path) -> None:
-    for descriptor in (os.open(new, os.O_RDONLY), os.open(new.parent, os.O_RDONLY)):
-        os.fsync(descriptor)
-        os.close(descriptor)
+def replace_database(new: Path, path: Path) -> None:
+    fsync(new, new.parent)
     for suffix in ("-wal", "-shm"):
         path.with_name(path.name + suffix).unlink(missing_ok=True)
     os.rename(new, path)
-    descriptor = os.open(path.parent, os.O_RDONLY)
-    os.fsync(descriptor)
-    os.close(descriptor)
+    fsync(path.parent)
 
 
 def _inode(path: Path) -> int:
-    """0 when there is no such file, or it cannot be said."""
+    """0 if the file is missing or inaccessible."""
     try:
         return path.stat().st_ino
     except OSError:
         return 0
-
-
-def _is_within(path: str, above: str) -> bool:
-    above = above.strip("/")
-    return not above or path == above or path.startswith(above + "/")

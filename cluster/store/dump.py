@@ -1,8 +1,7 @@
-"""A database that was written down as SQL text, and either of the two packed with gzip, made a database again.
+"""Converts an SQL dump or a gzipped file into a database, detecting the format by content.
 
-`sqlite3 .dump` writes such text. Proxmox VE keeps its `config.db` so before a node joins a cluster, as
-`/var/lib/pve-cluster/backup/config-<epoch>.sql.gz`. What a file is, its first bytes say and not its name. SQLite runs
-the text, which may do nothing but make one table and fill it; what is in the table is judged in `exchange.py`.
+Proxmox VE writes such a dump before a join, to `/var/lib/pve-cluster/backup/config-<epoch>.sql.gz`. The SQL is
+untrusted: it may only create and fill one table, which `exchange.py` then validates.
 """
 
 from __future__ import annotations
@@ -19,33 +18,33 @@ from typing import BinaryIO
 from cluster.errors import InvalidInput
 from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 
-# Text has two digits for each byte of a content, and a line of its own for each entry.
+# A dump has one line per entry, with the content in hexadecimal.
 LINE_BYTES_MAX = 2 * FILE_SIZE_MAX + 4096
 UNPACKED_BYTES_MAX = 2 * TREE_SIZE_MAX + 1024 * ENTRIES_MAX
 GZIP, DATABASE = b"\x1f\x8b", b"SQLite format 3\0"
-PIECE_BYTES = 1 << 20
+CHUNK_BYTES = 1 << 20
 TABLE = "tree"
 
-_BEGINNING = re.compile(rb"(\s|--[^\n]*\n|/\*.*?\*/)*(PRAGMA|BEGIN|CREATE|INSERT)\b", re.IGNORECASE | re.DOTALL)
-_ABOUT_ITSELF = re.compile(r"\s*(PRAGMA\s+foreign_keys\s*=|BEGIN\b)", re.IGNORECASE)
+_SQL_START = re.compile(rb"(\s|--[^\n]*\n|/\*.*?\*/)*(PRAGMA|BEGIN|CREATE|INSERT)\b", re.IGNORECASE | re.DOTALL)
+_PREAMBLE = re.compile(r"\s*(PRAGMA\s+foreign_keys\s*=|BEGIN\b)", re.IGNORECASE)
 _END = re.compile(r"\s*(COMMIT|END|ROLLBACK)\b", re.IGNORECASE)
 _LINE_END = re.compile(rb";[ \t]*(--[^\n]*)?\r?\n?\Z")
-_FUNCTIONS = frozenset({"typeof", "replace", "char", "unistr"})  # the last three stand for odd characters in a text
-_MAKING = frozenset({sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_READ})
+_FUNCTIONS = frozenset({"typeof", "replace", "char", "unistr"})  # the last three encode control characters
+_TABLE_ACTIONS = frozenset({sqlite3.SQLITE_INSERT, sqlite3.SQLITE_UPDATE, sqlite3.SQLITE_READ})
 
 
 def unpack(source: Path, target: Path) -> bool:
-    """Make `target`, an empty file, the database that `source` holds packed or as text. Returns False, having done
-    nothing, for a file that is neither. Raises InvalidInput for one that is not whole or too large, OSError."""
+    """Write the database to the empty file `target`. Returns False if `source` is neither gzip nor SQL. Raises
+    InvalidInput if it is truncated or too large, and OSError."""
     with source.open("rb") as file:
-        packed = file.read(len(GZIP)) == GZIP
+        is_gzip = file.read(len(GZIP)) == GZIP
         file.seek(0)
-        if not packed and not _is_text(file):
+        if not is_gzip and not _is_sql(file):
             return False
         try:
-            with gzip.open(file) if packed else file as plain:
-                if not packed or _is_text(plain):
-                    _run(plain, target)
+            with gzip.open(file) if is_gzip else file as plain:
+                if not is_gzip or _is_sql(plain):
+                    _execute(plain, target)
                 else:
                     _copy(plain, target)
         except (EOFError, gzip.BadGzipFile, zlib.error):
@@ -53,10 +52,10 @@ def unpack(source: Path, target: Path) -> bool:
     return True
 
 
-def _is_text(file: BinaryIO | gzip.GzipFile) -> bool:
+def _is_sql(file: BinaryIO | gzip.GzipFile) -> bool:
     start = file.read(4096)
     file.seek(0)
-    return _BEGINNING.match(start) is not None
+    return _SQL_START.match(start) is not None
 
 
 def _copy(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
@@ -64,20 +63,20 @@ def _copy(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
         raise InvalidInput("The compressed file is neither a database nor an SQL dump.")
     plain.seek(0)
     with target.open("wb") as out:
-        while piece := plain.read(PIECE_BYTES):
-            if out.tell() + len(piece) > UNPACKED_BYTES_MAX:
+        while chunk := plain.read(CHUNK_BYTES):
+            if out.tell() + len(chunk) > UNPACKED_BYTES_MAX:
                 raise _too_large()
-            out.write(piece)
+            out.write(chunk)
 
 
-def _run(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
+def _execute(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
     with closing(sqlite3.connect(target, isolation_level=None)) as connection:
-        connection.execute("PRAGMA synchronous = OFF")  # whoever reads it next is told if this did not end
+        connection.execute("PRAGMA synchronous = OFF")  # the target is temporary
         connection.execute("BEGIN")
         connection.setlimit(sqlite3.SQLITE_LIMIT_LENGTH, LINE_BYTES_MAX)
-        connection.set_authorizer(_allow)
+        connection.set_authorizer(_authorize)
         for number, statement in _statements(plain):
-            if _ABOUT_ITSELF.match(statement):
+            if _PREAMBLE.match(statement):
                 continue
             end = _END.match(statement)
             if end is not None and end[1].upper() == "ROLLBACK":
@@ -94,18 +93,18 @@ def _run(plain: BinaryIO | gzip.GzipFile, target: Path) -> None:
         connection.execute("COMMIT")
 
 
-def _allow(action: int, one: str | None, other: str | None, database: str | None, trigger: str | None) -> int:
-    """Asked by SQLite for each thing a statement would do."""
+def _authorize(action: int, table: str | None, function: str | None, database: str | None, trigger: str | None) -> int:
+    """SQLite's authorizer callback."""
     allowed = (
-        (action in _MAKING and one in (TABLE, "sqlite_master"))
-        or (action == sqlite3.SQLITE_CREATE_TABLE and one == TABLE)
-        or (action == sqlite3.SQLITE_FUNCTION and other in _FUNCTIONS)
+        (action in _TABLE_ACTIONS and table in (TABLE, "sqlite_master"))
+        or (action == sqlite3.SQLITE_CREATE_TABLE and table == TABLE)
+        or (action == sqlite3.SQLITE_FUNCTION and function in _FUNCTIONS)
     )
     return sqlite3.SQLITE_OK if allowed else sqlite3.SQLITE_DENY
 
 
 def _statements(plain: BinaryIO | gzip.GzipFile) -> Iterator[tuple[int, str]]:
-    """Each statement, with the number of the line it ends in: that line ends with a semicolon outside of quotes."""
+    """Each statement with its last line number. It ends at a line with a final, unquoted semicolon."""
     lines: list[bytes] = []
     size = total = quotes = 0
     for number, line in enumerate(iter(lambda: plain.readline(LINE_BYTES_MAX + 1), b""), 1):

@@ -1,8 +1,6 @@
-"""A tree as Proxmox VE keeps it (`config.db`), out of a store and into one.
+"""Exports and imports Proxmox VE's `config.db`: one table with a row per entry, and the root as `__version__`.
 
-One SQLite table, a row per entry, and the root as the row `__version__` with inode 0. What comes in is judged by the
-rules with which its own daemon opens such a file, and by the limits of this store; the first thing wrong is the reason.
-Whose store it becomes is not decided here.
+An import is validated by pmxcfs's rules and this store's limits.
 """
 
 from __future__ import annotations
@@ -29,7 +27,7 @@ from cluster.store.records import Records
 DIRECTORY, FILE = 4, 8
 LINES_NAMED_MAX = 10
 ROOT_NAME = b"__version__"
-CONFIGURATION, SET_ASIDE = "corosync.conf", "corosync.conf.imported"
+CONFIGURATION, IMPORTED_CONFIGURATION = "corosync.conf", "corosync.conf.imported"
 _COLUMNS = ("parent", "version", "writer", "mtime", "type")
 TABLE = (
     "CREATE TABLE tree (inode INTEGER PRIMARY KEY NOT NULL, "
@@ -39,8 +37,8 @@ TABLE = (
 
 
 @dataclass(frozen=True, slots=True)
-class Foreign:
-    """What a `config.db` holds: every entry but the root, and the root's own figures."""
+class ConfigDatabase:
+    """The content of a `config.db`. `entries` excludes the root, which the other fields describe."""
 
     entries: tuple[Entry, ...]
     version: int
@@ -48,11 +46,11 @@ class Foreign:
     writer: int
 
 
-# --- out --------------------------------------------------------------------------------------------------------------
+# --- export -----------------------------------------------------------------------------------------------------------
 
 
 def write(path: Path, tree: Tree) -> None:
-    """Make a `config.db`, readable by root only. `path` must not be there. Raises Unavailable."""
+    """Create a `config.db` that only root can read. Raises Unavailable, also if `path` exists."""
     root = tree.entries[0]
     try:
         os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
@@ -76,11 +74,11 @@ def _row(entry: Entry) -> tuple[int, int, int, int, int, int, str, bytes | None]
     )  # fmt: skip
 
 
-# --- in ---------------------------------------------------------------------------------------------------------------
+# --- import -----------------------------------------------------------------------------------------------------------
 
 
-def read(path: Path) -> Foreign:
-    """Everything in a `config.db`. Raises InvalidInput with the first thing that is wrong, Unavailable."""
+def read(path: Path) -> ConfigDatabase:
+    """Raises InvalidInput for the first problem."""
     try:
         uri = f"{path.absolute().as_uri()}?mode=ro"
         with closing(sqlite3.connect(uri, uri=True, isolation_level=None)) as connection:
@@ -90,12 +88,14 @@ def read(path: Path) -> Foreign:
         raise InvalidInput(f"The file is not a config.db: {error}.") from None
     except sqlite3.DatabaseError as error:
         raise InvalidInput(f"The file is damaged or is not a database: {error}.") from None
-    root = next((one for one in rows if one.inode == 0), None)
-    entries = tuple(one for one in rows if one.inode != 0)
-    foreign = Foreign(entries, root.version, root.mtime_s, root.writer) if root else Foreign(entries, 1, 0, 0)
-    _check_tree(foreign)
-    # New inodes follow the version, so it must not be behind those that are there.
-    return replace(foreign, version=max(1, foreign.version, *(one.inode for one in entries), 0))
+    root = next((entry for entry in rows if entry.inode == 0), None)
+    entries = tuple(entry for entry in rows if entry.inode != 0)
+    database = (
+        ConfigDatabase(entries, root.version, root.mtime_s, root.writer) if root else ConfigDatabase(entries, 1, 0, 0)
+    )
+    _check_tree(database)
+    # New inodes are taken from the version, which must therefore cover all existing ones.
+    return replace(database, version=max(1, database.version, *(entry.inode for entry in entries), 0))
 
 
 def _rows(connection: sqlite3.Connection) -> Iterator[Entry]:
@@ -137,27 +137,29 @@ def _name(raw: bytes, where: str) -> str:
     return name
 
 
-def _check_tree(foreign: Foreign) -> None:
-    by_inode = {one.inode: one for one in foreign.entries}
+def _check_tree(database: ConfigDatabase) -> None:
+    by_inode = {entry.inode: entry for entry in database.entries}
     seen: set[tuple[int, str]] = set()
-    for one in foreign.entries:
-        parent = by_inode.get(one.parent)
-        if one.parent and (parent is None or not parent.is_dir):
-            raise InvalidInput(f"{one.name} (inode {one.inode}) has the parent {one.parent}, which is not a directory.")
-        if (one.parent, one.name) in seen:
-            raise InvalidInput(f"There are two entries named {one.name} in one directory.")
-        seen.add((one.parent, one.name))
-    if len(foreign.entries) >= ENTRIES_MAX or sum(one.size for one in foreign.entries) > TREE_SIZE_MAX:
+    for entry in database.entries:
+        parent = by_inode.get(entry.parent)
+        if entry.parent and (parent is None or not parent.is_dir):
+            raise InvalidInput(
+                f"{entry.name} (inode {entry.inode}) has the parent {entry.parent}, which is not a directory."
+            )
+        if (entry.parent, entry.name) in seen:
+            raise InvalidInput(f"There are two entries named {entry.name} in one directory.")
+        seen.add((entry.parent, entry.name))
+    if len(database.entries) >= ENTRIES_MAX or sum(entry.size for entry in database.entries) > TREE_SIZE_MAX:
         raise InvalidInput(f"The file has more than {ENTRIES_MAX} entries, or more than {TREE_SIZE_MAX >> 20} MiB.")
     try:
-        tree = Tree.from_entries(foreign.entries, foreign.version)
+        tree = Tree.from_entries(database.entries, database.version)
     except StoreRefusal as refusal:
         raise InvalidInput(f"The entries do not form a tree: {refusal.message}.") from None
     _check_guests(tree)
 
 
 def _check_guests(tree: Tree) -> None:
-    """That no guest's id is there twice, the tree has seen to."""
+    """The tree itself has already refused duplicate guest IDs."""
     for node in tree.listing("nodes") or ():
         for folder in KIND_OF_FOLDER if node.is_dir else ():
             path = f"nodes/{node.name}/{folder}"
@@ -166,38 +168,44 @@ def _check_guests(tree: Tree) -> None:
                 raise InvalidInput(f"{path} is a file; it must be a directory.")
 
 
-def damaged_lines(foreign: Foreign) -> Iterator[str]:
-    """A sentence for each configuration file at the top in which there are bytes that are no text."""
-    for one in foreign.entries:
-        if one.parent == 0 and one.name.endswith((".cfg", ".conf")) and (lines := read_text(one.data or b"").damaged):
+def damaged_lines(database: ConfigDatabase) -> Iterator[str]:
+    """A warning for each top-level config file that is not valid text."""
+    for entry in database.entries:
+        if (
+            entry.parent == 0
+            and entry.name.endswith((".cfg", ".conf"))
+            and (lines := read_text(entry.data or b"").damaged)
+        ):
             named = [str(line) for line in lines[:LINES_NAMED_MAX]]
             more = Message(" and {count} more", count=len(lines) - len(named)) if len(lines) > len(named) else ""
-            yield f"{one.name} has bytes that are not UTF-8 text in line {', '.join(named)}{more}."
+            yield f"{entry.name} has bytes that are not UTF-8 text in line {', '.join(named)}{more}."
 
 
-def as_store(path: Path, foreign: Foreign, uuid: str) -> tuple[str, ...]:
-    """Make a stand-alone node's store, a new lineage that begins as this tree, at `path`; returns what to know.
+def create_store(path: Path, database: ConfigDatabase, uuid: str) -> tuple[str, ...]:
+    """Create a standalone store with this tree at `path`, and return notes for the user.
 
-    A corosync.conf would make the node a member of a cluster it has no keys of: it is set aside under another name.
+    corosync.conf is renamed, because it would make the node a member of a cluster whose keys it lacks.
     """
-    entries, notes = foreign.entries, list(damaged_lines(foreign))
-    if any(one.name == CONFIGURATION and not one.parent for one in entries):
-        if any(one.name == SET_ASIDE and not one.parent for one in entries):
-            raise InvalidInput(f"It holds both {CONFIGURATION} and {SET_ASIDE}.")
+    entries, notes = database.entries, list(damaged_lines(database))
+    if any(entry.name == CONFIGURATION and not entry.parent for entry in entries):
+        if any(entry.name == IMPORTED_CONFIGURATION and not entry.parent for entry in entries):
+            raise InvalidInput(f"It holds both {CONFIGURATION} and {IMPORTED_CONFIGURATION}.")
         entries = tuple(
-            msgspec.structs.replace(one, name=SET_ASIDE) if one.name == CONFIGURATION and not one.parent else one
-            for one in entries
+            msgspec.structs.replace(entry, name=IMPORTED_CONFIGURATION)
+            if entry.name == CONFIGURATION and not entry.parent
+            else entry
+            for entry in entries
         )
-        notes.append(f"{CONFIGURATION} is kept as {SET_ASIDE}, because this node is standalone.")
+        notes.append(f"{CONFIGURATION} is kept as {IMPORTED_CONFIGURATION}, because this node is standalone.")
     begin = first_point(uuid)
-    schema.make(path)
+    schema.create(path)
     header = schema.Header(uuid, 0, False, 0, begin, begin, 1, 0, 0, {0: 1})
     with closing(schema.connect(path)) as connection:
         connection.execute("BEGIN IMMEDIATE")
         schema.write_header(connection, header)
         records = Records(connection)
-        snapshot = Snapshot(begin, foreign.version, foreign.mtime_s, entries, {0: 1}, (), foreign.writer)
-        records.become(uuid, 0, snapshot, blank=False, dropped=())
+        snapshot = Snapshot(begin, database.version, database.mtime_s, entries, {0: 1}, (), database.writer)
+        records.reset_lineage(uuid, 0, snapshot, blank=False, dropped=())
         records.finish()
         connection.execute("COMMIT")
     return tuple(notes)

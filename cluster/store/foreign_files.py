@@ -1,4 +1,4 @@
-"""What a `config.db` holds as files by their paths, and the same with other files. Reading one is `exchange.py`."""
+"""Converts between a `config.db` and a mapping from paths to contents."""
 
 from __future__ import annotations
 
@@ -6,26 +6,26 @@ from collections.abc import Mapping
 from dataclasses import replace
 
 from cluster.replica.tree import Entry, Tree
-from cluster.store.exchange import Foreign
+from cluster.store.exchange import ConfigDatabase
 
 
-def files_of(foreign: Foreign) -> dict[str, bytes]:
-    tree = Tree.from_entries(foreign.entries, foreign.version)
-    return {tree.path_of(one.inode): one.data for one in tree.walk() if one.data is not None}
+def files_of(database: ConfigDatabase) -> dict[str, bytes]:
+    tree = Tree.from_entries(database.entries, database.version)
+    return {tree.path_of(entry.inode): entry.data for entry in tree.walk() if entry.data is not None}
 
 
-def with_files(foreign: Foreign, files: Mapping[str, bytes]) -> Foreign:
-    """All as of its last change, and no empty folders. Raises StoreRefusal where they make no tree."""
+def with_files(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDatabase:
+    """Replace all entries with these files and their directories. Raises StoreRefusal if they do not form a tree."""
     inodes, entries = {"": 0}, []
     for path, data in files.items():
-        parent, steps = "", path.split("/")
-        for depth, name in enumerate(steps, 1):
-            if (own := f"{parent}/{name}") not in inodes:
-                inode = inodes[own] = len(inodes) + 1
-                content = data if depth == len(steps) else None
-                written = 0 if content is None else inode
-                entries.append(Entry(inode, inodes[parent], name, inode, 0, foreign.mtime_s, content, written))
-            parent = own
-    version = max(foreign.version, len(inodes))
+        parent, parts = "", path.split("/")
+        for depth, name in enumerate(parts, 1):
+            if (prefix := f"{parent}/{name}") not in inodes:
+                inode = inodes[prefix] = len(inodes) + 1
+                content = data if depth == len(parts) else None
+                content_version = 0 if content is None else inode
+                entries.append(Entry(inode, inodes[parent], name, inode, 0, database.mtime_s, content, content_version))
+            parent = prefix
+    version = max(database.version, len(inodes))
     Tree.from_entries(entries, version)
-    return replace(foreign, entries=tuple(entries), version=version)
+    return replace(database, entries=tuple(entries), version=version)

@@ -1,8 +1,6 @@
-"""The time machine: what the tree, or one path of it, was at an earlier revision, read from one node's store on disk.
+"""Reconstructs the content of a path at an earlier revision, as far back as the log reaches. Read-only.
 
-Put together from the log (what each change did), `past` (what it overwrote that the log does not hold) and the tree as
-kept; all three are one moment of the file. It goes back as far as the log does; older contents are plainly said to be
-gone. Knows nothing of users and requests (`cluster/node/store/history_handlers.py`), and never writes.
+It combines the log, the `past` table (overwritten content that is not in the log) and the saved tree.
 """
 
 from __future__ import annotations
@@ -33,25 +31,25 @@ _decode_paths = msgspec.msgpack.Decoder(tuple[tuple[str, str], ...]).decode
 
 
 @dataclass(frozen=True, slots=True)
-class State:
-    """What was at a path: a file with its content, a directory, or nothing."""
+class PathState:
+    """A path's type and content at one revision."""
 
     kind: str  # file, dir, absent
     data: bytes | None = None
 
 
-ABSENT, DIRECTORY = State("absent"), State("dir")
+ABSENT, DIRECTORY = PathState("absent"), PathState("dir")
 
 
 class NotHeld(NotFound):
-    """That content is older than what this node keeps."""
+    """The revision is older than this node's retained history."""
 
     code = "not-held"
 
 
 @contextmanager
 def reading(path: Path) -> Iterator[History]:
-    """The history as it is now; what is committed later is not seen. Raises Unavailable, StoreDamaged."""
+    """The history within one read transaction. Raises Unavailable or StoreDamaged."""
     with closing(connect(path, read_only=True)) as connection:
         try:
             connection.execute("BEGIN")
@@ -63,31 +61,31 @@ def reading(path: Path) -> Iterator[History]:
 
 
 class History:
-    """`first` and `last` are the revisions between which contents can be told."""
+    """Contents are available for the revisions from `first` to `last`."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
         header = read_header(connection)
-        self.first, self.last = header.base, header.kept
+        self.first, self.last = header.base, header.applied
         row = connection.execute(
             "SELECT epoch, idx, hash FROM log WHERE idx = ?", (self.last.index - HISTORY_ROWS_MAX,)
         ).fetchone()
         if row is not None:
             self.first = Point(*row)
 
-    # --- the changes ------------------------------------------------------------------------------------------------
+    # --- changes ------------------------------------------------------------------------------------------------------
 
     def changes(self, path: str = "", limit: int = 100, before: int | None = None) -> tuple[Change, ...]:
-        """Newest first: of `path` and what is below it, with an index less than `before`."""
-        most = before - 1 if before is not None else INDEX_MAX
-        return tuple(islice(self._rows(path, 0, most, newest_first=True), limit))
+        """The changes at or below `path` with an index less than `before`, newest first."""
+        high = before - 1 if before is not None else INDEX_MAX
+        return tuple(islice(self._rows(path, 0, high, newest_first=True), limit))
 
     def changed_since(self, index: int) -> frozenset[str]:
         """Every path that some change after this index touched."""
         return frozenset(path for change in self._rows("", index + 1, INDEX_MAX) for path, _ in change.paths)
 
     def point(self, revision: str) -> Point:
-        """The place that `epoch.index`, or the index alone, names. Raises NotFound, NotHeld."""
+        """Resolve `epoch.index` or a bare index. Raises NotFound or NotHeld."""
         epoch, _, index = revision.strip().rpartition(".")
         if not (_is_number(index) and (not epoch or _is_number(epoch))):
             raise NotFound(Message("{revision} is not a revision, like 4.17.", revision=revision))
@@ -103,36 +101,35 @@ class History:
             raise self._too_old(Message("Revision {revision}", revision=revision))
         return Point(row[0], wanted, row[1])
 
-    def _rows(self, path: str, least: int, most: int, *, newest_first: bool = False) -> Iterator[Change]:
-        """Changes of `path` or below with `least` ≤ index ≤ `most`."""
+    def _rows(self, path: str, low: int, high: int, *, newest_first: bool = False) -> Iterator[Change]:
+        """Changes of `path` or below with `low` ≤ index ≤ `high`."""
         rows = self._db.execute(
             "SELECT epoch, idx, hash, time_ms, user, door, node_id, paths FROM history"
             " WHERE idx BETWEEN ? AND ? AND instr(paths, ?) ORDER BY idx" + (" DESC" if newest_first else ""),
-            (least, most, path.encode("utf-8", "replace")),
+            (low, high, path.encode("utf-8", "replace")),
         )
         for epoch, index, hashed, time_ms, user, door, node_id, encoded in rows:
             paths = _decode_paths(encoded)
             if any(is_within(changed, path) for changed, _ in paths):
                 yield Change(Point(epoch, index, hashed), time_ms, user, door, node_id, paths)
 
-    # --- the contents -----------------------------------------------------------------------------------------------
+    # --- contents -----------------------------------------------------------------------------------------------------
 
-    def at(self, path: str, index: int) -> State:
-        """What was at `path` right after this index. Raises NotHeld."""
+    def at(self, path: str, index: int) -> PathState:
+        """The state of `path` after this index. Raises NotHeld."""
         if index < self.first.index:
             raise self._too_old(Message("Revision {revision}", revision=index))
         if not path:
             return DIRECTORY
         for place in self._touching(path, self.first.index + 1, index, newest_first=True):
             found = _backward(self._command(place), path)
-            if isinstance(found, State):
+            if isinstance(found, PathState):
                 return found
-            if found != path:  # it was called otherwise before
+            if found != path:  # renamed
                 return self.at(found, place - 1)
-        return self._by_its_end(path, index)
+        return self._from_later_changes(path, index)
 
-    def now(self, path: str) -> State:
-        """What is at `path` at the last revision."""
+    def current(self, path: str) -> PathState:
         inode, is_dir = 0, 1
         for part in path.split("/") if path else ():
             row = self._db.execute(
@@ -141,28 +138,28 @@ class History:
             if row is None or not is_dir:
                 return ABSENT
             inode, is_dir = row
-        return DIRECTORY if is_dir else State("file", self._content(inode))
+        return DIRECTORY if is_dir else PathState("file", self._content(inode))
 
-    def _by_its_end(self, path: str, index: int) -> State:
-        """What was at `path` since before the log begins, told by what became of it after `index`."""
-        name, least = path, index + 1
+    def _from_later_changes(self, path: str, index: int) -> PathState:
+        """For content that predates the log: follow its renames until it is replaced, or up to the current tree."""
+        name, low = path, index + 1
         while True:
-            place = next(self._touching(name, least, INDEX_MAX), None)
+            place = next(self._touching(name, low, INDEX_MAX), None)
             if place is None:
-                return self.now(name)
+                return self.current(name)
             after = _forward(self._command(place), name)
             if after is None:
                 return self._replaced_by(place, name, path)
-            name, least = after, place + 1
+            name, low = after, place + 1
 
-    def _replaced_by(self, place: int, name: str, path: str) -> State:
-        """What the change at `place` found at `name`. Raises NotHeld."""
+    def _replaced_by(self, index: int, name: str, path: str) -> PathState:
+        """The state of `name` that change `index` replaced. Raises NotHeld."""
         columns = "is_dir, data, checksum"
-        row = self._db.execute(f"SELECT {columns} FROM past WHERE idx = ? AND path = ?", (place, name)).fetchone()
-        if row is not None and row[1] is not None and past_checksum(place, name, row[1]) != row[2]:
+        row = self._db.execute(f"SELECT {columns} FROM past WHERE idx = ? AND path = ?", (index, name)).fetchone()
+        if row is not None and row[1] is not None and past_checksum(index, name, row[1]) != row[2]:
             raise StoreDamaged(f"The earlier content of {path} does not match its checksum.")
         if row is not None and (row[0] or row[1] is not None):
-            return DIRECTORY if row[0] else State("file", row[1])
+            return DIRECTORY if row[0] else PathState("file", row[1])
         if row is None:
             earlier = next(self._rows(name, 0, self.first.index, newest_first=True), None)
             kind = dict(earlier.paths).get(name, "dir") if earlier is not None else "removed"
@@ -179,9 +176,9 @@ class History:
         body = verified_body(self._db, place[0])
         return contents_of(place[0], body).get(place) if body is not None else None
 
-    def _touching(self, path: str, least: int, most: int, *, newest_first: bool = False) -> Iterator[int]:
+    def _touching(self, path: str, low: int, high: int, *, newest_first: bool = False) -> Iterator[int]:
         """The indexes of changes of `path` itself."""
-        for change in self._rows(path, least, most, newest_first=newest_first):
+        for change in self._rows(path, low, high, newest_first=newest_first):
             if any(changed == path for changed, _ in change.paths):
                 yield change.point.index
 
@@ -193,20 +190,20 @@ class History:
         return body
 
     def _too_old(self, what: str) -> NotHeld:
-        began = f"{self.first.epoch}.{self.first.index}"
+        first = f"{self.first.epoch}.{self.first.index}"
         return NotHeld(
-            Message("{what} is older than this node's history, which starts at {first}.", what=what, first=began)
+            Message("{what} is older than this node's history, which starts at {first}.", what=what, first=first)
         )
 
 
 # --- one command and one path -----------------------------------------------------------------------------------------
 
 
-def _backward(command: Command, name: str) -> State | str:
-    """What is at `name` after this command; or, when it says nothing about that, what it was called before."""
+def _backward(command: Command, name: str) -> PathState | str:
+    """The state in which the command leaves `name` or, if it does not determine that, the path before the command."""
     for operation in reversed(command.operations):
         if isinstance(operation, Write) and clean(operation.path) == name:
-            return State("file", operation.data)
+            return PathState("file", operation.data)
         if isinstance(operation, Mkdir) and (clean(operation.path) + "/").startswith(name + "/"):
             return DIRECTORY
         if isinstance(operation, Remove) and clean(operation.path) == name:
@@ -220,7 +217,7 @@ def _backward(command: Command, name: str) -> State | str:
 
 
 def _forward(command: Command, name: str) -> str | None:
-    """What the thing at `name` is called after this command; None when something else is in its place."""
+    """The entry's path after the command, or None if the command replaces or removes it."""
     for operation in command.operations:
         if isinstance(operation, Write | Remove) and clean(operation.path) == name:
             return None
@@ -238,5 +235,5 @@ def _is_number(text: str) -> bool:
     return text.isascii() and text.isdecimal() and len(text) < 19
 
 
-def is_within(path: str, above: str) -> bool:
-    return not above or path == above or path.startswith(above + "/")
+def is_within(path: str, ancestor: str) -> bool:
+    return not ancestor or path == ancestor or path.startswith(ancestor + "/")

@@ -1,8 +1,4 @@
-"""Reads a store back and trusts nothing: hash chain, checksums, counts and the shape of the tree are all verified.
-
-Content is taken from the log row a tree row points to, or from `content`. Only reads; what is wrong is one sentence in
-a `StoreDamaged`.
-"""
+"""Loads a store and verifies its hash chain, checksums and tree structure. Read-only."""
 
 from __future__ import annotations
 
@@ -14,7 +10,7 @@ from typing import Any
 import msgspec
 
 from cluster.errors import StoreDamaged, StoreRefusal
-from cluster.replica.log import Entry, chained
+from cluster.replica.log import Entry, follows
 from cluster.replica.machine import DurableState
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Write, decode_body
@@ -22,35 +18,35 @@ from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Entry as TreeEntry
 from cluster.replica.tree import Tree
 from cluster.store.schema import (
-    NOTHING,
+    ZERO_CHECKSUM,
     Header,
     check_format,
+    classify_error,
     connect,
     read_header,
     remembered_checksum,
     tree_checksum,
-    what_is_wrong,
     xor,
 )
 
-Place = tuple[int, int]  # log index, number of the operation in the command there
+ContentRef = tuple[int, int]  # log index, and the operation's position in that command
 
 
 def load(path: Path) -> tuple[DurableState, Header]:
-    """Everything a replica needs. Raises `StoreDamaged`, or `Unavailable` when the file cannot be read at all."""
+    """Raises StoreDamaged, or Unavailable if the file cannot be read."""
     connection = connect(path, read_only=True)
     try:
         connection.execute("BEGIN")
         check_format(connection, path)
-        _check_pages(connection)
+        check_pages(connection)
         return _load(connection)
     except (sqlite3.Error, UnicodeDecodeError, ValueError, TypeError, OverflowError) as error:
-        raise what_is_wrong(error, path) from None
+        raise classify_error(error, path) from None
     finally:
         connection.close()
 
 
-def _check_pages(connection: sqlite3.Connection) -> None:
+def check_pages(connection: sqlite3.Connection) -> None:
     found = connection.execute("PRAGMA quick_check(1)").fetchone()[0]
     if found != "ok":
         raise StoreDamaged(f"The store's file is damaged: {found}.")
@@ -58,17 +54,17 @@ def _check_pages(connection: sqlite3.Connection) -> None:
 
 def _load(connection: sqlite3.Connection) -> tuple[DurableState, Header]:
     header = read_header(connection)
-    places = {
+    references = {
         (index, operation)
         for index, operation in connection.execute(
             "SELECT log_idx, operation FROM tree WHERE log_idx IS NOT NULL AND is_dir = 0"
         )
     }
-    suffix, contents = _read_log(connection, header, places)
+    suffix, contents = _read_log(connection, header, references)
     rows_sum, entries = _read_tree(connection, contents)
     remembered = tuple(read_remembered(connection))
-    for one in remembered:
-        rows_sum = xor(rows_sum, remembered_checksum(one))
+    for result in remembered:
+        rows_sum = xor(rows_sum, remembered_checksum(result))
     if rows_sum != header.rows_sum:
         raise StoreDamaged("Rows of the store are missing.")
     try:
@@ -76,7 +72,7 @@ def _load(connection: sqlite3.Connection) -> tuple[DurableState, Header]:
     except StoreRefusal as refusal:
         raise StoreDamaged(f"The tree is inconsistent: {refusal.message}.") from None
     snapshot = Snapshot(
-        header.kept, header.version, header.mtime_s, entries, dict(header.electorate), remembered, header.writer
+        header.applied, header.version, header.mtime_s, entries, dict(header.electorate), remembered, header.writer
     )
     return DurableState(header.uuid, header.node_id, header.blank, header.promised, snapshot, suffix), header
 
@@ -92,55 +88,58 @@ def read_log(connection: sqlite3.Connection, after: int, until: int | None = Non
 
 
 def last_point(connection: sqlite3.Connection, header: Header) -> Point:
-    """Where the log ends."""
     row = connection.execute("SELECT epoch, idx, hash FROM log ORDER BY idx DESC LIMIT 1").fetchone()
     return Point(*row) if row is not None else header.base
 
 
+def has_point(connection: sqlite3.Connection, base: Point, point: Point) -> bool:
+    row = connection.execute("SELECT epoch, hash FROM log WHERE idx = ?", (point.index,)).fetchone()
+    return point == base or row == (point.epoch, point.hash)
+
+
 def verified_body(connection: sqlite3.Connection, index: int) -> bytes | None:
-    """One log entry's body, with the link of the chain that leads to it; None when it is not held. Raises
-    StoreDamaged."""
+    """An entry's body, verified against its predecessor's hash, or None if it is absent. Raises StoreDamaged."""
     entry = next(read_log(connection, index - 1, index), None)
     if entry is None:
         return None
     row = connection.execute("SELECT epoch, idx, hash FROM log WHERE idx = ?", (index - 1,)).fetchone()
     before = Point(*row) if row is not None else read_header(connection).base
-    if chained(before, entry.point.epoch, entry.body).point != entry.point:
+    if not follows(before, entry):
         raise StoreDamaged(f"Log entry {index} does not follow the one before it.")
     return entry.body
 
 
 def _read_log(
-    connection: sqlite3.Connection, header: Header, places: set[Place]
-) -> tuple[tuple[Entry, ...], dict[Place, bytes]]:
-    """Verify the chain; returns the entries that are not kept yet, and the contents asked for."""
+    connection: sqlite3.Connection, header: Header, references: set[ContentRef]
+) -> tuple[tuple[Entry, ...], dict[ContentRef, bytes]]:
+    """Verify the chain. Returns the entries after the applied point, and the requested contents."""
     before = header.base
-    kept_found = header.kept == header.base
-    wanted = {index for index, _ in places}
+    reaches_applied = header.applied == header.base
+    wanted = {index for index, _ in references}
     suffix: list[Entry] = []
-    contents: dict[Place, bytes] = {}
+    contents: dict[ContentRef, bytes] = {}
     for entry in read_log(connection, header.base.index):
-        if chained(before, entry.point.epoch, entry.body).point != entry.point or entry.point.epoch < before.epoch:
+        if not follows(before, entry) or entry.point.epoch < before.epoch:
             raise StoreDamaged(f"Log entry {entry.point.index} does not follow the one before it.")
         before = entry.point
         if entry.point.index in wanted:
             contents.update(contents_of(entry.point.index, entry.body))
-        if entry.point.index > header.kept.index:
+        if entry.point.index > header.applied.index:
             suffix.append(entry)
-        kept_found = kept_found or entry.point == header.kept
-    if not kept_found:
-        raise StoreDamaged(f"The log does not reach entry {header.kept.index}, which the tree was kept at.")
+        reaches_applied = reaches_applied or entry.point == header.applied
+    if not reaches_applied:
+        raise StoreDamaged(f"The log does not reach entry {header.applied.index}, which the tree was kept at.")
     return tuple(suffix), contents
 
 
-def contents_of(index: int, body: bytes) -> dict[Place, bytes]:
-    """What the writes in a log entry wrote, by place."""
+def contents_of(index: int, body: bytes) -> dict[ContentRef, bytes]:
+    """The content of each `Write` in a log entry."""
     try:
         command = decode_body(body)
     except (msgspec.DecodeError, ValueError):
         return {}
     operations = command.operations if isinstance(command, Command) else ()
-    return {(index, number): one.data for number, one in enumerate(operations) if isinstance(one, Write)}
+    return {(index, number): write.data for number, write in enumerate(operations) if isinstance(write, Write)}
 
 
 TREE_ROWS = (
@@ -150,8 +149,10 @@ TREE_ROWS = (
 )
 
 
-def _read_tree(connection: sqlite3.Connection, contents: dict[Place, bytes]) -> tuple[bytes, tuple[TreeEntry, ...]]:
-    rows_sum = NOTHING
+def _read_tree(
+    connection: sqlite3.Connection, contents: dict[ContentRef, bytes]
+) -> tuple[bytes, tuple[TreeEntry, ...]]:
+    rows_sum = ZERO_CHECKSUM
     entries: list[TreeEntry] = []
     for row in connection.execute(TREE_ROWS, (-1, -1)):
         entry, checksum = verified_entry(row, contents.get)
@@ -160,9 +161,8 @@ def _read_tree(connection: sqlite3.Connection, contents: dict[Place, bytes]) -> 
     return rows_sum, tuple(entries)
 
 
-def verified_entry(row: tuple[Any, ...], logged: Callable[[Place], bytes | None]) -> tuple[TreeEntry, bytes]:
-    """A row of `TREE_ROWS` as an entry, with its checksum; `logged` gives a content that is in the log. Raises
-    StoreDamaged."""
+def verified_entry(row: tuple[Any, ...], logged: Callable[[ContentRef], bytes | None]) -> tuple[TreeEntry, bytes]:
+    """Convert a row of `TREE_ROWS` into an entry and its checksum. `logged` reads content from the log."""
     inode, parent, name, version, writer, mtime_s, is_dir, content_version, index, operation, size, checksum, data = row
     if is_dir:
         data = None
@@ -177,12 +177,12 @@ def verified_entry(row: tuple[Any, ...], logged: Callable[[Place], bytes | None]
 
 
 def read_remembered(connection: sqlite3.Connection) -> Iterator[RequestResult]:
-    """Outcomes remembered for retries, oldest first. Raises `StoreDamaged`."""
+    """The results of recent requests, oldest first. Raises StoreDamaged."""
     rows = connection.execute(
         "SELECT request_id, epoch, idx, errno, message, time_ms, checksum FROM remembered ORDER BY idx"
     )
     for request_id, epoch, index, errno, message, time_ms, checksum in rows:
-        one = RequestResult(request_id, epoch, index, errno, message, time_ms)
-        if remembered_checksum(one) != checksum:
+        result = RequestResult(request_id, epoch, index, errno, message, time_ms)
+        if remembered_checksum(result) != checksum:
             raise StoreDamaged(f"The remembered outcome of log entry {index} does not match its checksum.")
-        yield one
+        yield result

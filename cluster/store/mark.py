@@ -1,9 +1,7 @@
-"""What a node remembers of its store apart from it: whose it is, and how far it was certainly on disk.
+"""The high-water mark: a record beside the store with its identity and its last flushed position.
 
-A store that lost its newest part, an old copy put back or another cluster's file reads perfectly well; only the mark
-tells. It is one small record beside the store, overwritten in place after each flush and not flushed itself, so it is
-never ahead of the store. A mark that is missing or unreadable accuses nobody. What follows from a suspicion is not
-decided here.
+Checksums cannot detect a truncated store, an old copy or another node's file, but the mark can. It is written after
+each flush of the store, so it is never ahead. A missing or corrupt mark is ignored.
 """
 
 from __future__ import annotations
@@ -14,13 +12,14 @@ from pathlib import Path
 import msgspec
 
 from cluster.replica.machine import DurableState
+from cluster.store.fsync import fsync
 from cluster.store.schema import CHECKSUM_BYTES, digest
 
-RECORD_BYTES = 512  # one sector: it is written whole or not at all
+RECORD_BYTES = 512  # one sector, which is written atomically
 
 
 class Mark(msgspec.Struct, array_like=True, frozen=True):
-    """`epoch` and `index` are the last log entry's. A node in no cluster has the node id 0."""
+    """`epoch` and `index` are those of the last log entry. A standalone node has ID 0."""
 
     uuid: str
     node_id: int
@@ -32,14 +31,14 @@ class Mark(msgspec.Struct, array_like=True, frozen=True):
 _decode = msgspec.msgpack.Decoder(Mark).decode
 
 
-def place_of(store: Path) -> Path:
+def path_of(store: Path) -> Path:
     return store.with_name(store.stem + ".mark")
 
 
 def read(store: Path) -> Mark | None:
-    """None when there is none, or none that can be believed."""
+    """None if the mark is missing or corrupt."""
     try:
-        record = place_of(store).read_bytes()
+        record = path_of(store).read_bytes()
         size = int.from_bytes(record[CHECKSUM_BYTES : CHECKSUM_BYTES + 2], "big")
         body = record[CHECKSUM_BYTES + 2 : CHECKSUM_BYTES + 2 + size]
         return _decode(body) if digest(body) == record[:CHECKSUM_BYTES] else None
@@ -47,25 +46,14 @@ def read(store: Path) -> Mark | None:
         return None
 
 
-def forget(store: Path) -> None:
-    """Before the store becomes another's on purpose. Raises OSError."""
-    place_of(store).unlink(missing_ok=True)
-    folder = os.open(store.parent, os.O_RDONLY | os.O_DIRECTORY)
-    try:
-        os.fsync(folder)
-    finally:
-        os.close(folder)
+def delete(store: Path) -> None:
+    """Call this before deliberately replacing the store. Raises OSError."""
+    path_of(store).unlink(missing_ok=True)
+    fsync(store.parent)
 
 
-def write(store: Path, mark: Mark) -> None:
-    """Overwrite the record, and flush it. Raises OSError."""
-    with Marker(store) as marker:
-        marker.put(mark)
-        marker.flush()
-
-
-def objection(mark: Mark | None, durable: DurableState) -> str:
-    """Why what was read cannot be this node's store as it left it: a sentence, or "". A blank store claims nothing."""
+def mismatch(mark: Mark | None, durable: DurableState) -> str:
+    """An error message if the store contradicts the mark, otherwise empty. A blank store may be behind."""
     if mark is None:
         return ""
     if (durable.uuid, durable.node_id) != (mark.uuid, mark.node_id):
@@ -79,11 +67,11 @@ def objection(mark: Mark | None, durable: DurableState) -> str:
     return ""
 
 
-class Marker:
+class MarkFile:
     """The open record. Raises OSError."""
 
     def __init__(self, store: Path) -> None:
-        self._file = os.open(place_of(store), os.O_CREAT | os.O_WRONLY | os.O_CLOEXEC, 0o600)
+        self._file = os.open(path_of(store), os.O_CREAT | os.O_WRONLY | os.O_CLOEXEC, 0o600)
 
     def put(self, mark: Mark) -> None:
         body = msgspec.msgpack.encode(mark)
@@ -96,7 +84,7 @@ class Marker:
     def close(self) -> None:
         os.close(self._file)
 
-    def __enter__(self) -> Marker:
+    def __enter__(self) -> MarkFile:
         return self
 
     def __exit__(self, *_: object) -> None:

@@ -1,8 +1,4 @@
-"""What each record does to the tables, inside a transaction that somebody else begins and ends.
-
-`keep` joins several committed entries into the few rows that differ in the end. It knows nothing of threads, fsync or
-batches (`writer.py`) and decides nothing: what may be appended, dropped or kept is the replica's word.
-"""
+"""Translates the replica's records and applied results into SQL, within the caller's transaction."""
 
 from __future__ import annotations
 
@@ -10,30 +6,38 @@ import sqlite3
 import time
 from collections.abc import Iterable, Iterator, Sequence
 from contextlib import closing
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from functools import lru_cache
 from typing import Any
 
 import msgspec
 
 from cluster.errors import StoreDamaged
-from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord, Record
 from cluster.replica.log import Entry
 from cluster.replica.machine import REMEMBERED_MAX, REMEMBERED_MS
 from cluster.replica.messages import Point
 from cluster.replica.snapshot import RequestResult, Snapshot
 from cluster.replica.tree import Entry as TreeEntry
 from cluster.store import conflicts
-from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters, Record
+from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters
 from cluster.store.load import contents_of, last_point, read_log
 from cluster.store.overwritten import Past
-from cluster.store.schema import NOTHING, Header, read_header, remembered_checksum, tree_checksum, write_header, xor
+from cluster.store.schema import (
+    ZERO_CHECKSUM,
+    Header,
+    read_header,
+    remembered_checksum,
+    tree_checksum,
+    write_header,
+    xor,
+)
 
 HISTORY_ROWS_MAX = 100_000
 TRIM_SLICE_BYTES = 2 << 20
 TRIM_SLICE_ENTRIES = 2_000
-# Each statement hands the interpreter to the event loop and waits to have it back, so rows go together. Not more than
-# this, since SQLite keeps a copy of the values that each statement had last.
+# Each statement releases the GIL and must wait to regain it, so rows are batched. The batches are small, because SQLite
+# retains the last values of every cached statement.
 STATEMENT_ROWS_MAX = 16
 STATEMENT_BYTES_MAX = 32 << 10
 
@@ -42,8 +46,8 @@ Values = tuple[object, ...]
 
 @dataclass(slots=True)
 class Row:
-    """A tree row: the entry, and where its content is when it is in the log. Which operation of that log entry has
-    it is looked for when the row is written: most rows of a file that changes often never are."""
+    """A tree row and the location of its content in the log. `operation` is resolved only when the row is written,
+    because most rows of a frequently changed file are superseded first."""
 
     entry: TreeEntry
     log_idx: int | None
@@ -51,7 +55,7 @@ class Row:
 
 
 class Records:
-    """The tables behind one writing connection. The header is held here and written once per transaction."""
+    """The tables of one write connection. The header is cached, and written at most once per transaction."""
 
     def __init__(self, connection: sqlite3.Connection) -> None:
         self._db = connection
@@ -64,13 +68,13 @@ class Records:
         self._past = Past(connection)
 
     def finish(self) -> None:
-        """Last thing in a transaction: the header, if something in it changed."""
+        """Call this before each COMMIT."""
         if self._header_changed:
             write_header(self._db, self.header)
             self._header_changed = False
             self.counters.rows += 1
 
-    # --- what the replica persists ----------------------------------------------------------------------------------
+    # --- records ------------------------------------------------------------------------------------------------------
 
     def persist(self, record: Record) -> None:
         if isinstance(record, PromiseRecord):
@@ -100,16 +104,16 @@ class Records:
     def _insert(self, into: str, rows: list[Values], size: int = 0) -> None:
         """Rows within both limits are one statement; `size` is the bytes of their contents."""
         step = STATEMENT_ROWS_MAX if size <= STATEMENT_BYTES_MAX else 1
-        for at in range(0, len(rows), step):
-            some = rows[at : at + step]
-            self._db.execute(_statement(into, len(some[0]), len(some)), [value for row in some for value in row])
+        for start in range(0, len(rows), step):
+            batch = rows[start : start + step]
+            self._db.execute(_statement(into, len(batch[0]), len(batch)), [value for row in batch for value in row])
 
     def _install(self, record: InstallRecord) -> None:
         self._journal(record.dropped)
         if record.snapshot is not None:
             self.replace_all(record.snapshot)
         else:
-            if record.keep_index < self.header.kept.index:
+            if record.keep_index < self.header.applied.index:
                 raise StoreDamaged(f"The log cannot end at {record.keep_index}: more is committed.")
             self._drop_after(record.keep_index)
         self._append(record.entries)
@@ -127,62 +131,63 @@ class Records:
             self._count(size)
 
     def replace_all(self, snapshot: Snapshot) -> None:
-        """The store becomes this snapshot, with an empty log that begins at its point."""
+        """Replace the store with a snapshot, and an empty log that starts at its point."""
         for table in ("log", "tree", "content", "remembered"):
             self._db.execute(f"DELETE FROM {table}")  # noqa: S608 - names from the line above
-        self._past.forget()
+        self._past.trim()
         self.last, self.log_bytes, self._remembered_rows = snapshot.point, 0, 0
         header = self.header
-        header.base = header.kept = snapshot.point
+        header.base = header.applied = snapshot.point
         header.version, header.mtime_s, header.writer = snapshot.version, snapshot.mtime_s, snapshot.writer
-        header.electorate, header.rows_sum = dict(snapshot.electorate), NOTHING
+        header.electorate, header.rows_sum = dict(snapshot.electorate), ZERO_CHECKSUM
         self._header_changed = True
-        self._put([Row(entry, None, None) for entry in snapshot.entries])
+        self._insert_rows([Row(entry, None, None) for entry in snapshot.entries])
         for entry in snapshot.entries:
             if entry.data is not None:
                 self._db.execute("INSERT INTO content VALUES (?, ?)", (entry.content_version, entry.data))
                 self._count(len(entry.data))
         self._remember(snapshot.remembered)
 
-    # --- what committed entries did ---------------------------------------------------------------------------------
+    # --- applied results ----------------------------------------------------------------------------------------------
 
-    def keep(self, committed: Sequence[Committed]) -> None:
-        """Bring the tree tables up to the last of these entries, which follow what is kept."""
+    def save_applied(self, committed: Sequence[Committed]) -> None:
+        """Advance the tree tables over these entries, writing only the final version of each row."""
         rows: dict[int, Row | None] = {}
         remembered: list[RequestResult] = []
         changes: list[Committed] = []
-        replaced = list({old.inode for one in committed if one.applied is not None for old in one.applied.before})
-        unlogged = {row[0] for row in self._among("SELECT inode FROM tree WHERE log_idx IS NULL AND inode", replaced)}
-        for one in committed:
+        replaced = list({old.inode for each in committed if each.applied is not None for old in each.applied.before})
+        unlogged = {
+            row[0] for row in self._select_in("SELECT inode FROM tree WHERE log_idx IS NULL AND inode", replaced)
+        }
+        for each in committed:
             header = self.header
-            if one.point.index <= header.kept.index:
-                raise StoreDamaged(f"Entry {one.point.index} is kept already.")
-            if one.applied is not None:
-                self.counters.bytes += self._past.keep(one.point.index, one.applied, rows, unlogged)
-                had = {old.content_version for old in one.applied.before}
-                for entry in one.applied.entries:
-                    rows[entry.inode] = self._placed(entry, had, rows.get(entry.inode), one.point.index)
-                rows.update(dict.fromkeys(one.applied.removed))
-                changes.append(one)
-            if one.version != header.version:
-                header.version, header.mtime_s, header.writer = one.version, one.time_ms // 1000, one.node_id
-            if one.electorate is not None:
-                header.electorate = dict(one.electorate)
-            if one.remembered is not None:
-                remembered.append(one.remembered)
-            header.kept = one.point
+            if each.point.index <= header.applied.index:
+                raise StoreDamaged(f"Entry {each.point.index} is kept already.")
+            if each.applied is not None:
+                self.counters.bytes += self._past.save(each.point.index, each.applied, rows, unlogged)
+                old_versions = {old.content_version for old in each.applied.before}
+                for entry in each.applied.entries:
+                    rows[entry.inode] = self._row_for(entry, old_versions, rows.get(entry.inode), each.point.index)
+                rows.update(dict.fromkeys(each.applied.removed))
+                changes.append(each)
+            if each.version != header.version:
+                header.version, header.mtime_s, header.writer = each.version, each.time_ms // 1000, each.node_id
+            if each.electorate is not None:
+                header.electorate = dict(each.electorate)
+            if each.remembered is not None:
+                remembered.append(each.remembered)
+            header.applied = each.point
             self._header_changed = True
-        self._tell(changes)
+        self._add_history(changes)
         self._remember(remembered)
-        self._take_out(rows)
-        self._put([row for row in rows.values() if row is not None])
+        self._delete_rows(rows)
+        self._insert_rows([row for row in rows.values() if row is not None])
 
-    def _placed(self, entry: TreeEntry, had: set[int], latest: Row | None, index: int) -> Row:
-        """Where this entry's content is: where it was, or in the log entry that wrote it just now. `had` are the
-        versions of the contents that the change found."""
+    def _row_for(self, entry: TreeEntry, old_versions: set[int], latest: Row | None, index: int) -> Row:
+        """Locate the content: in log entry `index`, unless its version is one of `old_versions`."""
         if entry.data is None:
             return Row(entry, None, None)
-        if entry.content_version not in had:
+        if entry.content_version not in old_versions:
             return Row(entry, index, None)
         if latest is not None:
             return Row(entry, latest.log_idx, latest.operation)
@@ -195,12 +200,12 @@ class Records:
         return Row(entry, known[0], known[1])
 
     def _find_operations(self, rows: list[Row]) -> None:
-        """Read from the log itself, so that no row points to a content that is not there."""
+        """Search the stored log itself, so that no row can refer to missing content."""
         wanted: dict[int, list[Row]] = {}
         for row in rows:
             if row.log_idx is not None and row.operation is None:
                 wanted.setdefault(row.log_idx, []).append(row)
-        for index, body in self._among("SELECT idx, body FROM log WHERE idx", list(wanted)):
+        for index, body in self._select_in("SELECT idx, body FROM log WHERE idx", list(wanted)):
             operations = {data: place[1] for place, data in reversed(contents_of(index, body).items())}
             for row in wanted[index]:
                 row.operation = operations.get(row.entry.data or b"")
@@ -209,17 +214,17 @@ class Records:
                 raise StoreDamaged(f"Log entry {row.log_idx} does not hold the content of {row.entry.name}.")
 
     def _delete(self, where: str, keys: list[int]) -> None:
-        for at in range(0, len(keys), STATEMENT_ROWS_MAX):
-            some = keys[at : at + STATEMENT_ROWS_MAX]
-            self._db.execute(f"DELETE FROM {where} IN ({_places(len(some))})", some)
+        for start in range(0, len(keys), STATEMENT_ROWS_MAX):
+            batch = keys[start : start + STATEMENT_ROWS_MAX]
+            self._db.execute(f"DELETE FROM {where} IN ({_placeholders(len(batch))})", batch)
 
-    def _among(self, statement: str, keys: list[int]) -> Iterator[Any]:
-        """What a statement that ends with a column's name gives for these keys."""
-        for at in range(0, len(keys), STATEMENT_ROWS_MAX):
-            some = keys[at : at + STATEMENT_ROWS_MAX]
-            yield from self._db.execute(f"{statement} IN ({_places(len(some))})", some).fetchall()
+    def _select_in(self, statement: str, keys: list[int]) -> Iterator[Any]:
+        """Run `statement IN (keys)` in batches."""
+        for start in range(0, len(keys), STATEMENT_ROWS_MAX):
+            batch = keys[start : start + STATEMENT_ROWS_MAX]
+            yield from self._db.execute(f"{statement} IN ({_placeholders(len(batch))})", batch).fetchall()
 
-    def _put(self, rows: list[Row]) -> None:
+    def _insert_rows(self, rows: list[Row]) -> None:
         self._find_operations(rows)
         values: list[Values] = []
         for row in rows:
@@ -232,50 +237,54 @@ class Records:
             self._count(0)
         self._insert("INSERT INTO tree", values)
 
-    def _take_out(self, rows: dict[int, Row | None]) -> None:
-        """Remove the tree rows of these inodes, and each content that the row which follows does not use."""
-        old = list(self._among("SELECT inode, content_version, log_idx, checksum FROM tree WHERE inode", list(rows)))
+    def _delete_rows(self, rows: dict[int, Row | None]) -> None:
+        """Delete the tree rows of these inodes, and any content that their replacements do not use."""
+        old = list(
+            self._select_in("SELECT inode, content_version, log_idx, checksum FROM tree WHERE inode", list(rows))
+        )
         unused: list[int] = []
         for inode, content_version, log_idx, checksum in old:
             row = rows[inode]
             self.header.rows_sum = xor(self.header.rows_sum, checksum)
             if log_idx is None and content_version != (row.entry.content_version if row is not None else 0):
                 unused.append(content_version)
-        self._delete("tree WHERE inode", [one[0] for one in old])
+        self._delete("tree WHERE inode", [inode for inode, *_ in old])
         self._delete("content WHERE version", unused)
 
     def _remember(self, outcomes: Sequence[RequestResult]) -> None:
-        """As `StateMachine` does it, row for row: what is remembered must be the same on every node, always."""
+        """Evict exactly as `StateMachine._remember` does: all nodes must agree on which requests are duplicates."""
         if not outcomes:
             return
         values: list[Values] = []
-        for one in outcomes:
-            checksum = remembered_checksum(one)
-            values.append((one.index, one.epoch, one.request_id, one.errno, one.message, one.time_ms, checksum))
+        for each in outcomes:
+            checksum = remembered_checksum(each)
+            values.append((each.index, each.epoch, each.request_id, each.errno, each.message, each.time_ms, checksum))
             self.header.rows_sum = xor(self.header.rows_sum, checksum)
             self._count(0)
         self._insert("INSERT INTO remembered", values)
-        forgotten = -1
+        evicted_index = -1
         with closing(self._db.execute("SELECT idx, time_ms, checksum FROM remembered ORDER BY idx")) as oldest_first:
             index, time_ms, checksum = oldest_first.fetchone()
-            for one in outcomes:
+            for each in outcomes:
                 self._remembered_rows += 1
-                while self._remembered_rows > REMEMBERED_MAX or one.time_ms - time_ms > REMEMBERED_MS:
-                    forgotten = index
+                while self._remembered_rows > REMEMBERED_MAX or each.time_ms - time_ms > REMEMBERED_MS:
+                    evicted_index = index
                     self.header.rows_sum = xor(self.header.rows_sum, checksum)
                     self._remembered_rows -= 1
                     index, time_ms, checksum = oldest_first.fetchone()
-        if forgotten >= 0:
-            self._db.execute("DELETE FROM remembered WHERE idx <= ?", (forgotten,))
+        if evicted_index >= 0:
+            self._db.execute("DELETE FROM remembered WHERE idx <= ?", (evicted_index,))
 
-    def _tell(self, changes: list[Committed]) -> None:
+    def _add_history(self, changes: list[Committed]) -> None:
         values: list[Values] = []
         newest = 0
-        for one in changes:
-            if one.applied is not None and one.applied.paths:
-                paths = msgspec.msgpack.encode([(change.path, change.kind) for change in one.applied.paths])
-                point, newest = one.point, one.point.index
-                values.append((newest, point.epoch, point.hash, one.time_ms, one.user, one.door, one.node_id, paths))
+        for each in changes:
+            if each.applied is not None and each.applied.paths:
+                paths = msgspec.msgpack.encode([(change.path, change.kind) for change in each.applied.paths])
+                point, newest = each.point, each.point.index
+                values.append(
+                    (newest, point.epoch, point.hash, each.time_ms, each.user, each.door, each.node_id, paths)
+                )
                 self._count(len(paths))
         self._insert("INSERT OR REPLACE INTO history", values)
         if newest >= HISTORY_ROWS_MAX:
@@ -285,24 +294,23 @@ class Records:
         self.counters.rows += 1
         self.counters.bytes += size
 
-    # --- forgetting -------------------------------------------------------------------------------------------------
+    # --- log compaction -----------------------------------------------------------------------------------------------
 
-    def is_long(self) -> bool:
-        """Is there enough to forget that it is worth the work?"""
-        entries = self.header.kept.index - self.header.base.index
+    def needs_trim(self) -> bool:
+        entries = self.header.applied.index - self.header.base.index
         return self.log_bytes > KEEP_LOG_BYTES + TRIM_SLICE_BYTES or entries > KEEP_LOG_ENTRIES + TRIM_SLICE_ENTRIES
 
     def exceeds(self, keep_bytes: int, keep_entries: int) -> bool:
         return self.log_bytes > keep_bytes or self.last.index - self.header.base.index > keep_entries
 
     def trim(self, keep_bytes: int, keep_entries: int) -> bool:
-        """Forget a slice of what is beyond the budgets; returns whether there is more to forget."""
+        """Delete one slice of the log beyond the limits. Returns whether more remains to be deleted."""
         end, size = self._trim_end(keep_bytes, keep_entries)
         if end is None:
             return False
         self._move_contents(end.index)
         self._db.execute("DELETE FROM log WHERE idx <= ?", (end.index,))
-        self._past.forget(end.index)
+        self._past.trim(end.index)
         self.header.base = end
         self._header_changed = True
         self.log_bytes -= size
@@ -312,7 +320,7 @@ class Records:
         end, size, base = None, 0, self.header.base.index
         if not self.exceeds(keep_bytes, keep_entries):
             return None, 0
-        for entry in read_log(self._db, base, self.header.kept.index):
+        for entry in read_log(self._db, base, self.header.applied.index):
             left_bytes, left_entries = self.log_bytes - size, self.last.index - entry.point.index + 1
             if (left_bytes <= keep_bytes and left_entries <= keep_entries) or size > TRIM_SLICE_BYTES:
                 break
@@ -320,7 +328,7 @@ class Records:
         return end, size
 
     def _move_contents(self, until: int) -> None:
-        """What the tree still points to in the log up to here gets a place of its own."""
+        """Copy the content that the tree still references out of the log entries up to `until`."""
         rows = self._db.execute(
             "SELECT tree.inode, content_version, idx, operation, body FROM tree JOIN log ON idx = log_idx"
             " WHERE log_idx <= ?",
@@ -332,30 +340,22 @@ class Records:
             self._db.execute("UPDATE tree SET log_idx = NULL, operation = NULL WHERE inode = ?", (inode,))
             self._count(len(data))
 
-    # --- another lineage --------------------------------------------------------------------------------------------
+    # --- lineage ------------------------------------------------------------------------------------------------------
 
-    def become(self, uuid: str, node_id: int, snapshot: Snapshot, *, blank: bool, dropped: Iterable[Entry]) -> None:
-        """The store belongs to another lineage, and begins as this snapshot."""
+    def reset_lineage(
+        self, uuid: str, node_id: int, snapshot: Snapshot, *, blank: bool, dropped: Iterable[Entry]
+    ) -> None:
+        """Start another lineage from this snapshot."""
         self._journal(dropped)
         self.replace_all(snapshot)
         self._db.execute("DELETE FROM history")
-        header = self.header
-        self.header = Header(
-            uuid, node_id, blank, 0, header.base, header.kept, header.version, header.mtime_s, header.writer,
-            header.electorate, header.rows_sum,
-        )  # fmt: skip
-        self._header_changed = True
+        self.header = msgspec.structs.replace(self.header, uuid=uuid, node_id=node_id, blank=blank, promised=0)
 
 
 @lru_cache(maxsize=256)
 def _statement(into: str, columns: int, rows: int) -> str:
-    return f"{into} VALUES " + ", ".join([f"({_places(columns)})"] * rows)
+    return f"{into} VALUES " + ", ".join([f"({_placeholders(columns)})"] * rows)
 
 
-def _places(count: int) -> str:
+def _placeholders(count: int) -> str:
     return ", ".join("?" * count)
-
-
-def renumbered(snapshot: Snapshot, point: Point, electorate: dict[int, int]) -> Snapshot:
-    """The same tree at the beginning of another log; outcomes remembered for the old one mean nothing there."""
-    return replace(snapshot, point=point, electorate=electorate, remembered=())

@@ -1,8 +1,7 @@
-"""The tables of a store and what a row's checksum covers. One SQLite file, readable by root only.
+"""The store's SQLite schema, connections and checksums.
 
-An append writes one `log` row and nothing else. `tree` rows point into the log for their content while that log row
-lives; `content` holds what came with a snapshot or outlived its log row. `header` is one row with everything else that
-must be true at once: who this is, what it promised, where the log begins and how far the tree has been kept.
+An append writes only one `log` row. A `tree` row refers to its content in the log while that entry exists; `content`
+holds whatever came from a snapshot or outlived its entry. The single `header` row holds all remaining state.
 """
 
 from __future__ import annotations
@@ -25,8 +24,8 @@ APPLICATION_ID = 0x51756972
 FORMAT = 1
 BUSY_TIMEOUT_S = 10.0
 CHECKSUM_BYTES = 16
-PAGE_BYTES = 512  # the least SQLite has: a change goes to its log in whole pages
-NOTHING = b"\0" * CHECKSUM_BYTES
+PAGE_BYTES = 512  # SQLite's minimum, because the WAL is written in whole pages
+ZERO_CHECKSUM = b"\0" * CHECKSUM_BYTES
 
 TABLES = """
 CREATE TABLE header (id INTEGER PRIMARY KEY CHECK (id = 1), body BLOB NOT NULL, checksum BLOB NOT NULL) STRICT;
@@ -46,8 +45,7 @@ CREATE TABLE conflicts (
     id INTEGER PRIMARY KEY, time_s INTEGER NOT NULL, idx INTEGER NOT NULL, epoch INTEGER NOT NULL, hash BLOB NOT NULL,
     body BLOB NOT NULL) STRICT;
 """
-# What a change overwrote or removed where no log row holds it: for the history alone. A directory has no data, nor has
-# a file whose content had to make room.
+# See overwritten.py. `data` is NULL for a directory and for evicted content.
 PAST = """
 CREATE TABLE IF NOT EXISTS past (
     idx INTEGER NOT NULL, path TEXT NOT NULL, is_dir INTEGER NOT NULL, data BLOB, checksum BLOB NOT NULL,
@@ -56,29 +54,29 @@ CREATE TABLE IF NOT EXISTS past (
 
 
 class Header(msgspec.Struct, array_like=True):
-    """`base` is the point before the first log row; `kept` is the point the tree tables stand at. `rows_sum` is the
-    exclusive or of the checksums of all tree and remembered rows, so that a vanished row is noticed."""
+    """`base` is the point before the first log row, and `applied` the point of the tree tables. `rows_sum` is the XOR
+    of the checksums of all `tree` and `remembered` rows, which reveals a missing row."""
 
     uuid: str
     node_id: int
     blank: bool
     promised: int
     base: Point
-    kept: Point
+    applied: Point
     version: int
     mtime_s: int
     writer: int
     electorate: dict[int, int]
-    rows_sum: bytes = NOTHING
+    rows_sum: bytes = ZERO_CHECKSUM
 
 
 # --- opening ----------------------------------------------------------------------------------------------------------
 
 
 def connect(path: Path, *, read_only: bool = False) -> sqlite3.Connection:
-    """A connection without hidden transactions. Raises `Unavailable` or `StoreDamaged`."""
+    """A connection in autocommit mode. Raises Unavailable or StoreDamaged."""
     uri = f"{path.absolute().as_uri()}?mode={'ro' if read_only else 'rw'}"
-    with told(path):
+    with translate_errors(path):
         connection = sqlite3.connect(
             uri, uri=True, timeout=BUSY_TIMEOUT_S, isolation_level=None, check_same_thread=False
         )
@@ -92,18 +90,25 @@ def connect(path: Path, *, read_only: bool = False) -> sqlite3.Connection:
 
 
 @contextmanager
-def told(path: Path) -> Iterator[None]:
-    """What SQLite or the system says of a store, in our own errors."""
+def translate_errors(path: Path) -> Iterator[None]:
+    """Convert SQLite and OS errors into Unavailable or StoreDamaged."""
     try:
         yield
-    except (sqlite3.Error, UnicodeDecodeError) as error:  # SQLite's own words may be what is damaged
-        raise what_is_wrong(error, path) from None
+    except (sqlite3.Error, UnicodeDecodeError) as error:  # SQLite's message may quote corrupt bytes
+        raise classify_error(error, path) from None
     except OSError as error:
         raise Unavailable(f"The store {path} cannot be used: {error.strerror}.") from None
 
 
-def what_is_wrong(error: Exception, path: Path) -> Unavailable:
-    """Is the file damaged, or does the system not let us at it?"""
+@contextmanager
+def read_transaction(path: Path) -> Iterator[sqlite3.Connection]:
+    with closing(connect(path, read_only=True)) as connection, translate_errors(path):
+        connection.execute("BEGIN")
+        yield connection
+
+
+def classify_error(error: Exception, path: Path) -> Unavailable:
+    """Distinguish corruption from a failure of the environment."""
     code = getattr(error, "sqlite_errorcode", sqlite3.SQLITE_CORRUPT)
     refused = isinstance(error, sqlite3.OperationalError) and code & 0xFF != sqlite3.SQLITE_ERROR
     if refused and code not in (sqlite3.SQLITE_IOERR_SHORT_READ, sqlite3.SQLITE_IOERR_CORRUPTFS):
@@ -111,8 +116,8 @@ def what_is_wrong(error: Exception, path: Path) -> Unavailable:
     return StoreDamaged(f"The store {path} is damaged: {error}.")
 
 
-def make(path: Path) -> None:
-    """Make an empty file with the tables, readable by root only, in place of any that is there."""
+def create(path: Path) -> None:
+    """Create an empty database that only root can read, replacing any existing one."""
     for name in (path, path.with_name(path.name + "-wal"), path.with_name(path.name + "-shm")):
         name.unlink(missing_ok=True)
     os.close(os.open(path, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600))
@@ -164,16 +169,16 @@ def digest(*parts: bytes) -> bytes:
 
 def tree_checksum(entry: TreeEntry) -> bytes:
     """Covers the row and the content it points to, wherever that is."""
-    told = (
+    fields = (
         entry.inode, entry.parent, entry.name, entry.version, entry.writer, entry.mtime_s, entry.is_dir,
         entry.content_version,
     )  # fmt: skip
-    return digest(msgspec.msgpack.encode(told), entry.data or b"")
+    return digest(msgspec.msgpack.encode(fields), entry.data or b"")
 
 
-def remembered_checksum(one: RequestResult) -> bytes:
-    told = (one.index, one.epoch, one.request_id, one.errno, one.message, one.time_ms)
-    return digest(msgspec.msgpack.encode(told))
+def remembered_checksum(result: RequestResult) -> bytes:
+    fields = (result.index, result.epoch, result.request_id, result.errno, result.message, result.time_ms)
+    return digest(msgspec.msgpack.encode(fields))
 
 
 def xor(left: bytes, right: bytes) -> bytes:

@@ -1,8 +1,6 @@
-"""Reads a store that is in use again, bit by bit, and compares it with its checksums and with what is in memory.
+"""Verifies an open store against its checksums and the tree in memory. Read-only.
 
-Each slice is a short reading transaction of its own, so that writing goes on beside it; nothing is written. What was
-replaced between two slices is begun again. One pass is `Scrub(...)` and `next_slice()` until it returns False; when to
-do that, and what a finding means, is `cluster/node/store/scrubbing.py`.
+Each slice is a short transaction, so writes continue meanwhile. `cluster/node/store/scrubbing.py` schedules them.
 """
 
 from __future__ import annotations
@@ -10,104 +8,109 @@ from __future__ import annotations
 import sqlite3
 import subprocess
 from collections.abc import Callable, Iterator
-from contextlib import closing, contextmanager, suppress
+from contextlib import suppress
 from pathlib import Path
 
 from cluster.errors import StoreDamaged
-from cluster.replica.log import chained
+from cluster.replica.log import follows
 from cluster.replica.messages import Point
 from cluster.replica.tree import Entry as TreeEntry
-from cluster.store.load import TREE_ROWS, contents_of, last_point, read_log, read_remembered, verified_entry
-from cluster.store.schema import NOTHING, check_format, connect, read_header, what_is_wrong, xor
+from cluster.store.load import (
+    TREE_ROWS,
+    check_pages,
+    contents_of,
+    has_point,
+    last_point,
+    read_log,
+    read_remembered,
+    verified_entry,
+)
+from cluster.store.schema import (
+    ZERO_CHECKSUM,
+    check_format,
+    classify_error,
+    read_header,
+    read_transaction,
+    xor,
+)
 
 SLICE_ROWS = 200
 SLICE_BYTES = 1 << 20
 DROP_TIMEOUT_S = 10.0
-AGAIN_MAX = 5  # as often may the log be replaced under a pass
+RESTARTS_MAX = 5  # restarts after the log was trimmed or replaced during a pass
 
 Memory = Callable[[int], TreeEntry | None]
 
 
 class Scrub:
-    """`findings` are sentences, `rows` what was read so far. `memory` gives the entry in use with an inode."""
+    """One pass. `memory` looks up an inode in the live tree."""
 
     def __init__(self, path: Path, memory: Memory) -> None:
         self.rows = 0
         self.findings: list[str] = []
         self._path, self._memory = path, memory
-        self._work = self._pass()
+        self._slices = self._pass()
 
     def next_slice(self) -> bool:
-        """Read a little more; False when all was read, or something was found. Raises Unavailable."""
+        """Returns False once the pass is complete or has found damage. Raises Unavailable."""
         try:
-            return next(self._work, False) is not False
+            return next(self._slices, False) is not False
         except StoreDamaged as error:
             self.findings.append(error.message)
         except (sqlite3.Error, UnicodeDecodeError, ValueError, TypeError, OverflowError) as error:
-            wrong = what_is_wrong(error, self._path)
-            if not isinstance(wrong, StoreDamaged):
-                raise wrong from None
-            self.findings.append(wrong.message)
+            problem = classify_error(error, self._path)
+            if not isinstance(problem, StoreDamaged):
+                raise problem from None
+            self.findings.append(problem.message)
         return False
 
     def _pass(self) -> Iterator[bool]:
         _drop_cached(self._path)
-        with self._reading() as connection:
+        with read_transaction(self._path) as connection:
             check_format(connection, self._path)
             last = last_point(connection, read_header(connection)).index
             newest = connection.execute("SELECT max(inode) FROM tree").fetchone()[0]
         yield True
-        yield from self._log(last)
-        yield from self._tree(newest or 0)
-        with self._reading() as connection:
-            self._sum(connection)
+        yield from self._verify_log(last)
+        yield from self._verify_tree(newest or 0)
+        with read_transaction(self._path) as connection:
+            self._verify_sum(connection)
         yield True
-        with self._reading() as connection:
-            found = connection.execute("PRAGMA quick_check(1)").fetchone()[0]
-        if found != "ok":
-            raise StoreDamaged(f"The store's file is damaged: {found}.")
+        with read_transaction(self._path) as connection:
+            check_pages(connection)
 
-    @contextmanager
-    def _reading(self) -> Iterator[sqlite3.Connection]:
-        with closing(connect(self._path, read_only=True)) as connection:
-            connection.execute("BEGIN")
-            yield connection
-
-    # --- the log ----------------------------------------------------------------------------------------------------
-
-    def _log(self, last: int) -> Iterator[bool]:
-        """As far as it reached when the pass began; what is written meanwhile is for the next one."""
+    def _verify_log(self, last: int) -> Iterator[bool]:
+        """Verify the chain up to `last`. Later entries are left to the next pass."""
         before: Point | None = None
-        again = 0
+        restarts = 0
         more = True
         while more:
-            with self._reading() as connection:
-                if before is None or not _holds(connection, before):  # its beginning was trimmed, or its end replaced
-                    before, again = read_header(connection).base, again + 1
-                if again > AGAIN_MAX:
+            with read_transaction(self._path) as connection:
+                base = read_header(connection).base
+                if before is None or not has_point(connection, base, before):  # trimmed or truncated
+                    before, restarts = base, restarts + 1
+                if restarts > RESTARTS_MAX:
                     return
-                reached = self._chain(connection, before)
+                reached = self._verify_chain(connection, before)
             more, before = before.index < reached.index < last, reached
             yield True
 
-    def _chain(self, connection: sqlite3.Connection, before: Point) -> Point:
-        """As many entries as make a slice; returns the last one."""
+    def _verify_chain(self, connection: sqlite3.Connection, before: Point) -> Point:
+        """Verify one slice, and return its last point."""
         size = 0
         for entry in read_log(connection, before.index, before.index + SLICE_ROWS):
-            if chained(before, entry.point.epoch, entry.body).point != entry.point:
+            if not follows(before, entry):
                 raise StoreDamaged(f"Log entry {entry.point.index} does not follow the one before it.")
             before, self.rows, size = entry.point, self.rows + 1, size + len(entry.body)
             if size > SLICE_BYTES:
                 break
         return before
 
-    # --- the tree ---------------------------------------------------------------------------------------------------
-
-    def _tree(self, newest: int) -> Iterator[bool]:
+    def _verify_tree(self, newest: int) -> Iterator[bool]:
         after, more = -1, True
         while more:
             more = False
-            with self._reading() as connection:
+            with read_transaction(self._path) as connection:
                 for entry in self._entries(connection, after):
                     self._compare(entry)
                     after, more = entry.inode, entry.inode < newest
@@ -127,15 +130,13 @@ class Scrub:
                 return
 
     def _compare(self, entry: TreeEntry) -> None:
-        """The disk follows what is in memory: where both have the same version, they have the same."""
+        """The disk trails the memory, so only entries of equal version are comparable."""
         known = self._memory(entry.inode)
         if known is not None and known.version == entry.version and known != entry:
             raise StoreDamaged(f"Entry {entry.inode} ({entry.name}) differs from the copy in memory.")
 
-    # --- what is left -----------------------------------------------------------------------------------------------
-
-    def _sum(self, connection: sqlite3.Connection) -> None:
-        total = NOTHING
+    def _verify_sum(self, connection: sqlite3.Connection) -> None:
+        total = ZERO_CHECKSUM
         for (checksum,) in connection.execute("SELECT checksum FROM tree UNION ALL SELECT checksum FROM remembered"):
             total = xor(total, checksum)
         self.rows += sum(1 for _ in read_remembered(connection))
@@ -143,15 +144,11 @@ class Scrub:
             raise StoreDamaged("Rows of the store are missing.")
 
 
-def _holds(connection: sqlite3.Connection, point: Point) -> bool:
-    row = connection.execute("SELECT epoch, hash FROM log WHERE idx = ?", (point.index,)).fetchone()
-    return point == read_header(connection).base or row == (point.epoch, point.hash)
-
-
 def _drop_cached(path: Path) -> None:
-    """What is read is what is on the disk, not what the system remembers of it, where that can be had.
+    """Evict the files from the page cache if possible, so that the pass reads the disk.
 
-    Another process asks for it: this one, closing the file it has just opened, would give up SQLite's locks on it."""
+    This needs another process: closing any descriptor of the file in this one would release SQLite's POSIX locks.
+    """
     for name in (path, path.with_name(path.name + "-wal")):
         with suppress(OSError, subprocess.SubprocessError):
             argv = ["dd", f"if={name}", "iflag=nocache", "count=0", "status=none"]

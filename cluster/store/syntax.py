@@ -1,8 +1,6 @@
-"""Does a configuration file's text follow its grammar? A finding per line that does not. Pure.
+"""Checks the syntax of section files, key-value files and JSON, selected by path. Pure.
 
-Knows two grammars by path: sections (`type: id`, then indented lines), and keys with values (`key: value`). What keys
-mean is their reader's business. A file of any other kind has no grammar here. corosync.conf has a verifier of its own
-(`cluster/corosync/conf`), and user.cfg a reader that tells what it passed over (`cluster/access/user_cfg.py`).
+corosync.conf and user.cfg have their own validators, in `cluster/corosync/conf` and `cluster/access/user_cfg.py`.
 """
 
 from __future__ import annotations
@@ -53,7 +51,7 @@ def kind_of(path: str) -> str:
 
 
 def check(path: str, data: bytes) -> tuple[Finding, ...]:
-    """What is wrong with this text; empty when nothing is, or when the path has no grammar."""
+    """The syntax errors; none if the path has no grammar."""
     kind = kind_of(path)
     if not kind:
         return ()
@@ -72,7 +70,7 @@ def check(path: str, data: bytes) -> tuple[Finding, ...]:
 def _sections(text: str) -> Iterator[Finding]:
     seen: dict[str, int] = {}
     inside = False
-    for number, line in _lines(text):
+    for number, line in enumerate(text.split("\n"), 1):
         if not line.strip():
             inside = False
         elif line.startswith("#"):
@@ -115,7 +113,3 @@ def _json(text: str) -> Iterator[Finding]:
         json.loads(text or "{}")
     except (ValueError, RecursionError) as error:
         yield Finding(getattr(error, "lineno", 0), Message("This is not JSON."))
-
-
-def _lines(text: str) -> Iterator[tuple[int, str]]:
-    return enumerate(text.split("\n"), 1)

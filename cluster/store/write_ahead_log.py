@@ -1,10 +1,7 @@
-"""The write-ahead log of a store: given its length before the first change, and emptied when it has come to that.
+"""Preallocates and checkpoints SQLite's write-ahead log (WAL).
 
-Whether it is full is read from the file itself (sqlite.org/fileformat2.html, section 4). SQLite knows it from its
-index, but a process that opens and closes that file gives up SQLite's locks on it.
-
-SQLite would empty it inside the commit that makes it too long, which somebody waits for, and would keep quiet about a
-disk that is full. What is written is `writer.py`'s.
+An automatic checkpoint would delay a client's commit and hide a full disk. The fill level is read from the WAL itself
+(sqlite.org/fileformat2.html, section 4), because opening and closing its index would release SQLite's locks.
 """
 
 from __future__ import annotations
@@ -14,16 +11,16 @@ import os
 import sqlite3
 from pathlib import Path
 
-LOG_FILE_BYTES = 4_200_000  # what it comes to before its pages are moved to their places
-HEAD_BYTES, FRAME_HEAD_BYTES = 32, 24  # before all pages in it, and before each
-SALT_BYTES, HEAD_SALT_AT, FRAME_SALT_AT = 8, 16, 8  # a page belongs to the log when it carries the log's salt
-CACHE_SIZE = -2000  # KiB, as SQLite has it
+LOG_FILE_BYTES = 4_200_000  # the size that triggers a checkpoint
+HEAD_BYTES, FRAME_HEAD_BYTES = 32, 24
+SALT_BYTES, HEAD_SALT_AT, FRAME_SALT_AT = 8, 16, 8  # a frame is current if it has the header's salt
+CACHE_SIZE = -2000  # SQLite's default; negative means KiB
 
 log = logging.getLogger(__name__)
 
 
 class WriteAheadLog:
-    """The log behind one writing connection, which must be in WAL mode already. For that connection's thread."""
+    """Use it only on the thread of the write connection, which must be in WAL mode."""
 
     def __init__(self, connection: sqlite3.Connection, path: Path) -> None:
         self._connection = connection
@@ -31,15 +28,15 @@ class WriteAheadLog:
         frame_bytes = int(connection.execute("PRAGMA page_size").fetchone()[0]) + FRAME_HEAD_BYTES
         self._last_frame_at = HEAD_BYTES + (LOG_FILE_BYTES // frame_bytes - 1) * frame_bytes
         connection.execute("PRAGMA wal_autocheckpoint = 0")
-        self._stretch()
+        self._preallocate()
 
-    def tidy(self) -> None:
-        """Move the pages to their places when there are many, waiting for no reader. Raises sqlite3.Error, OSError."""
+    def checkpoint_if_full(self) -> None:
+        """Never waits for readers. Raises sqlite3.Error or OSError."""
         if self._is_full():
             self._connection.execute("PRAGMA wal_checkpoint(PASSIVE)").fetchone()
 
     def _is_full(self) -> bool:
-        """Pages are written in order, so the last place tells."""
+        """Frames are written in order, so the last one decides."""
         file = os.open(self._file, os.O_RDONLY | os.O_CLOEXEC)
         try:
             salt = os.pread(file, SALT_BYTES, HEAD_SALT_AT)
@@ -47,9 +44,9 @@ class WriteAheadLog:
         finally:
             os.close(file)
 
-    def _stretch(self) -> None:
-        """While a file grows, each flush also writes the file system's own journal: three times the bytes, and longer.
-        Pages that outgrow SQLite's cache are written to the log even if they are then taken back, so nothing stays."""
+    def _preallocate(self) -> None:
+        """Flushing a growing file also writes the file system's journal, which triples the bytes. A transaction that
+        overflows SQLite's cache extends the WAL even if it is rolled back."""
         connection = self._connection
         try:
             connection.execute("PRAGMA cache_size = 10")
@@ -57,7 +54,7 @@ class WriteAheadLog:
             connection.execute("CREATE TABLE stretch (room BLOB) STRICT")
             connection.execute("INSERT INTO stretch VALUES (zeroblob(?))", (LOG_FILE_BYTES,))
         except sqlite3.OperationalError as error:
-            log.debug("The write-ahead log could not be stretched: %s", error)  # told at the first write
+            log.debug("The write-ahead log could not be preallocated: %s", error)  # the first write will report it
         finally:
             if connection.in_transaction:
                 connection.execute("ROLLBACK")

@@ -1,8 +1,7 @@
-"""The one thread that writes a store: what waits is written together, in one transaction with one flush.
+"""The store's writer thread, with group commit: all queued records share one transaction and one flush.
 
-A failed write is never tried again: the failure is told once, and nothing more is written until the store is opened
-anew, because after it nobody can know what the disk holds. What is kept for later (`keep`) rides along with a
-transaction that happens anyway, or is written without a flush when nothing happens for a while.
+A failed write is never retried, because the disk's content is then unknown: the store must be reopened. Applied results
+are deferred, and join a later transaction or are written without a flush when the store is idle.
 """
 
 from __future__ import annotations
@@ -22,20 +21,20 @@ from pathlib import Path
 from queue import Empty, SimpleQueue
 
 from cluster.errors import QuireError
-from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord
+from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord, Record
 from cluster.replica.log import Entry
-from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters, Record
-from cluster.store.mark import Mark, Marker
+from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters
+from cluster.store.mark import Mark, MarkFile
 from cluster.store.records import STATEMENT_BYTES_MAX, STATEMENT_ROWS_MAX, Records
 from cluster.store.schema import connect
 from cluster.store.write_ahead_log import WriteAheadLog
 
 BATCH_MAX = 256
-TIDY_EVERY = 16  # small appends; after anything else the write-ahead log is looked at
-HAND_OVER_AFTER_S = 0.2
-KEEP_AFTER_S = 0.8
-KEEP_ENTRIES = 200
-KEEP_BYTES = 8 << 20
+WAL_CHECK_EVERY = 16  # small appends; any other transaction is followed by a check
+ENQUEUE_AFTER_S = 0.2
+SAVE_AFTER_S = 0.8
+SAVE_ENTRIES = 200
+SAVE_BYTES = 8 << 20
 BACKLOG_BYTES_MAX = 128 << 20
 CLOSE_TIMEOUT_S = 60.0
 
@@ -79,19 +78,19 @@ class Writer:
         self._path, self._loop = path, loop
         self._on_persisted, self._on_failed = on_persisted, on_failed
         self._queue: SimpleQueue[_Item] = SimpleQueue()
-        self._kept: list[Committed] = []  # handed over with what follows, rather than wake the thread
-        self._handing_over: asyncio.TimerHandle | None = None
+        self._applied: list[Committed] = []  # queued with the next record, which saves a wake-up
+        self._enqueue_timer: asyncio.TimerHandle | None = None
         self._lock = threading.Lock()
         self._closing = threading.Event()
         self._backlog_bytes = 0
         self._failed = False
-        self._later = _Later()
+        self._deferred = _Deferred()
         self._synchronous = "FULL"  # as `connect` sets it
         self.counters = Counters()
-        self._writing = threading.Thread(target=self._run, name="store-writer", daemon=True)
-        self._writing.start()
+        self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)
+        self._thread.start()
 
-    # --- from the loop ----------------------------------------------------------------------------------------------
+    # --- on the event loop --------------------------------------------------------------------------------------------
 
     def persist(self, ticket: int, record: Record) -> None:
         size = 0 if isinstance(record, PromiseRecord) else sum(len(entry.body) for entry in record.entries)
@@ -100,172 +99,173 @@ class Writer:
             backlog_bytes = self._backlog_bytes
         if backlog_bytes > BACKLOG_BYTES_MAX:
             self._fail(f"The disk is too slow: {backlog_bytes >> 20} MiB wait to be written.", EIO)
-        self._hand_over()
+        self._enqueue_applied()
         self._put(_Ticket(ticket, record, size))
 
-    def keep(self, committed: tuple[Committed, ...]) -> None:
-        self._kept += committed
-        if _is_urgent(committed) or len(self._kept) >= KEEP_ENTRIES:
-            self._hand_over()
-        elif self._handing_over is None:
-            self._handing_over = self._loop.call_later(HAND_OVER_AFTER_S, self._hand_over_late)
+    def save_applied(self, committed: tuple[Committed, ...]) -> None:
+        self._applied += committed
+        if _is_urgent(committed) or len(self._applied) >= SAVE_ENTRIES:
+            self._enqueue_applied()
+        elif self._enqueue_timer is None:
+            self._enqueue_timer = self._loop.call_later(ENQUEUE_AFTER_S, self._on_enqueue_timer)
 
     def write_out(self, then: Callable[[], None]) -> None:
         if self._failed:
             then()
             return
-        self._hand_over()
+        self._enqueue_applied()
         self._put(_WriteOut(then))
 
     def trim(self, keep_bytes: int, keep_entries: int) -> None:
-        self._hand_over()
+        self._enqueue_applied()
         self._put(_Trim(keep_bytes, keep_entries))
 
     def stop(self) -> None:
-        """Write what waits, then end."""
-        self._hand_over()
-        if self._handing_over is not None:
-            self._handing_over.cancel()
+        """Drain the queue and end the thread."""
+        self._enqueue_applied()
+        if self._enqueue_timer is not None:
+            self._enqueue_timer.cancel()
         self._closing.set()
         self._queue.put(_Stop())
-        self._writing.join(CLOSE_TIMEOUT_S)
-        if self._writing.is_alive():
+        self._thread.join(CLOSE_TIMEOUT_S)
+        if self._thread.is_alive():
             log.error("The store's disk did not finish writing within %.0f s.", CLOSE_TIMEOUT_S)
 
-    def _hand_over(self) -> None:
-        if self._kept:
-            kept, self._kept = tuple(self._kept), []
-            self._put(kept)
+    def _enqueue_applied(self) -> None:
+        if self._applied:
+            applied, self._applied = tuple(self._applied), []
+            self._put(applied)
 
-    def _hand_over_late(self) -> None:
-        """The timer is left to run while changes follow each other: to set it anew for each would cost more."""
-        self._handing_over = None
-        self._hand_over()
+    def _on_enqueue_timer(self) -> None:
+        """The timer is not reset by each change, which would cost more than letting it fire."""
+        self._enqueue_timer = None
+        self._enqueue_applied()
 
     def _put(self, item: _Item) -> None:
         if not self._failed:
             self._queue.put(item)
 
-    # --- the thread -------------------------------------------------------------------------------------------------
+    # --- in the writer thread -----------------------------------------------------------------------------------------
 
     def _run(self) -> None:
         try:
-            with closing(connect(self._path)) as connection, Marker(self._path) as marker:
+            with closing(connect(self._path)) as connection, MarkFile(self._path) as mark_file:
                 records = Records(connection)
                 self.counters = records.counters
                 try:
-                    self._write_on(connection, records, marker)
+                    self._write_loop(connection, records, mark_file)
                 except Exception as error:
-                    self._fail(_sentence(error), _errno(error, self._path))
+                    self._fail(_describe(error), _errno(error, self._path))
                     self._stay_open(connection)
-        except Exception as error:  # whatever it is, the disk cannot be relied on any more
-            self._fail(_sentence(error), _errno(error, self._path))
+        except Exception as error:  # any error leaves the disk's content unknown
+            self._fail(_describe(error), _errno(error, self._path))
 
-    def _write_on(self, connection: sqlite3.Connection, records: Records, marker: Marker) -> None:
-        self._advance(marker, records)  # has its place on the disk from now on
-        ahead = WriteAheadLog(connection, self._path)
-        untidy = 0
+    def _write_loop(self, connection: sqlite3.Connection, records: Records, mark_file: MarkFile) -> None:
+        self._update_mark(mark_file, records)  # allocates the mark before the disk can fill up
+        wal = WriteAheadLog(connection, self._path)
+        unchecked = 0
         while not self._failed:
-            batch = self._take()
-            if self._append_alone(connection, records, marker, batch):
-                untidy += 1
-            elif self._write(connection, records, marker, batch):
-                untidy = TIDY_EVERY
+            batch = self._next_batch()
+            if self._try_append(connection, records, mark_file, batch):
+                unchecked += 1
+            elif self._write(connection, records, mark_file, batch):
+                unchecked = WAL_CHECK_EVERY
             else:
                 break
-            if untidy >= TIDY_EVERY:
-                untidy = 0
-                ahead.tidy()  # the flush was told: nobody waits for it
+            if unchecked >= WAL_CHECK_EVERY:
+                unchecked = 0
+                wal.checkpoint_if_full()  # after the report, so that no client waits for it
         if not self._failed:
-            marker.flush()
+            mark_file.flush()
 
     def _stay_open(self, connection: sqlite3.Connection) -> None:
-        """Until the store is closed. Whoever reads a store that nobody has open makes SQLite's index anew, in memory
-        that belongs to a file: where the disk is full, that can end a process without a word (SIGBUS)."""
+        """Otherwise a reader would rebuild SQLite's memory-mapped index, which causes SIGBUS on a full disk."""
         with contextlib.suppress(sqlite3.Error):
             connection.rollback()
         self._closing.wait()
 
-    def _take(self) -> list[_Item]:
-        """What waits, at most a batch; empty when the time has come for what was to be kept later."""
+    def _next_batch(self) -> list[_Item]:
+        """The next batch, which is empty if the deferred results have become due."""
         batch: list[_Item] = []
         with contextlib.suppress(Empty):
-            batch.append(self._queue.get(timeout=self._later.patience_s()))
+            batch.append(self._queue.get(timeout=self._deferred.remaining_s()))
             while len(batch) < BATCH_MAX and not self._queue.empty():
                 batch.append(self._queue.get_nowait())
         return batch
 
-    def _append_alone(
-        self, connection: sqlite3.Connection, records: Records, marker: Marker, batch: list[_Item]
+    def _try_append(
+        self, connection: sqlite3.Connection, records: Records, mark_file: MarkFile, batch: list[_Item]
     ) -> bool:
-        """The usual batch, a few small entries and what may be kept later, as one statement: that is a transaction by
-        itself. Returns False for any other batch, of which nothing is done."""
+        """The fast path: write a few small entries with one autocommit statement. Returns False, without any effect,
+        for other batches."""
         entries: list[Entry] = []
-        kept: list[Committed] = []
+        applied: list[Committed] = []
         ticket = size = 0
         for item in batch:
             if isinstance(item, _Ticket) and isinstance(item.record, AppendRecord):
                 entries += item.record.entries
                 ticket, size = item.number, size + item.bytes
             elif isinstance(item, tuple) and not _is_urgent(item):
-                kept += item
+                applied += item
             else:
                 return False
-        if not 0 < len(entries) <= STATEMENT_ROWS_MAX or size > STATEMENT_BYTES_MAX or self._later.due():
+        if not 0 < len(entries) <= STATEMENT_ROWS_MAX or size > STATEMENT_BYTES_MAX or self._deferred.due():
             return False
         self._set_synchronous(connection, "FULL")
         records.persist(AppendRecord(tuple(entries)))
         records.counters.transactions += 1
-        self._flushed(marker, records, ticket, size)
-        self._later.add(tuple(kept))
+        self._flushed(mark_file, records, ticket, size)
+        self._deferred.add(tuple(applied))
         return True
 
-    def _flushed(self, marker: Marker, records: Records, ticket: int, size: int) -> None:
-        self._advance(marker, records)
+    def _flushed(self, mark_file: MarkFile, records: Records, ticket: int, size: int) -> None:
+        self._update_mark(mark_file, records)
         with self._lock:
             self._backlog_bytes -= size
-        self._tell(self._on_persisted, ticket)
+        self._notify(self._on_persisted, ticket)
 
-    def _write(self, connection: sqlite3.Connection, records: Records, marker: Marker, batch: list[_Item]) -> bool:
-        """One transaction for a batch; returns whether to go on."""
+    def _write(self, connection: sqlite3.Connection, records: Records, mark_file: MarkFile, batch: list[_Item]) -> bool:
+        """Write a batch in one transaction. Returns False if the thread must stop."""
         stopping = any(isinstance(item, _Stop) for item in batch)
         tickets = [item for item in batch if isinstance(item, _Ticket)]
         awaited = [item for item in batch if isinstance(item, _WriteOut)]
         urgent = any(_is_urgent(item) for item in batch if isinstance(item, tuple))
         if batch and not urgent and all(isinstance(item, tuple) for item in batch):
             for item in batch:
-                self._do(item, records)
-            if not self._later.due():
+                self._write_item(item, records)
+            if not self._deferred.due():
                 return True  # nothing to write yet
             batch = []
-        elif batch:  # an idle store is not touched: a transaction about nothing writes, too
+        elif batch:  # skip needless trims: even an empty transaction writes
             batch = [
-                one for one in batch if not isinstance(one, _Trim) or records.exceeds(one.keep_bytes, one.keep_entries)
+                each
+                for each in batch
+                if not isinstance(each, _Trim) or records.exceeds(each.keep_bytes, each.keep_entries)
             ]
             if not batch:
                 return True
         self._set_synchronous(connection, "FULL" if tickets or urgent or stopping else "NORMAL")
         connection.execute("BEGIN IMMEDIATE")
         for item in batch:
-            self._do(item, records)
-        if stopping or urgent or awaited or self._later.due():
-            records.keep(self._later.take())
-            if records.is_long():
+            self._write_item(item, records)
+        if stopping or urgent or awaited or self._deferred.due():
+            records.save_applied(self._deferred.take())
+            if records.needs_trim():
                 self._queue.put(_Trim(KEEP_LOG_BYTES, KEEP_LOG_ENTRIES))
         records.finish()
         connection.execute("COMMIT")
         records.counters.transactions += 1
-        for one in awaited:
-            self._tell(one.then)
+        for each in awaited:
+            self._notify(each.then)
         if tickets:
-            self._flushed(marker, records, tickets[-1].number, sum(ticket.bytes for ticket in tickets))
+            self._flushed(mark_file, records, tickets[-1].number, sum(ticket.bytes for ticket in tickets))
         return not stopping
 
-    def _advance(self, marker: Marker, records: Records) -> None:
+    def _update_mark(self, mark_file: MarkFile, records: Records) -> None:
         header, last = records.header, records.last
         mark = Mark(header.uuid, header.node_id, header.promised, last.epoch, last.index)
         if mark != self._mark:
-            marker.put(mark)
+            mark_file.put(mark)
             self._mark = mark
 
     def _set_synchronous(self, connection: sqlite3.Connection, mode: str) -> None:
@@ -273,15 +273,15 @@ class Writer:
             connection.execute(f"PRAGMA synchronous = {mode}")
             self._synchronous = mode
 
-    def _do(self, item: _Item, records: Records) -> None:
+    def _write_item(self, item: _Item, records: Records) -> None:
         if isinstance(item, _Ticket):
             if isinstance(item.record, InstallRecord):
-                records.keep(self._later.take())
+                records.save_applied(self._deferred.take())
             records.persist(item.record)
         elif isinstance(item, tuple):
-            self._later.add(item)
+            self._deferred.add(item)
         elif isinstance(item, _Trim):
-            records.keep(self._later.take())
+            records.save_applied(self._deferred.take())
             if records.trim(item.keep_bytes, item.keep_entries):
                 self._queue.put(item)
 
@@ -291,15 +291,15 @@ class Writer:
                 return
             self._failed = True
         self._queue.put(_Stop())
-        self._tell(self._on_failed, reason, errno)
+        self._notify(self._on_failed, reason, errno)
 
-    def _tell(self, callback: Callable[..., None], *told: int | str) -> None:
-        with contextlib.suppress(RuntimeError):  # the loop is closed: nobody listens any more
-            self._loop.call_soon_threadsafe(callback, *told)
+    def _notify(self, callback: Callable[..., None], *arguments: int | str) -> None:
+        with contextlib.suppress(RuntimeError):  # the loop is closed
+            self._loop.call_soon_threadsafe(callback, *arguments)
 
 
-class _Later:
-    """What committed entries did, gathered until it is worth writing."""
+class _Deferred:
+    """Applied results that are not written yet."""
 
     def __init__(self) -> None:
         self._waiting: list[Committed] = []
@@ -310,37 +310,39 @@ class _Later:
         if not self._waiting:
             self._since_s = time.monotonic()
         self._waiting += committed
-        self._bytes += sum(entry.size for one in committed if one.applied is not None for entry in one.applied.entries)
+        self._bytes += sum(
+            entry.size for each in committed if each.applied is not None for entry in each.applied.entries
+        )
 
     def take(self) -> list[Committed]:
         taken, self._waiting, self._bytes = self._waiting, [], 0
         return taken
 
     def due(self) -> bool:
-        return bool(self._waiting) and self.patience_s() == 0.0
+        return bool(self._waiting) and self.remaining_s() == 0.0
 
-    def patience_s(self) -> float | None:
-        """How long this may still wait; None when there is nothing to wait for."""
+    def remaining_s(self) -> float | None:
+        """The time until they are due, or None if there are none."""
         if not self._waiting:
             return None
-        if len(self._waiting) >= KEEP_ENTRIES or self._bytes >= KEEP_BYTES:
+        if len(self._waiting) >= SAVE_ENTRIES or self._bytes >= SAVE_BYTES:
             return 0.0
-        return max(0.0, self._since_s + KEEP_AFTER_S - time.monotonic())
+        return max(0.0, self._since_s + SAVE_AFTER_S - time.monotonic())
 
 
 def _is_urgent(committed: Sequence[Committed]) -> bool:
-    return any(one.electorate is not None for one in committed)
+    """An electorate change is flushed immediately: after a restart, the old voters may be gone."""
+    return any(each.electorate is not None for each in committed)
 
 
-def _sentence(error: Exception) -> str:
+def _describe(error: Exception) -> str:
     if isinstance(error, QuireError):
         return error.message
     return f"Writing the store failed: {error or type(error).__name__}."
 
 
 def _errno(error: Exception, path: Path) -> int:
-    """What a program that wants to write is told of it. SQLite has other words than "full" where its index is what does
-    not fit."""
+    """The errno for clients. SQLite does not report SQLITE_FULL if the allocation of its index failed."""
     with contextlib.suppress(OSError):
         disk = os.statvfs(path.parent)
         if disk.f_flag & os.ST_RDONLY:

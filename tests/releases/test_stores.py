@@ -19,7 +19,7 @@ def test_a_released_store_opens_whole_and_accepts_writes(release, tmp_path):
     try:
         assert scribe.disk.verify() == ()
         assert files(scribe) == COMMITTED
-        assert [change.user for change in scribe.disk.changes("old")] == ["alice@pve"] * 2
+        assert [change.user for change in scribe.changes("old")] == ["alice@pve"] * 2
         scribe.write("today", b"new")
         scribe = scribe.reopen()
         assert files(scribe) == COMMITTED | ONLY_IN_LOG | {"today": b"new"}

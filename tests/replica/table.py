@@ -91,7 +91,7 @@ class Seat:
             elif isinstance(effect, Persist):
                 self.disk.persist(effect.ticket, effect.record)
             elif isinstance(effect, SaveApplied):
-                self.disk.keep(effect.committed)
+                self.disk.save_applied(effect.committed)
             elif isinstance(effect, Reply):
                 self.answers[effect.request_id] = effect.outcome
             elif isinstance(effect, ReadReady | ReadRefused):

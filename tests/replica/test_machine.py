@@ -178,7 +178,7 @@ def test_what_a_disk_kept_and_the_rest_of_the_log_make_the_same_machine() -> Non
     disk.persist(1, AppendRecord(tuple(alpha.log.suffix)))
     disk.complete()
     kept = committed(commit(alpha, n1=5))
-    disk.keep(tuple(kept))
+    disk.save_applied(tuple(kept))
     disk.close()
     again = StateMachine(disk.load(), nodelist)
     assert again.log.commit.index == 5 and len(again.log.suffix) == 4

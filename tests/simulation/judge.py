@@ -11,11 +11,10 @@ from collections import Counter
 from typing import TYPE_CHECKING
 
 from cluster.model import Member
-from cluster.replica.effects import Committed, Done, Outcome, PromiseRecord, Refused
+from cluster.replica.effects import Committed, Done, Outcome, PromiseRecord, Record, Refused
 from cluster.replica.messages import Point
 from cluster.replica.replica import Phase
 from cluster.replica.sync import FORKED
-from cluster.store.base import Record
 from tests.history.check import Verdict
 from tests.history.check import judge as judge_history
 from tests.simulation.properties import always, sometimes

@@ -104,7 +104,7 @@ class Process:
         self._flush_soon()
 
     def _keep(self, effect: SaveApplied) -> None:
-        self.disk.keep(effect.committed)
+        self.disk.save_applied(effect.committed)
         if self.disk.waiting:
             self._flush_soon()
 

@@ -14,6 +14,9 @@ from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Write, encode_body
 from cluster.replica.tree import AnyOperation
 from cluster.store import disk as store
+from cluster.store import history
+from cluster.store.base import Change
+from cluster.store.schema import read_transaction
 
 LINEAGE = "2f0b-lineage"
 EPOCH = 1 << 20
@@ -91,7 +94,7 @@ class Scribe:
         effects: list[Effect] = []
         self.machine.commit(dict.fromkeys(range(9), self.machine.log.last.index), effects)
         kept = [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
-        self.disk.keep(tuple(kept))
+        self.disk.save_applied(tuple(kept))
         return tuple(kept)
 
     def write(self, path: str, data: bytes) -> Entry:
@@ -111,8 +114,12 @@ class Scribe:
         self.disk.close()
         return Scribe(self.path, make=False)
 
+    def changes(self, path: str = "", **options: int) -> tuple[Change, ...]:
+        with history.reading(self.path) as past:
+            return past.changes(path, **options)
+
     def rows(self, table: str) -> int:
-        with self.disk._reading() as connection:
+        with read_transaction(self.path) as connection:
             return int(connection.execute(f"SELECT count(*) FROM {table}").fetchone()[0])  # noqa: S608
 
     def await_true(self, true: Callable[[], bool]) -> None:

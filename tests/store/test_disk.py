@@ -39,7 +39,7 @@ def test_t54_a_new_store_is_empty_alone_and_readable_by_root_only(tmp_path: Path
     store.create(path, LINEAGE, 7, 2)
     disk = store.open_disk(path)
     durable = disk.load()
-    assert disk.identity() == (LINEAGE, 7) == (durable.uuid, durable.node_id)
+    assert (durable.uuid, durable.node_id) == (LINEAGE, 7)
     assert (durable.blank, durable.promised, durable.suffix) == (False, 0, ())
     assert durable.snapshot.point == first_point(LINEAGE) and durable.snapshot.electorate == {7: 2}
     assert durable.snapshot.entries == () and disk.verify() == ()
@@ -168,7 +168,7 @@ def test_promises_only_rise(scribe: Scribe) -> None:
 def test_the_electorate_is_on_disk_without_waiting_for_anything(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(writer, "KEEP_AFTER_S", 3600.0)
+    monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
     scribe.append(body=encode_body(ElectorateChange({1: 1}, {1: 1, 2: 1})))
     scribe.settle()
     scribe.commit()
@@ -308,14 +308,14 @@ def test_committed_changes_are_listed_newest_first_with_who_and_where(scribe: Sc
     committed = scribe.commit()
     scribe.disk.trim(keep_bytes=1 << 30)
     scribe.await_true(lambda: scribe.rows("history") == 3)
-    changes = scribe.disk.changes()
+    changes = scribe.changes()
     assert [change.point for change in changes] == [committed[3].point, committed[1].point, committed[0].point]
     assert (changes[0].user, changes[0].door, changes[0].node_id, changes[0].time_ms) == ("alice@pve", "api", 1, 4000)
     assert changes[0].paths == (("nodes/alpha/config", "removed"), ("config", "file"))
-    assert [change.point.index for change in scribe.disk.changes("nodes")] == [4, 1]
-    assert [change.point.index for change in scribe.disk.changes("/nodes/alpha/config", limit=1)] == [4]
-    assert [change.point.index for change in scribe.disk.changes(before=4)] == [2, 1]
-    assert scribe.disk.changes("node") == ()
+    assert [change.point.index for change in scribe.changes("nodes")] == [4, 1]
+    assert [change.point.index for change in scribe.changes("nodes/alpha/config", limit=1)] == [4]
+    assert [change.point.index for change in scribe.changes(before=4)] == [2, 1]
+    assert scribe.changes("node") == ()
 
 
 # --- backups and other lineages ---------------------------------------------------------------------------------------
@@ -355,7 +355,7 @@ def test_founding_keeps_the_tree_and_everything_answered_and_begins_a_new_log(sc
     lineage.found(scribe.path, "the cluster", 3, 2)
     disk = store.open_disk(scribe.path)
     durable = disk.load()
-    assert disk.identity() == ("the cluster", 3) and disk.verify() == ()
+    assert (durable.uuid, durable.node_id) == ("the cluster", 3) and disk.verify() == ()
     assert (durable.promised, durable.blank, durable.suffix) == (0, False, ())
     assert durable.snapshot.point == first_point("the cluster") and durable.snapshot.electorate == {3: 2}
     assert {entry.name: entry.data for entry in durable.snapshot.entries} == {
@@ -372,7 +372,7 @@ def test_a_blank_store_has_nothing_but_its_name(scribe: Scribe) -> None:
     disk = store.open_disk(scribe.path)
     durable = disk.load()
     assert durable.blank and durable.uuid == "the cluster" and durable.snapshot.entries == ()
-    assert durable.snapshot.point == FIRST and durable.snapshot.electorate == {} and disk.changes() == ()
+    assert durable.snapshot.point == FIRST and durable.snapshot.electorate == {} and scribe.changes() == ()
     disk.close()
 
 

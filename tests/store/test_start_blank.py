@@ -20,8 +20,9 @@ from cluster.store import mark as marks
 from cluster.store import quarantine, schema
 from cluster.store.load import read_log
 from cluster.store.mark import Mark
+from cluster.store.schema import read_transaction
 from cluster.store.salvage import salvage
-from cluster.store.start_blank import begin_again
+from cluster.store.start_blank import replace_with_blank
 from tests.store.scribe import LINEAGE, Scribe, read_back
 
 FLIPS = 200
@@ -60,12 +61,12 @@ def names(durable: DurableState) -> list[str]:
 def test_the_mark_says_whose_the_store_is_and_how_far_it_was_on_disk(scribe: Scribe) -> None:
     last = scribe.machine.log.last
     assert marks.read(scribe.path) == Mark(LINEAGE, 1, 0, last.epoch, last.index)
-    assert marks.place_of(scribe.path).stat().st_size == marks.RECORD_BYTES
+    assert marks.path_of(scribe.path).stat().st_size == marks.RECORD_BYTES
 
 
 @pytest.mark.parametrize("content", [b"", b"noise" * 200, bytes(512)])
 def test_a_mark_that_cannot_be_read_accuses_nobody(scribe: Scribe, content: bytes) -> None:
-    marks.place_of(scribe.path).write_bytes(content)
+    marks.path_of(scribe.path).write_bytes(content)
     assert marks.read(scribe.path) is None and names(woken(scribe.path)) == ["charlie-1", "charlie-2"]
 
 
@@ -106,7 +107,7 @@ def test_what_is_put_back_on_purpose_is_opened(scribe: Scribe, tmp_path: Path) -
 
 def test_what_is_set_aside_is_kept_whole_with_the_reason(scribe: Scribe) -> None:
     before = scribe.path.read_bytes()
-    begin_again(scribe.path, "Row 7 is wrong.", OURS, 1700000000)
+    replace_with_blank(scribe.path, "Row 7 is wrong.", OURS, 1700000000)
     (aside,) = quarantine.listed(scribe.path)
     assert (aside.time_s, aside.reason) == (1700000000, "Row 7 is wrong.")
     assert (Path(aside.path) / "store.db").read_bytes() == before
@@ -115,13 +116,13 @@ def test_what_is_set_aside_is_kept_whole_with_the_reason(scribe: Scribe) -> None
 
 def test_the_quarantine_keeps_the_newest(scribe: Scribe) -> None:
     for number in range(quarantine.KEPT_MAX + 3):
-        begin_again(scribe.path, f"Reason {number}.", OURS, 1700000000 + number // 2)
+        replace_with_blank(scribe.path, f"Reason {number}.", OURS, 1700000000 + number // 2)
     reasons = [one.reason for one in quarantine.listed(scribe.path)]
     assert len(reasons) == quarantine.KEPT_MAX and reasons[0] == f"Reason {quarantine.KEPT_MAX + 2}."
 
 
 def test_the_blank_store_keeps_the_promise_and_has_no_say(scribe: Scribe) -> None:
-    begin_again(scribe.path, "Why not.", Mark(LINEAGE, 1, 77, 8, 9), 1)
+    replace_with_blank(scribe.path, "Why not.", Mark(LINEAGE, 1, 77, 8, 9), 1)
     durable = read_back(scribe.path)
     assert (durable.uuid, durable.node_id, durable.blank, durable.promised) == (LINEAGE, 1, True, 77)
     assert durable.snapshot.entries == () and durable.snapshot.electorate == {}
@@ -132,7 +133,8 @@ def test_a_node_in_no_cluster_has_nobody_to_fill_it_and_is_left_alone(tmp_path: 
     store.create(path, LINEAGE, 0, 1)
     disk, _ = wake(path)
     disk.close()
-    marks.write(path, Mark(LINEAGE, 0))
+    with marks.MarkFile(path) as file:
+        file.put(Mark(LINEAGE, 0))
     path.write_bytes(b"rubbish" * 1000)
     for _ in range(2):
         with pytest.raises(
@@ -157,11 +159,11 @@ def test_a_power_cut_between_setting_aside_and_beginning_again_loses_nothing(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as cut:
-        cut.setattr("cluster.store.quarantine._make_room", cut_power)
+        cut.setattr("cluster.store.quarantine._evict", cut_power)
         with pytest.raises(KeyboardInterrupt):
-            begin_again(scribe.path, "Row 7 is wrong.", OURS, 1)
+            replace_with_blank(scribe.path, "Row 7 is wrong.", OURS, 1)
     assert not scribe.path.exists()
-    marks.forget(scribe.path)  # not even that is needed
+    marks.delete(scribe.path)  # not even that is needed
     durable = woken(scribe.path)
     assert durable.blank and names(durable) == ["charlie-1", "charlie-2"]
 
@@ -203,7 +205,7 @@ def test_the_conflict_journal_moves_along(scribe: Scribe) -> None:
     told = again.disk.conflicts()
     again.disk.close()
     assert len(told) == 2
-    begin_again(scribe.path, "Why not.", OURS, 1)
+    replace_with_blank(scribe.path, "Why not.", OURS, 1)
     disk = store.open_disk(scribe.path)
     assert disk.conflicts() == told
     disk.close()
@@ -225,7 +227,7 @@ def test_one_damaged_table_does_not_keep_the_rest_from_being_saved(scribe: Scrib
 def test_where_nothing_can_be_read_nothing_is_saved_and_nothing_fails(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "store.db").write_bytes(content)
     assert salvage(tmp_path / "store.db").entries == ()
-    begin_again(tmp_path / "store.db", "Rubbish.", OURS, 1)
+    replace_with_blank(tmp_path / "store.db", "Rubbish.", OURS, 1)
     assert read_back(tmp_path / "store.db").blank
 
 
@@ -246,7 +248,7 @@ def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which
     names_ = ("store.db", "store.db-wal", "store.mark")
     original = {name: (tmp_path / name).read_bytes() for name in names_}
     expected = again.disk.load()
-    with again.disk._reading() as connection:
+    with read_transaction(again.path) as connection:
         written = set(read_log(connection, 0))
     again.disk.close()
     dice, found, folder = random.Random(which), 0, tmp_path / "flipped"

@@ -57,8 +57,8 @@ def test_what_is_to_be_kept_is_written_by_itself_after_a_while(scribe: Scribe) -
 def test_what_is_to_be_kept_is_written_when_enough_has_come_together(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(writer, "KEEP_AFTER_S", 3600.0)
-    for number in range(writer.KEEP_ENTRIES + 1):
+    monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
+    for number in range(writer.SAVE_ENTRIES + 1):
         scribe.append(Write("motd", b"%d" % number))
     scribe.settle()
     scribe.commit()
@@ -68,7 +68,7 @@ def test_what_is_to_be_kept_is_written_when_enough_has_come_together(
 def test_what_is_to_be_kept_is_written_at_once_for_whoever_asks(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(writer, "KEEP_AFTER_S", 3600.0)
+    monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
     written: list[bool] = []
     scribe.write("motd", b"hello")
     scribe.disk.write_out(lambda: written.append(not scribe.disk.load().suffix))
@@ -118,13 +118,13 @@ def test_the_log_is_emptied_when_it_is_long_and_nobody_waits_for_that(
 
     def when_allowed(
         self: write_ahead_log.WriteAheadLog,
-        tidy: Callable[[write_ahead_log.WriteAheadLog], None] = write_ahead_log.WriteAheadLog.tidy,
+        tidy: Callable[[write_ahead_log.WriteAheadLog], None] = write_ahead_log.WriteAheadLog.checkpoint_if_full,
     ) -> None:
         assert may_tidy.wait(20)
         tidy(self)
         tidied.set()
 
-    monkeypatch.setattr(write_ahead_log.WriteAheadLog, "tidy", when_allowed)
+    monkeypatch.setattr(write_ahead_log.WriteAheadLog, "checkpoint_if_full", when_allowed)
     for number in range(6):
         scribe.append(Write(f"file-{number}", bytes(1 << 20)))
     scribe.ear.wait(lambda: bool(scribe.ear.told))  # before the log may be emptied
@@ -184,7 +184,7 @@ def test_the_store_takes_no_more_memory_than_its_log_budget(scribe: Scribe, monk
     monkeypatch.setattr(writer, "KEEP_LOG_BYTES", 50_000)
     monkeypatch.setattr("cluster.store.records.KEEP_LOG_BYTES", 50_000)
     monkeypatch.setattr("cluster.store.records.TRIM_SLICE_BYTES", 10_000)
-    monkeypatch.setattr(writer, "KEEP_ENTRIES", 10)
+    monkeypatch.setattr(writer, "SAVE_ENTRIES", 10)
     for number in range(200):
         scribe.append(Write("motd", bytes(1000) + b"%d" % number))
     scribe.settle()

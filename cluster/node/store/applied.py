@@ -20,11 +20,11 @@ async def applied_everywhere(driver: Driver, timeout_s: float = TIMEOUT_S) -> bo
     """
     replica, end_s = driver.replica, time.monotonic() + timeout_s
     try:
-        marker = await driver.propose((), user="root@pam", door="node", timeout_s=timeout_s)
+        mark_file = await driver.propose((), user="root@pam", door="node", timeout_s=timeout_s)
     except QuireError:
         return False
     while replica.phase not in UNAVAILABLE and time.monotonic() < end_s:  # also across a membership change
-        if replica.writable and all(replica.view.acked.get(each, 0) >= marker.index for each in replica.members):
+        if replica.writable and all(replica.view.acked.get(each, 0) >= mark_file.index for each in replica.members):
             return True
         await asyncio.sleep(POLL_S)
     return False

@@ -15,7 +15,7 @@ from cluster.node.status.messages import Compared
 from cluster.replica import electorate as votes
 from cluster.replica.effects import Committed
 from cluster.replica.entries import TreeIndex
-from cluster.store.schema import NOTHING, digest, tree_checksum, xor
+from cluster.store.schema import ZERO_CHECKSUM, digest, tree_checksum, xor
 
 KEPT = 4096  # changes whose digests are remembered
 QUESTIONS_MAX = 16
@@ -30,12 +30,12 @@ class Digests:
 
     def __init__(self) -> None:
         self._sums: dict[int, bytes] = {}  # by inode
-        self._total = NOTHING
+        self._total = ZERO_CHECKSUM
         self._after: deque[tuple[int, bytes]] = deque(maxlen=KEPT)  # log index, digest
 
     def begin(self, tree: TreeIndex, index: int) -> None:
         self._sums = {entry.inode: tree_checksum(entry) for entry in tree.entries.values() if entry.inode}
-        self._total = NOTHING
+        self._total = ZERO_CHECKSUM
         for each in self._sums.values():
             self._total = xor(self._total, each)
         self._after.clear()
@@ -45,10 +45,10 @@ class Digests:
         if one.applied is None:
             return
         for inode in one.applied.removed:
-            self._total = xor(self._total, self._sums.pop(inode, NOTHING))
+            self._total = xor(self._total, self._sums.pop(inode, ZERO_CHECKSUM))
         for entry in one.applied.entries:
             fresh = tree_checksum(entry)
-            self._total = xor(xor(self._total, self._sums.get(entry.inode, NOTHING)), fresh)
+            self._total = xor(xor(self._total, self._sums.get(entry.inode, ZERO_CHECKSUM)), fresh)
             self._sums[entry.inode] = fresh
         self._after.append((one.point.index, self._digest(one.version)))
 

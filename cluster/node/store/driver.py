@@ -167,7 +167,7 @@ class Driver:
         elif isinstance(effect, Persist):
             self._disk.persist(effect.ticket, effect.record)
         elif isinstance(effect, SaveApplied):
-            self._disk.keep(effect.committed)
+            self._disk.save_applied(effect.committed)
             self.readers.committed()
         elif isinstance(effect, Reply):
             self._reply(effect)

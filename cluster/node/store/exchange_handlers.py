@@ -70,13 +70,13 @@ class ExchangeHandlers:
         return {**imported, "guests": guests, "time": lost.mtime_s}
 
     async def _replace_store(
-        self, path: Path, foreign: exchange.Foreign, request: requests.StoreImport | Rescue
+        self, path: Path, foreign: exchange.ConfigDatabase, request: requests.StoreImport | Rescue
     ) -> requests.Imported:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
         converted, backup = path.with_name(path.name + ".store"), ""
         try:
-            notes = await asyncio.to_thread(exchange.as_store, converted, foreign, str(uuid.uuid4()))
+            notes = await asyncio.to_thread(exchange.create_store, converted, foreign, str(uuid.uuid4()))
             self._check_standalone()
             if not request.dry_run:
                 backup = str(self.options.backup_dir / await self.host.backup_store())

@@ -27,7 +27,7 @@ from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 from cluster.store.base import Change
-from cluster.store.history import History, State, reading
+from cluster.store.history import History, PathState, reading
 from cluster.store.restore import plan
 from cluster.store_files.masks import Secrets
 
@@ -84,7 +84,7 @@ class HistoryHandlers:
 
         def query(history: History) -> list[AnyOperation]:
             index = history.point(request.revision).index
-            if path and history.at(path, index).kind == history.now(path).kind == "absent":
+            if path and history.at(path, index).kind == history.current(path).kind == "absent":
                 raise NotFound(
                     Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
                 )
@@ -168,7 +168,7 @@ def _diff(history: History, path: str, older: str, newer: str, secrets: Secrets)
     return {"path": path, "older": old_name, "newer": new_name, "lines": list(lines), "binary": False}
 
 
-def _lines(state: State, secrets: Secrets) -> list[str] | None:
+def _lines(state: PathState, secrets: Secrets) -> list[str] | None:
     """None if the content is binary or too long."""
     data = secrets.masked(state.data or b"")
     try:

@@ -16,7 +16,7 @@ from cluster.store import disk as store
 from cluster.store import mark as marks
 from cluster.store.base import Disk
 from cluster.store.mark import Mark
-from cluster.store.start_blank import begin_again, was_interrupted
+from cluster.store.start_blank import replace_with_blank, was_interrupted
 
 ALONE_NODE_ID = 0
 
@@ -31,19 +31,19 @@ def wake(path: Path, known: Mark | None = None) -> tuple[Disk, DurableState]:
         if mark is None and not was_interrupted(path):
             store.create(path, str(uuid.uuid4()), ALONE_NODE_ID, 1)
         else:
-            begin_again(path, "The store's file is missing.", mark, int(time.time()))
+            replace_with_blank(path, "The store's file is missing.", mark, int(time.time()))
     try:
         return _opened(path)
     except StoreTooNew:
         raise
     except StoreDamaged as error:
-        begin_again(path, error.message, mark, int(time.time()))
+        replace_with_blank(path, error.message, mark, int(time.time()))
         return _opened(path)
 
 
 def wake_blank(path: Path, reason: str, known: Mark) -> tuple[Disk, DurableState]:
     """What is there is not to be trusted, whatever it says. Raises as `wake`."""
-    begin_again(path, reason, marks.read(path) or known, int(time.time()))
+    replace_with_blank(path, reason, marks.read(path) or known, int(time.time()))
     return _opened(path)
 
 

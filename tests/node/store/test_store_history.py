@@ -78,7 +78,7 @@ async def test_a_change_is_told_with_who_when_where_how_and_what(node: Alone) ->
 async def test_an_acknowledged_change_is_in_the_history_at_once_however_long_the_disk_gathers(
     node: Alone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(writer, "KEEP_AFTER_S", 3600.0)
+    monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
     for number in range(3):
         revision = await node.write("a.cfg", f"{number}\n")
         assert named((await changes(node, "a.cfg"))[0]["revision"]) == revision

@@ -11,12 +11,11 @@ import msgspec
 
 from cluster.replica import electorate as votes
 from cluster.replica import tree as limits
-from cluster.replica.effects import Committed, Done, InstallRecord, NotSent, Outcome, PromiseRecord, Refused
+from cluster.replica.effects import Committed, Done, InstallRecord, NotSent, Outcome, PromiseRecord, Record, Refused
 from cluster.replica.messages import Point, decode, encode
 from cluster.replica.proposals import BYTES_MAX, COMMANDS_MAX
 from cluster.replica.replica import Phase
 from cluster.replica.writes import QUEUE_BYTES_MAX
-from cluster.store.base import Record
 from cluster.store.memory import MemoryDisk
 
 if TYPE_CHECKING:

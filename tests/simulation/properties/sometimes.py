@@ -7,11 +7,10 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cluster.replica.effects import InstallRecord
+from cluster.replica.effects import InstallRecord, Record
 from cluster.replica.machine import body_of
 from cluster.replica.operations import Command
 from cluster.replica.replica import Phase
-from cluster.store.base import Record
 
 if TYPE_CHECKING:
     from tests.simulation.judge import Judge
