@@ -29,7 +29,7 @@ FAILURES = {
 }
 
 
-class Door:
+class FakeBackend:
     """A door to a plain tree: what is proposed is done at once, or fails the way a test asked for."""
 
     node_name = "alpha"
@@ -65,7 +65,7 @@ class Door:
 
     def do(self, operations: Sequence[AnyOperation], node_id: int) -> None:
         applied = self.the_tree.apply(Command("r", node_id, 1_700_000_001_000, "u", "mount", tuple(operations)))
-        self.locks.look(self.the_tree)
+        self.locks.observe(self.the_tree)
         if self.mount is not None:
             self.mount.committed([Committed(Point(1, self.the_tree.version), self.the_tree.version, applied)], False)
 
@@ -82,7 +82,7 @@ class Door:
         lock = self.the_tree.find(path)
         if lock is None or not path.startswith("priv/lock/"):
             return False
-        if self.locks.is_too_old(lock):
+        if self.locks.has_expired(lock):
             self.do([Remove(path)], 1)
         return True
 
@@ -98,8 +98,8 @@ KINDS: dict[str, type[AnyOperation]] = {"mkdir": Mkdir, "remove": Remove, "renam
 
 class Server:
     def __init__(self, path: Path) -> None:
-        self.door = Door()
-        self.mount = self.door.mount = Mount(self.door, path)
+        self.backend = FakeBackend()
+        self.mount = self.backend.mount = Mount(self.backend, path)
         self.requests: Counter[str] = Counter()
         self._count_requests()
         self._late: list[tuple[int, bytes | None]] = []
@@ -129,9 +129,9 @@ class Server:
         """From now on the kernel is told of nothing, until a test says `tell` for each notice; or of all at once."""
         mount: Any = self.mount
         if late:
-            mount._notice = lambda node, name=None: self._late.append((node, name))
+            mount._invalidate = lambda node, name=None: self._late.append((node, name))
         else:
-            vars(mount).pop("_notice", None)
+            vars(mount).pop("_invalidate", None)
             while self._tell():
                 pass
 
@@ -140,42 +140,42 @@ class Server:
         if self._late:
             node, name = self._late.pop(0)
             notice = protocol.inode_notice(node) if name is None else protocol.entry_notice(node, name)
-            assert self.mount._up is not None
-            self.mount._up[0].notify(*notice)
+            assert self.mount._session is not None
+            self.mount._session.channel.notify(*notice)
         return len(self._late)
 
     def answer(self, command: str, *arguments: Any) -> Any:
         """Do what a test asks for."""
-        door = self.door
+        backend = self.backend
         if command == "write":
-            return door.do([Write(arguments[0], arguments[1].encode("latin-1"))], 2)
+            return backend.do([Write(arguments[0], arguments[1].encode("latin-1"))], 2)
         if command in KINDS:
-            return door.do([KINDS[command](*arguments)], 2)
+            return backend.do([KINDS[command](*arguments)], 2)
         if command == "read":
-            data = door.the_tree.read(arguments[0])
+            data = backend.the_tree.read(arguments[0])
             return None if data is None else data.decode("latin-1")
         if command == "writable":
-            door.can_write = arguments[0]
+            backend.can_write = arguments[0]
             return self.mount.writable_changed()
         if command == "fail":
-            door.fails = arguments[0]
+            backend.fails = arguments[0]
             return None
         if command == "hold":
-            return door.held.clear() if arguments[0] else door.held.set()
+            return backend.held.clear() if arguments[0] else backend.held.set()
         if command == "waiting":
-            return door.waiting
+            return backend.waiting
         if command == "later":
-            door.now_s += arguments[0]
+            backend.now_s += arguments[0]
             return None
         if command == "proposed":
-            told, door.proposed = door.proposed, []
+            told, backend.proposed = backend.proposed, []
             return told
         if command == "requests":
             counted = dict(self.requests)
             self.requests.clear()
             return counted
         if command == "replace":
-            return door.replace(*arguments)
+            return backend.replace(*arguments)
         if command == "late":
             return self._be_late(arguments[0])
         if command == "tell":
@@ -183,9 +183,9 @@ class Server:
         if command == "hidden":
             return self.mount.hidden()
         if command == "entries":
-            return sorted(door.the_tree.path_of(entry.inode) for entry in door.the_tree.walk())
+            return sorted(backend.the_tree.path_of(entry.inode) for entry in backend.the_tree.walk())
         if command == "virtual":
-            door.texts[arguments[0]] = arguments[1].encode()
+            backend.texts[arguments[0]] = arguments[1].encode()
             return None
         raise ValueError(command)
 

@@ -10,12 +10,12 @@ import pytest
 
 from cluster.store.mount import protocol as p
 from cluster.store.mount.channel import Channel
-from cluster.store.mount.notices import Notices
+from cluster.store.mount.invalidation import Invalidator
 
 
 @dataclass
 class Told:
-    notices: Notices
+    invalidator: Invalidator
     line: socket.socket
 
     def next(self) -> tuple[int, bytes | None]:
@@ -37,39 +37,39 @@ def told() -> Iterator[Told]:
     theirs, ours = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     theirs.settimeout(10)
     channel = Channel(ours.detach())
-    notices = Notices(channel)
-    notices.start()
-    yield Told(notices, theirs)
-    assert notices.stop()
+    invalidator = Invalidator(channel)
+    invalidator.start()
+    yield Told(invalidator, theirs)
+    assert invalidator.stop()
     channel.close()
     theirs.close()
 
 
 def test_notices_are_told_in_their_order(told: Told) -> None:
-    told.notices.add(5, b"name")
-    told.notices.add(5)
-    told.notices.add(6)
+    told.invalidator.add(5, b"name")
+    told.invalidator.add(5)
+    told.invalidator.add(6)
     assert [told.next() for _ in range(3)] == [(5, b"name"), (5, None), (6, None)]
 
 
 def test_what_concerns_a_held_directory_waits_and_delays_nothing_else(told: Told) -> None:
-    told.notices.hold((5, 7))
-    told.notices.hold((5,))
+    told.invalidator.hold((5, 7))
+    told.invalidator.hold((5,))
     for notice in ((5, b"one"), (6, b"two"), (5, None), (7, b"three"), (8, None)):
-        told.notices.add(*notice)
+        told.invalidator.add(*notice)
     assert [told.next() for _ in range(3)] == [(6, b"two"), (5, None), (8, None)]
-    told.notices.let_go((5, 7))
+    told.invalidator.release((5, 7))
     assert told.next() == (7, b"three")
-    told.notices.let_go((5,))
+    told.invalidator.release((5,))
     assert [told.next() for _ in range(2)] == [(5, b"one"), (5, None)]
 
 
 def test_who_holds_no_directory_is_answered_after_what_the_kernel_had_to_be_told(told: Told) -> None:
-    told.notices.hold((5,))
-    told.notices.add(5, b"put off")
-    told.notices.add(6)
-    told.notices.reply_after(44, b"done")
-    told.notices.add(7)
+    told.invalidator.hold((5,))
+    told.invalidator.add(5, b"put off")
+    told.invalidator.add(6)
+    told.invalidator.reply_after(44, b"done")
+    told.invalidator.add(7)
     assert told.next() == (6, None)
     said = told.line.recv(4096)
     assert (p.OUT_HEADER.unpack_from(said), said[p.OUT_HEADER.size :]) == ((20, 0, 44), b"done")
@@ -77,11 +77,11 @@ def test_who_holds_no_directory_is_answered_after_what_the_kernel_had_to_be_told
 
 
 def test_at_the_end_answers_are_given_and_notices_are_not(told: Told) -> None:
-    told.notices.stop()
-    ending = Notices(told.notices._channel)
+    told.invalidator.stop()
+    ending = Invalidator(told.invalidator._channel)
     ending.add(6)
     ending.reply_after(44, b"done")
-    ending._ending = True
+    ending._stopping = True
     ending.start()
     assert p.OUT_HEADER.unpack_from(told.line.recv(4096)) == (20, 0, 44)
     assert ending.stop()

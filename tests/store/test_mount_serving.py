@@ -17,15 +17,15 @@ from cluster.replica.tree import Tree
 from cluster.store.mount import protocol as p
 from cluster.store.mount.calls import CALLS
 from cluster.store.mount.channel import Channel
-from cluster.store.mount.notices import Notices
+from cluster.store.mount.invalidation import Invalidator
 from cluster.store.mount.operations import StoreFileSystem
-from cluster.store.mount.serving import Serving
+from cluster.store.mount.server import RequestServer
 from cluster.store.mount.view import View
 
 PATIENCE_S = 10.0
 
 
-class Door:
+class FakeBackend:
     """Takes every change and does nothing, once `let` is set."""
 
     node_name = "alpha"
@@ -80,37 +80,37 @@ class Kernel:
 
 
 @contextlib.asynccontextmanager
-async def served() -> AsyncIterator[tuple[Kernel, Serving, Door, int]]:
+async def served() -> AsyncIterator[tuple[Kernel, RequestServer, FakeBackend, int]]:
     """A tree with `folder/file` in it; the last is the kernel's number of the file."""
     tree = Tree(1, 1_700_000_000, 1)
     tree.apply(Command("r", 1, 1_700_000_000_000, "u", "m", (Mkdir("folder"), Write("folder/file", b"content"))))
-    view, door = View(), Door()
+    view, backend = View(), FakeBackend()
     view.replace(tree)
     view.writable = True
     theirs, ours = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
     theirs.settimeout(PATIENCE_S)
     theirs.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 22)
     channel = Channel(ours.detach())
-    notices = Notices(channel)
+    invalidator = Invalidator(channel)
     lock = threading.Lock()
-    serving = Serving(channel, StoreFileSystem(door, view, lock), lock, notices)
-    serving.start()
-    notices.start()
+    server = RequestServer(channel, StoreFileSystem(backend, view, lock), lock, invalidator)
+    server.start()
+    invalidator.start()
     entry = tree.find("folder/file")
     assert entry is not None
     try:
-        yield Kernel(theirs), serving, door, view.node_of(entry.inode)
+        yield Kernel(theirs), server, backend, view.node_of(entry.inode)
     finally:
-        serving.give_up_waiting()
-        assert await asyncio.to_thread(notices.stop) and await asyncio.to_thread(serving.stop)
+        server.cancel_deferred()
+        assert await asyncio.to_thread(invalidator.stop) and await asyncio.to_thread(server.stop)
         channel.close()
         theirs.close()
 
 
-def run(scene: Callable[[Kernel, Serving, Door, int], object]) -> None:
+def run(scene: Callable[[Kernel, RequestServer, FakeBackend, int], object]) -> None:
     async def play() -> None:
-        async with served() as (kernel, serving, door, file):
-            done = scene(kernel, serving, door, file)
+        async with served() as (kernel, server, backend, file):
+            done = scene(kernel, server, backend, file)
             if asyncio.iscoroutine(done):
                 await done
 
@@ -118,7 +118,9 @@ def run(scene: Callable[[Kernel, Serving, Door, int], object]) -> None:
 
 
 def test_reading_needs_nothing_of_the_event_loop() -> None:
-    def scene(kernel: Kernel, serving: Serving, door: Door, file: int) -> None:  # the loop waits for this to end
+    def scene(
+        kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int
+    ) -> None:  # the loop waits for this to end
         failure, said = kernel.ask(p.OPEN, file, p.OPEN_IN.pack(0, 0))
         assert (failure, p.OPEN_OUT.unpack(said)) == (0, (0, p.KEEP_CACHE | p.NO_FLUSH, 0))
         assert kernel.ask(p.READ, file, p.READ_IN.pack(0, 3, 100) + bytes(20)) == (0, b"tent")
@@ -132,7 +134,7 @@ def test_reading_needs_nothing_of_the_event_loop() -> None:
 
 @pytest.mark.parametrize("opcode", [number for number in (*range(60), 4096, 1 << 31) if number not in CALLS])
 def test_what_is_not_known_is_not_implemented(opcode: int) -> None:
-    def scene(kernel: Kernel, serving: Serving, door: Door, file: int) -> None:
+    def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
         assert kernel.ask(opcode, file, bytes(64)) == (errno.ENOSYS, b"")
 
     run(scene)
@@ -144,8 +146,8 @@ def test_odd_requests_get_an_error_and_the_next_is_answered() -> None:
     chance = random.Random(20)
     silent = (p.FORGET, p.BATCH_FORGET)
 
-    async def scene(kernel: Kernel, serving: Serving, door: Door, file: int) -> None:
-        door.let.set()
+    async def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
+        backend.let.set()
         for _ in range(1500):
             opcode = chance.choice([one for one in CALLS if one not in silent] + [0, 27, 99])
             body = chance.randbytes(chance.choice([0, 1, 7, 8, 16, 40, 41, 88, 120, 300]))
@@ -165,11 +167,11 @@ def test_odd_requests_get_an_error_and_the_next_is_answered() -> None:
 
 
 def test_who_waits_for_the_cluster_when_the_mount_ends_is_told_that_nobody_knows() -> None:
-    async def scene(kernel: Kernel, serving: Serving, door: Door, file: int) -> None:
+    async def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
         waits = kernel.send(p.MKDIR, 1, p.MKDIR_IN.pack(0, 0) + b"new\0")
         # Taken in order: when this one is answered, the one before has gone to the loop.
         assert (await asyncio.to_thread(kernel.ask, p.GETATTR, file, p.GETATTR_IN.pack(0, 0, 0)))[0] == 0
-        serving.give_up_waiting()
+        server.cancel_deferred()
         assert await asyncio.to_thread(kernel.hear) == (waits, errno.EIO, b"")
         assert await asyncio.to_thread(kernel.ask, p.MKDIR, 1, p.MKDIR_IN.pack(0, 0) + b"new\0") == (errno.EIO, b"")
 

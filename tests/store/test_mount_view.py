@@ -32,7 +32,7 @@ def node(view: View, path: str) -> int:
         entry = view.child(number, name)
         assert entry is not None
         number = view.node_of(entry.inode)
-        view.told(number)
+        view.add_lookup(number)
     return number
 
 
@@ -114,5 +114,5 @@ def test_only_a_committed_file_by_its_first_number_is_opened_the_short_way() -> 
     view.replace(original)
     plain, gone, folder = (node(view, name) for name in ("a", "gone", "folder"))
     change(original, Remove("gone"), view=view)
-    view.lead(1 << 61, view.inode_of(plain))
+    view.bind(1 << 61, view.inode_of(plain))
     assert [one for one in (ROOT_NODE, plain, gone, folder, 1 << 61, 999) if view.is_plain_file(one)] == [plain]

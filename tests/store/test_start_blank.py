@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
-from cluster.node.store.opening import wake, wake_blank
+from cluster.node.store.opening import open_blank, open_store
 from cluster.replica.effects import InstallRecord
 from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Write, decode_body
@@ -20,8 +20,8 @@ from cluster.store import mark as marks
 from cluster.store import quarantine, schema
 from cluster.store.load import read_log
 from cluster.store.mark import Mark
-from cluster.store.schema import read_transaction
 from cluster.store.salvage import salvage
+from cluster.store.schema import read_transaction
 from cluster.store.start_blank import replace_with_blank
 from tests.store.scribe import LINEAGE, Scribe, read_back
 
@@ -45,7 +45,7 @@ def scribe(tmp_path: Path) -> Scribe:
 
 
 def woken(path: Path) -> DurableState:
-    disk, durable = wake(path)
+    disk, durable = open_store(path)
     disk.close()
     return durable
 
@@ -131,7 +131,7 @@ def test_the_blank_store_keeps_the_promise_and_has_no_say(scribe: Scribe) -> Non
 def test_a_node_in_no_cluster_has_nobody_to_fill_it_and_is_left_alone(tmp_path: Path) -> None:
     path = tmp_path / "store.db"
     store.create(path, LINEAGE, 0, 1)
-    disk, _ = wake(path)
+    disk, _ = open_store(path)
     disk.close()
     with marks.MarkFile(path) as file:
         file.put(Mark(LINEAGE, 0))
@@ -140,18 +140,18 @@ def test_a_node_in_no_cluster_has_nobody_to_fill_it_and_is_left_alone(tmp_path: 
         with pytest.raises(
             StoreDamaged, match="in no cluster, so no other has a copy. Stop it; then either put a backup"
         ):
-            wake(path)
+            open_store(path)
     assert path.read_bytes() == b"rubbish" * 1000 and quarantine.listed(path) == ()
     path.unlink()
     with pytest.raises(StoreDamaged, match=r"file is missing\. This node is in no cluster"):
-        wake(path)
+        open_store(path)
 
 
 def test_a_store_of_a_later_version_is_not_damaged(scribe: Scribe) -> None:
     with closing(schema.connect(scribe.path)) as connection:
         connection.execute("PRAGMA user_version = 9")
     with pytest.raises(StoreTooNew):
-        wake(scribe.path)
+        open_store(scribe.path)
     assert quarantine.listed(scribe.path) == ()
 
 
@@ -176,7 +176,7 @@ def cut_power(*_: object) -> None:
 
 
 def test_changes_not_known_to_be_committed_go_to_the_journal_unless_the_cluster_has_them(scribe: Scribe) -> None:
-    disk, durable = wake_blank(scribe.path, "A scrub found something.", OURS)
+    disk, durable = open_blank(scribe.path, "A scrub found something.", OURS)
     assert durable.blank and names(durable) == ["charlie-1", "charlie-2"]
     others = StateMachine(DurableState(LINEAGE, 2, snapshot=scribe.machine.snapshot()), lambda text: {})
     others.log.suffix.append(durable.suffix[0])  # the first one reached a majority

@@ -85,7 +85,7 @@ class Repositories:
         ages = LockWatch(time.monotonic)
         for _ in range(int(3 * LIFETIME_S / POLL_S)):
             held = self._store.tree.find(LOCK)
-            if held is None or ages.is_too_old(held):
+            if held is None or ages.has_expired(held):
                 first = Expire(LOCK, held.version) if held else Mkdir("priv/lock", parents=True)
                 if await self._try([first, Mkdir(LOCK)], user):
                     break

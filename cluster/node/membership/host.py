@@ -39,7 +39,7 @@ from cluster.node.status.cluster_state import store_state
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.default_layout import missing_folders
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import cleans, writes
+from cluster.node.store.operations import operations_for, writes
 from cluster.replica.events import DeclaredLost
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
@@ -242,14 +242,14 @@ class NodeHost:
             raise Conflict(CHANGED_MEANWHILE) from refusal
 
     async def store_clean(self, tree_change: TreeChange) -> None:
-        await self.commit(cleans(tree_change, self._local_store.tree))
+        await self.commit(operations_for(tree_change, self._local_store.tree))
 
     async def commit_removal(
         self, conf: bytes, expected_digest: str, node_id: int, tree_change: TreeChange = NOTHING
     ) -> None:
         changed = (Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf))
         await self._until_engine_is_current()
-        await self.commit([*changed, *cleans(tree_change, self._local_store.tree)])
+        await self.commit([*changed, *operations_for(tree_change, self._local_store.tree)])
         timeout_message = "The removal is written, but the removed node's vote still counts in the store."
         await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
         await self._until_replicated()

@@ -100,7 +100,7 @@ class Removed(NodeService):
     def _set_read_only_reason(self) -> None:
         """Without this, a store that never connects would only report that it is starting."""
         if self.sentence and self._local_store.connection.idle and self._local_store.replica.reason != self.sentence:
-            self._local_store.driver.hear(EngineLost(self.sentence))
+            self._local_store.driver.on_engine_event(EngineLost(self.sentence))
 
     async def _until_not_needed(self) -> None:
         end_s = time.monotonic() + GRACE_S
@@ -115,7 +115,7 @@ class Removed(NodeService):
         lost = EngineLost(self.sentence)
         log.warning("%s", lost.reason)
         await self._local_store.connection.disconnect(stop_service=True)
-        self._local_store.driver.hear(lost)
+        self._local_store.driver.on_engine_event(lost)
         self._local_store.engine_event.emit(lost)
         if not self.sentence:  # the removal was undone while corosync was stopping
             self._local_store.connection.keep_trying()

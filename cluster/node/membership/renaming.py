@@ -22,7 +22,7 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.metrics.archive import Archive
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import cleans
+from cluster.node.store.operations import operations_for
 from cluster.node.tasks.log import TaskFiles
 from cluster.replica.machine import CONFIGURATION
 from cluster.replication.records import unchanged
@@ -95,7 +95,7 @@ class Renaming(NodeService):
             return
         paths = own_paths((tree.path_of(each.inode) for each in tree.walk() if not each.is_dir), former)
         if all(map(is_leftover, paths)):
-            operations = [unchanged(tree, CONFIGURATION), *cleans(TreeChange(removed=(*paths, folder)), tree)]
+            operations = [unchanged(tree, CONFIGURATION), *operations_for(TreeChange(removed=(*paths, folder)), tree)]
             try:
                 await self._local_store.driver.propose(operations, user="root@pam", door="node")
             except QuireError as error:

@@ -11,7 +11,7 @@ from cluster.node.dispatch import handles
 from cluster.node.forwarding import Forwarding
 from cluster.node.metrics.archive import FRAMES, Archive
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.scrubbing import Scrubbing
+from cluster.node.store.scrubbing import Scrubber
 from cluster.node.tasks.counts import TaskCounts
 from cluster.replica.tree import TREE_SIZE_MAX
 
@@ -21,7 +21,7 @@ class MetricsHandlers:
     archive: Archive
     forwarding: Forwarding
     store: LocalStore
-    scrubbing: Scrubbing
+    scrubbing: Scrubber
     task_counts: TaskCounts
 
     @handles(NodeHistory, require.no_user)

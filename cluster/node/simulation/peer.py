@@ -143,7 +143,7 @@ class SimulatedPeer:
 
     def _hear(self, event: EngineEvent) -> None:
         if self.driver is not None:
-            self.driver.hear(event)
+            self.driver.on_engine_event(event)
         if isinstance(event, GroupChanged) and event.group == GROUP and set(event.members) - set(self._members):
             self._members = event.members
             asyncio.get_running_loop().call_soon(self._announce)

@@ -1,2 +1,1 @@
-"""This node's part of the replicated store: its copy on disk, the driver that performs a replica's effects, its
-mount."""
+"""This node's store: the driver that performs its replica's effects, its request handlers, health checks and mount."""

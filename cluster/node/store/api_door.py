@@ -1,4 +1,4 @@
-"""The store as guests and the firewall use it."""
+"""The narrow interface to the store for services such as guests and the firewall."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cluster.replica.tree import Tree
 
 
 class ApiDoor:
-    """The committed tree, and changes of it through this node's driver."""
+    """Reads the committed tree, and records changes with the entry point `api`."""
 
     def __init__(self, local_store: LocalStore) -> None:
         self._local_store = local_store

@@ -36,9 +36,8 @@ class History(msgspec.Struct, array_like=True, frozen=True):
     entries: tuple[Entry, ...]
 
 
-async def serve(body: bytes, disk: Disk, machine: StateMachine, damaged: Callable[[str], None]) -> bytes:
-    """This node's answer to another member; `damaged` is told when its log cannot give it, and memory does. Raises
-    InvalidInput for a request that makes no sense."""
+async def serve(body: bytes, disk: Disk, machine: StateMachine, on_damage: Callable[[str], None]) -> bytes:
+    """Respond with log entries, or with a snapshot if the log is too short or damaged. Raises InvalidInput."""
     try:
         wanted = msgspec.msgpack.decode(body, type=Wanted)
     except (msgspec.DecodeError, ValueError):
@@ -47,7 +46,7 @@ async def serve(body: bytes, disk: Disk, machine: StateMachine, damaged: Callabl
     try:
         found = await asyncio.to_thread(disk.history, wanted.have, wanted.want) if wanted.have else None
     except StoreDamaged as error:
-        damaged(error.message)
+        on_damage(error.message)
     if found is not None:
         return codec.to_msgpack(History(found[0], None, tuple(found[1])))
     snapshot = machine.snapshot()
@@ -56,8 +55,8 @@ async def serve(body: bytes, disk: Disk, machine: StateMachine, damaged: Callabl
 
 
 class PeerHistories:
-    """Fetches from the source's web port. `contact` is "address|port|fingerprint" as `contact_of` makes it;
-    `newer_contact(node_id)` gives what the node has announced, mostly since, or "". Both came through the group."""
+    """Fetches from the source's web port, preferring its latest announcement, `newer_contact`, to the contact in its
+    State. Both arrived through the authenticated group."""
 
     def __init__(self, node_id: int, authkey: Callable[[], bytes], newer_contact: Callable[[int], str]) -> None:
         self._node_id, self._authkey, self._newer_contact = node_id, authkey, newer_contact
@@ -73,7 +72,7 @@ class PeerHistories:
 
     async def _fetch(self, wanted: Fetch, contact: str) -> HistoryFetched:
         address, port, fingerprint = _split(contact)
-        body = codec.to_msgpack(Wanted(some_of(wanted.have), wanted.want))
+        body = codec.to_msgpack(Wanted(sample_points(wanted.have), wanted.want))
         data = await peer.fetch(address, port, fingerprint, self._node_id, self._authkey(), body)
         try:
             history = msgspec.msgpack.decode(data, type=History)
@@ -84,9 +83,8 @@ class PeerHistories:
         return HistoryFetched(wanted.epoch, history.common, history.snapshot, history.entries)
 
 
-def some_of(have: tuple[Point, ...]) -> tuple[Point, ...]:
-    """The points to name of a log. A node that was killed after catching up may hold thousands of entries that it does
-    not know to be committed. The committed point is always among them; for one that is left out, more is sent."""
+def sample_points(have: tuple[Point, ...]) -> tuple[Point, ...]:
+    """Thin out a long uncommitted suffix, always keeping the commit point. Omissions only lengthen the response."""
     older, newest = have[:-POINTS_NAMED], have[-POINTS_NAMED:]
     return older[:: len(older) // POINTS_NAMED + 1] + newest
 

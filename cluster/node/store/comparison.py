@@ -17,10 +17,10 @@ from cluster.replica.effects import Committed
 from cluster.replica.entries import TreeIndex
 from cluster.store.schema import ZERO_CHECKSUM, digest, tree_checksum, xor
 
-KEPT = 4096  # changes whose digests are remembered
-QUESTIONS_MAX = 16
-REPEATS = 2  # of a question that finds no majority: a node that has just come missed what was said before
-ANSWER_AFTER_S, JUDGE_AFTER_S = 1.0, 3.0  # from being asked; the first gives a change time to arrive
+DIGESTS_MAX = 4096
+ROUNDS_MAX = 16
+RETRIES = 2  # without a majority; a node that has just joined missed the earlier digests
+RESPOND_AFTER_S, DECIDE_AFTER_S = 1.0, 3.0  # the first delay lets a pending change arrive
 
 log = logging.getLogger(__name__)
 
@@ -31,9 +31,9 @@ class Digests:
     def __init__(self) -> None:
         self._sums: dict[int, bytes] = {}  # by inode
         self._total = ZERO_CHECKSUM
-        self._after: deque[tuple[int, bytes]] = deque(maxlen=KEPT)  # log index, digest
+        self._after: deque[tuple[int, bytes]] = deque(maxlen=DIGESTS_MAX)  # log index, digest
 
-    def begin(self, tree: TreeIndex, index: int) -> None:
+    def reset(self, tree: TreeIndex, index: int) -> None:
         self._sums = {entry.inode: tree_checksum(entry) for entry in tree.entries.values() if entry.inode}
         self._total = ZERO_CHECKSUM
         for each in self._sums.values():
@@ -41,19 +41,19 @@ class Digests:
         self._after.clear()
         self._after.append((index, self._digest(tree.version)))
 
-    def add(self, one: Committed) -> None:
-        if one.applied is None:
+    def add(self, change: Committed) -> None:
+        if change.applied is None:
             return
-        for inode in one.applied.removed:
+        for inode in change.applied.removed:
             self._total = xor(self._total, self._sums.pop(inode, ZERO_CHECKSUM))
-        for entry in one.applied.entries:
-            fresh = tree_checksum(entry)
-            self._total = xor(xor(self._total, self._sums.get(entry.inode, ZERO_CHECKSUM)), fresh)
-            self._sums[entry.inode] = fresh
-        self._after.append((one.point.index, self._digest(one.version)))
+        for entry in change.applied.entries:
+            checksum = tree_checksum(entry)
+            self._total = xor(xor(self._total, self._sums.get(entry.inode, ZERO_CHECKSUM)), checksum)
+            self._sums[entry.inode] = checksum
+        self._after.append((change.point.index, self._digest(change.version)))
 
     def at(self, index: int) -> bytes | None:
-        """The digest of the tree as it was when the log was committed up to `index`; None when that is too long ago."""
+        """The tree's digest at this commit index, or None if it is no longer retained."""
         return next((found for after, found in reversed(self._after) if after <= index), None)
 
     def _digest(self, version: int) -> bytes:
@@ -61,71 +61,71 @@ class Digests:
 
 
 class Comparison:
-    """`differs(sentence, alone)` is called when this node is not as the others are: `alone` says that a majority agrees
-    without it. `reached()` is the log index committed here, -1 while this node cannot say; `electorate()` whose votes
-    count; `later(s, f)` a timer."""
+    """`commit_index` returns -1 while the store is not writable. `on_mismatch(reason, outvoted)` is called if this node
+    differs from the others; `outvoted` means that they have a majority."""
 
     def __init__(
         self,
         node_id: Callable[[], int],
-        reached: Callable[[], int],
+        commit_index: Callable[[], int],
         electorate: Callable[[], Mapping[int, int]],
-        say: Callable[[Compared], None],
-        later: Callable[[float, Callable[[], None]], object],
-        differs: Callable[[str, bool], None],
+        send: Callable[[Compared], None],
+        call_later: Callable[[float, Callable[[], None]], object],
+        on_mismatch: Callable[[str, bool], None],
     ) -> None:
         self.digests = Digests()
-        self._node_id, self._reached, self._electorate = node_id, reached, electorate
-        self._say, self._later, self._differs = say, later, differs
-        self._said: dict[int, dict[int, bytes]] = {}  # log index → node id → digest
+        self._node_id, self._commit_index, self._electorate = node_id, commit_index, electorate
+        self._send, self._call_later, self._on_mismatch = send, call_later, on_mismatch
+        self._rounds: dict[int, dict[int, bytes]] = {}  # log index → node id → digest
 
-    def ask(self) -> None:
-        """Say how this node stands, so that the others say it too."""
-        index = self._reached()
-        if index >= 0 and index not in self._said:
-            self._open(index)
-            self._answer(index)
+    def start_round(self) -> None:
+        """Multicast this node's digest. The other nodes respond with theirs at the same index."""
+        index = self._commit_index()
+        if index >= 0 and index not in self._rounds:
+            self._open_round(index)
+            self._respond(index)
 
-    def hear(self, node_id: int, message: Compared) -> None:
-        if message.index not in self._said:
-            self._open(message.index)
-            self._later(ANSWER_AFTER_S, lambda: self._answer(message.index))
-        self._said[message.index].setdefault(node_id, message.digest)
+    def on_digest(self, node_id: int, message: Compared) -> None:
+        if message.index not in self._rounds:
+            self._open_round(message.index)
+            self._call_later(RESPOND_AFTER_S, lambda: self._respond(message.index))
+        self._rounds[message.index].setdefault(node_id, message.digest)
 
-    def _open(self, index: int) -> None:
-        while len(self._said) >= QUESTIONS_MAX:
-            del self._said[next(iter(self._said))]
-        self._said[index] = {}
-        self._later(JUDGE_AFTER_S, lambda: self._judge(index))
+    def _open_round(self, index: int) -> None:
+        while len(self._rounds) >= ROUNDS_MAX:
+            del self._rounds[next(iter(self._rounds))]
+        self._rounds[index] = {}
+        self._call_later(DECIDE_AFTER_S, lambda: self._decide(index))
 
-    def _answer(self, index: int) -> None:
-        """Unless this node is not there yet, or was there too long ago."""
-        own = self.digests.at(index) if index <= self._reached() else None
-        if own is not None and index in self._said:
-            self._said[index][self._node_id()] = own
-            self._say(Compared(index, own))
+    def _respond(self, index: int) -> None:
+        own = self.digests.at(index) if index <= self._commit_index() else None
+        if own is not None and index in self._rounds:
+            self._rounds[index][self._node_id()] = own
+            self._send(Compared(index, own))
 
-    def _judge(self, index: int, repeats: int = REPEATS) -> None:
-        said = self._said.pop(index, {})
-        own = said.get(self._node_id())
-        if own is None or len(set(said.values())) == 1 or self._reached() < 0:
+    def _decide(self, index: int, retries: int = RETRIES) -> None:
+        digests = self._rounds.pop(index, {})
+        own = digests.get(self._node_id())
+        if own is None or len(set(digests.values())) == 1 or self._commit_index() < 0:
             return
-        sides = [{node_id for node_id, digest_ in said.items() if digest_ == one} for one in set(said.values())]
-        most = next((side for side in sides if votes.is_majority(self._electorate(), side)), None)
-        if most is None and repeats:
-            self._said[index] = said
-            self._later(JUDGE_AFTER_S, lambda: self._judge(index, repeats - 1))
-            self._say(Compared(index, own))
-        elif most is None:
-            self._differs(
+        groups = [{node_id for node_id in digests if digests[node_id] == value} for value in set(digests.values())]
+        majority = next((side for side in groups if votes.is_majority(self._electorate(), side)), None)
+        if majority is None and retries:
+            self._rounds[index] = digests
+            self._call_later(DECIDE_AFTER_S, lambda: self._decide(index, retries - 1))
+            self._send(Compared(index, own))
+        elif majority is None:
+            self._on_mismatch(
                 Message(
                     "The nodes disagree on the content of revision {index}, and no version has a majority.", index=index
                 ),
                 False,
             )
-        elif self._node_id() not in most:
-            self._differs(
+        elif self._node_id() not in majority:
+            self._on_mismatch(
                 Message("This node's files differ from the majority's at revision {index}.", index=index), True
             )
         else:
-            log.error("Nodes %s do not have what a majority has at revision %d.", sorted(said.keys() - most), index)
+            log.error(
+                "Nodes %s do not have what a majority has at revision %d.", sorted(digests.keys() - majority), index
+            )

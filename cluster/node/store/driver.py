@@ -16,10 +16,10 @@ from typing import Protocol
 
 from cluster.deadline import within
 from cluster.engine import base as engine_base
-from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
+from cluster.errors import OutcomeUnknown, QuireError, StoreRefusal, Unavailable
 from cluster.message import Message
 from cluster.model import Revision
-from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers
+from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers, error_of
 from cluster.replica.effects import (
     Alarm,
     Committed,
@@ -62,20 +62,20 @@ from cluster.store.base import Disk
 GROUP = "config"
 REJOIN_AFTER_S = 1.0
 FETCH_TIMEOUT_S = 120.0
-LOOK_EVERY_S = 1.0
+TICK_EVERY_S = 1.0
 
 log = logging.getLogger(__name__)
 
 
 class Histories(Protocol):
-    """The door to other nodes' histories; `cluster/node/store/catch_up.py` is the real one."""
+    """Downloads log entries from other nodes; see `catch_up.py`."""
 
     async def fetch(self, wanted: Fetch) -> HistoryFetched:
-        """Raises QuireError when the source does not give it."""
+        """Raises QuireError."""
 
 
 class Driver:
-    """Drives one replica. `on_committed(changes, whole)` and `on_phase()` are called as soon as they are true."""
+    """Drives one replica. The callbacks run synchronously, within the step that causes them."""
 
     def __init__(
         self,
@@ -94,17 +94,17 @@ class Driver:
         self._loop = asyncio.get_running_loop()
         self._events: deque[Event] = deque()
         self._stepping = False
-        self._waiting: dict[str, list[asyncio.Future[Outcome]]] = {}  # a request may be asked twice at once
+        self._waiting: dict[str, list[asyncio.Future[Outcome]]] = {}  # a retry may overlap its first attempt
         self._tasks: set[asyncio.Task[None]] = set()
         self._timers: dict[str, asyncio.TimerHandle] = {}
         self._closed = False
-        self._looking = self._loop.call_later(LOOK_EVERY_S, self._look)
+        self._tick_timer = self._loop.call_later(TICK_EVERY_S, self._tick)
         disk.start(self._loop, lambda ticket: self.feed(Persisted(ticket)), self.fail)
 
     async def close(self) -> None:
-        """Stop performing effects. Whoever still waits is told that the outcome is unknown. The disk stays open."""
+        """Stop performing effects. Pending proposals end as UNKNOWN. The disk stays open."""
         self._closed = True
-        self._looking.cancel()
+        self._tick_timer.cancel()
         for timer in self._timers.values():
             timer.cancel()
         for task in list(self._tasks):
@@ -115,26 +115,24 @@ class Driver:
             self._reply(Reply(request_id, Unknown(Message("The store was closed while the change was in progress."))))
 
     def fail(self, reason: str, errno: int = EIO) -> None:
-        """This node's store cannot be relied on from now on."""
         self.feed(PersistFailed(reason, errno))
 
     # --- events in --------------------------------------------------------------------------------------------------
 
-    def hear(self, event: engine_base.EngineEvent) -> None:
-        """An event of the engine; what is not about the store's group is not for here."""
+    def on_engine_event(self, event: engine_base.EngineEvent) -> None:
         if isinstance(event, engine_base.Delivered):
             if event.group == GROUP:
                 self.feed(Delivered(event.sender.node_id, event.payload))
         elif isinstance(event, engine_base.EngineLost):
             self.feed(ViewLost(event.reason))
-        elif isinstance(event, engine_base.GroupChanged) and event.group == GROUP and self._is_in(event):
+        elif isinstance(event, engine_base.GroupChanged) and event.group == GROUP and self._is_member(event):
             self.feed(ViewChanged(event.ring, event.members))
 
-    def _is_in(self, view: engine_base.GroupChanged) -> bool:
+    def _is_member(self, view: engine_base.GroupChanged) -> bool:
         return any(member.node_id == self.replica.node_id for member in view.members)
 
     def feed(self, event: Event) -> None:
-        """Step the replica and perform what it asks, one event after the other even when one causes the next."""
+        """Step the replica and perform its effects. An event that an effect causes is queued, so steps never nest."""
         if self._closed:
             return
         self._events.append(event)
@@ -143,21 +141,25 @@ class Driver:
         self._stepping = True
         try:
             while self._events:
-                before = self._standing()
+                before = self._status()
                 for effect in self.replica.step(self._events.popleft()):
                     self._perform(effect)
-                if before != self._standing():
+                if before != self._status():
                     self._on_phase()
         finally:
             self._stepping = False
 
-    def _look(self) -> None:
-        self._looking = self._loop.call_later(LOOK_EVERY_S, self._look)
+    def _tick(self) -> None:
+        self._tick_timer = self._loop.call_later(TICK_EVERY_S, self._tick)
         self.feed(Tick(int(self._loop.time() * 1000)))
 
-    def _standing(self) -> tuple[Phase, str, tuple[int, ...]]:
+    def _status(self) -> tuple[Phase, str, tuple[int, ...]]:
         replica = self.replica
-        return replica.phase, replica.reason, tuple(one.node_id for one in replica.behind) if replica.behind else ()
+        return (
+            replica.phase,
+            replica.reason,
+            tuple(member.node_id for member in replica.behind) if replica.behind else (),
+        )
 
     # --- effects out ------------------------------------------------------------------------------------------------
 
@@ -172,7 +174,7 @@ class Driver:
         elif isinstance(effect, Reply):
             self._reply(effect)
         elif isinstance(effect, (ReadReady, ReadRefused)):
-            self.readers.hear(effect)
+            self.readers.resolve(effect)
         elif isinstance(effect, Publish):
             self._on_committed(effect.committed, effect.whole)
             self.readers.committed()
@@ -199,7 +201,7 @@ class Driver:
                 waiting.set_result(effect.outcome)
 
     def _expire(self, request_id: str, waiting: asyncio.Future[Outcome]) -> None:
-        if waiting.done() or self._closed:  # `close` answers whoever still waits
+        if waiting.done() or self._closed:  # `close` replies to all remaining callers
             return
         self.feed(Expired(request_id))
         self._reply(Reply(request_id, NotSent("unavailable", Message("The store did not respond."))))
@@ -227,18 +229,18 @@ class Driver:
             self.feed(fetched)
 
     async def _rejoin(self) -> None:
-        """Leave the group and, unless the disk failed, come back: a new view brings this node up to date. Out of it the
-        node writes nothing, so it tries for as long as it takes."""
+        """Force a view change, which resynchronizes this node. Retries until it succeeds, unless the disk has
+        failed."""
         await self.engine.leave(GROUP)
-        said = ""
+        last_error = ""
         while self.replica.phase is not Phase.FAILED:
             await asyncio.sleep(REJOIN_AFTER_S)
             try:
                 await self.engine.join(GROUP)
             except QuireError as error:
-                if error.message != said:
+                if error.message != last_error:
                     log.warning("Could not join the group again yet: %s", error.message)
-                said = error.message
+                last_error = error.message
             else:
                 return
 
@@ -258,10 +260,10 @@ class Driver:
         request_id: str | None = None,
         timeout_s: float = 10.0,
     ) -> Revision:
-        """Make a change to the tree; returns when a majority has it on disk.
+        """Commit a change. Returns once a majority has it on disk.
 
-        Raises StoreRefusal, NoQuorum, Busy or Unavailable when it has certainly not happened, OutcomeUnknown when
-        nobody can say within `timeout_s`: asking again with the same request id is then safe.
+        Raises StoreRefusal, NoQuorum, Busy or Unavailable if the change was certainly not applied. After
+        OutcomeUnknown, a retry with the same request ID is safe.
         """
         if self._closed:
             raise Unavailable(Message("The store is being reopened. Try again."))
@@ -280,10 +282,10 @@ class Driver:
     # --- reads --------------------------------------------------------------------------------------------------------
 
     async def barrier(self, timeout_s: float = BARRIER_TIMEOUT_S) -> None:
-        """Returns once this node's tree holds everything that was acknowledged, by any node, before the call.
+        """Wait until the tree includes every write that any node acknowledged before this call.
 
-        What reads after it decides on the newest state. Raises NoQuorum, Busy or Unavailable when that cannot be
-        told; asking again is always safe, nothing is changed."""
+        Raises NoQuorum, Busy or Unavailable. It changes nothing, so a retry is always safe.
+        """
         await self.readers.barrier(timeout_s)
 
 
@@ -296,5 +298,5 @@ def _revision_of(outcome: Outcome, request_id: str) -> Revision:
     if isinstance(outcome, NotSent) and outcome.errno:
         raise StoreRefusal(outcome.errno, outcome.message)
     if isinstance(outcome, NotSent):
-        raise {"no-quorum": NoQuorum, "busy": Busy}.get(outcome.code, Unavailable)(outcome.message)
+        raise error_of(outcome)
     raise OutcomeUnknown(outcome.message, request_id)

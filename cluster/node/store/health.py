@@ -1,8 +1,4 @@
-"""Keeps this node's store well while it runs: the hourly scrub, the comparison with the others, and coming back.
-
-Only ties `scrubbing.py`, `comparison.py` and `recovery.py` to the life of the store and the status group; each of them
-says what it is for.
-"""
+"""Connects the scrub, the digest comparison and the recovery to the store and the status group."""
 
 from __future__ import annotations
 
@@ -13,19 +9,17 @@ from collections.abc import Callable, Mapping
 from cluster.node.lifecycle import NodeService
 from cluster.node.signals import Signal
 from cluster.node.status.board import Board
-from cluster.node.status.messages import Compared, Trouble
+from cluster.node.status.messages import Compared
 from cluster.node.store.comparison import Comparison
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.recovery import Recovery
-from cluster.node.store.scrubbing import Scrubbing
+from cluster.node.store.scrubbing import Scrubber
 from cluster.replica.effects import Committed
 from cluster.replica.replica import Replica
 
-Said = Compared | Trouble
-
 
 class StoreHealth(NodeService):
-    """`say` takes what the other nodes should know, `busy` tells whether a workflow has the store."""
+    """`send` multicasts to the status group. `busy` returns whether a workflow is using the store."""
 
     def __init__(
         self,
@@ -33,7 +27,7 @@ class StoreHealth(NodeService):
         board: Board,
         scrub_every_s: float,
         busy: Callable[[], bool],
-        say: Callable[[Said], None],
+        send: Callable[[Compared], None],
     ) -> None:
         self._local_store = local_store
         self._replica: Replica | None = None
@@ -42,12 +36,15 @@ class StoreHealth(NodeService):
         self.writable_changed: Signal[[]] = Signal()
         self.recovery = Recovery(local_store, busy, self.changed.emit, time.monotonic)
         self.comparison = Comparison(
-            lambda: local_store.replica.node_id, self._reached, self._electorate, say, self._later, self._differs
+            lambda: local_store.replica.node_id,
+            self._commit_index,
+            self._electorate,
+            send,
+            self._call_later,
+            self._on_mismatch,
         )
-        self.scrubbing = Scrubbing(
-            local_store, scrub_every_s, time.time, time.monotonic, asyncio.sleep, self.comparison.ask
-        )
-        board.subscribe(Compared, self.comparison.hear)
+        self.scrubbing = Scrubber(local_store, scrub_every_s, self.comparison.start_round)
+        board.subscribe(Compared, self.comparison.on_digest)
         local_store.committed.connect(self._on_commit)
         local_store.phase_changed.connect(self._on_phase)
 
@@ -60,27 +57,27 @@ class StoreHealth(NodeService):
 
     def _on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
         if whole or self._local_store.replica is not self._replica:
-            self._begin()
+            self._reset_digests()
         else:
-            for one in changes:
-                self.comparison.digests.add(one)
+            for change in changes:
+                self.comparison.digests.add(change)
 
     def _on_phase(self) -> None:
         """A node that has just become writable compares its store with the others."""
         if self._local_store.replica is not self._replica:
-            self._begin()
+            self._reset_digests()
         writable, before = self._local_store.replica.writable, self._was_writable
         self._was_writable = writable
         if writable and not before and self._local_store.clustered:
-            self.comparison.ask()
+            self.comparison.start_round()
         if writable != before:
             self.writable_changed.emit()
 
-    def _begin(self) -> None:
+    def _reset_digests(self) -> None:
         self._replica = self._local_store.replica
-        self.comparison.digests.begin(self._replica.machine.tree, self._replica.machine.log.commit.index)
+        self.comparison.digests.reset(self._replica.machine.tree, self._replica.machine.log.commit.index)
 
-    def _reached(self) -> int:
+    def _commit_index(self) -> int:
         local_store = self._local_store
         if not local_store.is_open or not local_store.replica.writable or local_store.replica.blank:
             return -1
@@ -89,11 +86,11 @@ class StoreHealth(NodeService):
     def _electorate(self) -> Mapping[int, int]:
         return self._local_store.replica.machine.electorate
 
-    def _later(self, delay_s: float, call: Callable[[], None]) -> None:
+    def _call_later(self, delay_s: float, call: Callable[[], None]) -> None:
         asyncio.get_running_loop().call_later(delay_s, call)
 
-    def _differs(self, sentence: str, alone: bool) -> None:
-        if alone:
-            self._local_store.fail(sentence, damaged=True)
+    def _on_mismatch(self, reason: str, outvoted: bool) -> None:
+        if outvoted:
+            self._local_store.fail(reason, damaged=True)
         else:
-            self.recovery.stop_for_good(sentence)
+            self.recovery.halt(reason)

@@ -27,7 +27,7 @@ from cluster.node.polling import until
 from cluster.node.signals import Signal
 from cluster.node.status.messages import GROUP
 from cluster.node.store.driver import Driver, Histories
-from cluster.node.store.opening import ALONE_NODE_ID, wake, wake_blank
+from cluster.node.store.opening import STANDALONE_NODE_ID, open_blank, open_store
 from cluster.replica.effects import Committed
 from cluster.replica.events import ViewLost
 from cluster.replica.machine import CONFIGURATION, DurableState
@@ -42,11 +42,11 @@ TRIM_EVERY_S = 600.0
 WRITABLE_TIMEOUT_S = 10.0
 
 log = logging.getLogger(__name__)
-_parsed = lru_cache(maxsize=2)(conf.parse)  # asked for at every change of anything, and it rarely differs
+_parsed = lru_cache(maxsize=2)(conf.parse)  # needed at every commit, and rarely changes
 
 
 class LocalStore(NodeService):
-    """`open` before anything else. Attributes are replaced at each change of life: do not keep them."""
+    """Call `open` first. The attributes are replaced whenever the store is reopened, so do not cache them."""
 
     disk: Disk
     replica: Replica
@@ -91,12 +91,11 @@ class LocalStore(NodeService):
 
     @property
     def clustered(self) -> bool:
-        """Does the store belong to a cluster, or wait to be filled by one? Its own number says so, whatever becomes of
-        corosync.conf."""
-        return self.replica.blank or self.replica.node_id != ALONE_NODE_ID
+        """Decided by the store's node ID, so that a deleted corosync.conf cannot make a member standalone."""
+        return self.replica.blank or self.replica.node_id != STANDALONE_NODE_ID
 
     def nodes(self) -> tuple[Node, ...]:
-        """Of the configuration that holds; none on a stand-alone node."""
+        """The effective nodelist, which is empty on a standalone node."""
         document = self.document()
         return document.nodes() if document is not None else ()
 
@@ -111,13 +110,13 @@ class LocalStore(NodeService):
 
     @property
     def configuration_fault(self) -> str:
-        """What is wrong with the committed corosync.conf, in a sentence; empty when nothing is."""
+        """An error message if the committed corosync.conf is invalid, otherwise empty."""
         return self._configuration().fault
 
     @property
     def is_listed(self) -> bool:
-        """Is this node among those of the configuration that holds? Also one that has lost nothing but its name there:
-        the cluster knows it by that, and no removal took it out."""
+        """Whether this node is in the effective nodelist. An entry with its ID but another name counts, unless the node
+        was removed or has lost its directory."""
         own, tree = self._configuration().own, self.tree
         if own is None or own.name == self._name:
             return own is not None
@@ -129,13 +128,13 @@ class LocalStore(NodeService):
             self._held.look(text)
         return self._held
 
-    # --- beginning and end ------------------------------------------------------------------------------------------
+    # --- lifecycle ----------------------------------------------------------------------------------------------------
 
     def open(self) -> None:
-        """Wake the store, or make a stand-alone one. Raises StoreDamaged, Unavailable."""
-        self._live(*wake(self.path))
+        """Open the store, or create a standalone one. Raises StoreDamaged or Unavailable."""
+        self._attach(*open_store(self.path))
 
-    def _live(self, disk: Disk, durable: DurableState) -> None:
+    def _attach(self, disk: Disk, durable: DurableState) -> None:
         self.disk, self.damage = disk, ""
         self._held = HeldConfiguration(self._name, durable.node_id, self._read_own_copy)
         self.replica = Replica(durable, votes_of, self._contact())
@@ -148,25 +147,27 @@ class LocalStore(NodeService):
             engine, service = StandaloneEngine(durable.node_id), NoService()
         histories = self._make_histories(durable.node_id)
         self.driver = Driver(self.replica, self.disk, engine, histories, self.committed.emit, self._on_phase)
-        self.connection = Connection(engine, service, self._hear, lambda why: self.driver.feed(ViewLost(why)))
+        self.connection = Connection(
+            engine, service, self._on_engine_event, lambda reason: self.driver.feed(ViewLost(reason))
+        )
         self.is_open = True
 
     async def close(self) -> None:
-        """End this life; what was asked for and not answered stays unknown. corosync runs on."""
+        """Pending proposals end as UNKNOWN. corosync keeps running."""
         if not self.is_open:
             return
         self.is_open = False
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
         self.engine_event.emit(EngineLost(Message("The store is being closed.")))
-        await asyncio.to_thread(self.disk.close)  # may take as long as the disk does
+        await asyncio.to_thread(self.disk.close)  # waits for the disk
 
     async def begin(self) -> None:
-        """Connect: at once when stand-alone, in the background when the engine may take its time."""
+        """Connect to the engine. A member does so in the background, because corosync may be down."""
         if not self.clustered:
             await self.connection.connect()
         elif self.suspension:
-            self._hear(EngineLost(self.suspension))
+            self._on_engine_event(EngineLost(self.suspension))
         else:
             self.connection.keep_trying()
 
@@ -174,7 +175,7 @@ class LocalStore(NodeService):
         """Disconnect until `resume`."""
         self.suspension = reason
         await self.connection.disconnect(stop_service=False)
-        self._hear(EngineLost(reason))
+        self._on_engine_event(EngineLost(reason))
 
     def resume(self) -> None:
         self.suspension = ""
@@ -182,73 +183,71 @@ class LocalStore(NodeService):
             self.connection.keep_trying()
 
     async def watch(self) -> None:
-        """For ever: forget the oldest log entries beyond the disk's budget, so that the store's file stays bounded."""
+        """Trim the log periodically, which bounds the size of the database."""
         while True:
             await asyncio.sleep(TRIM_EVERY_S)
             self.disk.trim()
 
-    # --- a disk that failed -----------------------------------------------------------------------------------------
+    # --- disk failures ------------------------------------------------------------------------------------------------
 
     def fail(self, reason: str, *, damaged: bool) -> None:
-        """What is on disk cannot be relied on. With `damaged`, nothing of it is to be believed when it is woken."""
+        """Stop writing. With `damaged`, `reopen` quarantines the database."""
         if damaged:
             self.damage = self.damage or reason
         self.driver.fail(reason)
 
-    async def wake_again(self) -> None:
-        """Open the store anew after its disk failed, and come back into the group. Until that succeeds the old life
-        goes on, in which this node reads and does not write. Raises StoreDamaged, Unavailable."""
+    async def reopen(self) -> None:
+        """Reopen the store after a disk failure and rejoin the group. The old replica serves reads until this succeeds.
+        Raises StoreDamaged or Unavailable."""
         old = self.replica
         known = Mark(old.uuid, old.node_id)
         await asyncio.to_thread(self.disk.close)
-        waking = (wake_blank, self.path, self.damage, known) if self.damage else (wake, self.path, known)
-        disk, durable = await asyncio.to_thread(*waking)
+        opener = (open_blank, self.path, self.damage, known) if self.damage else (open_store, self.path, known)
+        disk, durable = await asyncio.to_thread(*opener)
         if self.replica is not old or not self.is_open:
             disk.close()
             raise Unavailable("The store was replaced while it was being reopened.")
-        if durable.blank:  # shown until the others have sent theirs: it was verified when it was read
+        if durable.blank:  # serve the old, verified tree until the synchronization completes
             durable = replace(durable, snapshot=old.machine.snapshot(), suffix=tuple(old.machine.log.suffix))
         await self.driver.close()
         await self.connection.disconnect(stop_service=False)
         self.engine_event.emit(EngineLost(Message("The store is being reopened.")))
-        self._live(disk, durable)
+        self._attach(disk, durable)
         await self.begin()
         self.committed.emit((), True)
 
-    # --- changes of life --------------------------------------------------------------------------------------------
+    # --- changes of lineage -------------------------------------------------------------------------------------------
 
     async def found(self, lineage: str, node_id: int, votes: int) -> None:
-        """The store becomes a cluster's of which this node is the first; its content stays."""
+        """Become the first member of a new cluster, keeping the tree."""
         await self.close()
         lineages.found(self.path, lineage, node_id, votes)
         self.open()
 
     async def separate(self, without: Callable[[str], bool]) -> None:
-        """The store becomes a stand-alone node's own again, without the paths `without` names."""
+        """Become standalone, deleting the paths that `without` selects."""
         await self.close()
-        lineages.separate(self.path, str(uuid.uuid4()), ALONE_NODE_ID, without)
+        lineages.separate(self.path, str(uuid.uuid4()), STANDALONE_NODE_ID, without)
         self.open()
-        await self._begin_alone()
+        await self._begin_standalone()
         self.committed.emit((), True)
 
     async def adopt(self, lineage: str, node_id: int) -> None:
-        """The store becomes blank, to be filled by the cluster `lineage`."""
+        """Erase the store, so that it synchronizes from the cluster `lineage`."""
         await self.close()
         lineages.blank(self.path, lineage, node_id)
         self.open()
 
     async def restore(self, backup: Path) -> None:
-        """The store becomes what a backup holds, and lives on as that."""
         await self.close()
         store.restore(self.path, backup)
         self.open()
         if not self.clustered:
-            await self._begin_alone()
+            await self._begin_standalone()
         self.committed.emit((), True)
 
-    async def _begin_alone(self) -> None:
-        """Returns once the store can be written: until then the last of what it holds does not show. Raises
-        Unavailable."""
+    async def _begin_standalone(self) -> None:
+        """Wait until the store is writable, because only then is its whole log applied. Raises Unavailable."""
         await self.begin()
         await until(lambda: self.replica.writable, WRITABLE_TIMEOUT_S, "This node's own store did not open.")
 
@@ -259,8 +258,8 @@ class LocalStore(NodeService):
         log.info("The store is %s. %s", self.replica.phase.value, self.replica.reason)
         self.phase_changed.emit()
 
-    def _hear(self, event: EngineEvent) -> None:
-        self.driver.hear(event)
+    def _on_engine_event(self, event: EngineEvent) -> None:
+        self.driver.on_engine_event(event)
         self.engine_event.emit(event)
 
 

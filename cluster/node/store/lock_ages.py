@@ -1,7 +1,6 @@
-"""How long each lock directory has been as it is, by this node's monotonic clock, and so whether it is too old.
+"""Measures the age of each lock on this node's monotonic clock, so that no two nodes' clocks are compared.
 
-A node that starts, or sees a lock for the first time, gives it the full time: clocks of different nodes are never
-compared. It ends nothing itself; who finds a lock too old proposes `Expire` with the version it has watched.
+A lock's age starts when this node first sees its version. The caller proposes `Expire` for an expired one.
 """
 
 from __future__ import annotations
@@ -19,17 +18,16 @@ class LockWatch:
         self._now_s = now_s
         self._seen: dict[str, tuple[int, float]] = {}  # name → version, since when
 
-    def look(self, tree: Tree) -> None:
-        """Note every lock there is now; call it whenever something in their folder has changed."""
-        there = {entry.name: entry.version for entry in tree.listing("/".join(FOLDER)) or () if entry.is_dir}
+    def observe(self, tree: Tree) -> None:
+        """Call this after every change in the lock directory."""
+        versions = {entry.name: entry.version for entry in tree.listing("/".join(FOLDER)) or () if entry.is_dir}
         now_s = self._now_s()
         known, self._seen = self._seen, {}
-        for name, version in there.items():
+        for name, version in versions.items():
             before = known.get(name)
             self._seen[name] = before if before is not None and before[0] == version else (version, now_s)
 
-    def is_too_old(self, lock: Entry) -> bool:
-        """Has this lock been seen, unchanged, for longer than a lock may live?"""
+    def has_expired(self, lock: Entry) -> bool:
         version, since_s = self._seen.get(lock.name, (None, 0.0))
         if version != lock.version:
             self._seen[lock.name] = (lock.version, self._now_s())

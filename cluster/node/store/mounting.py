@@ -8,7 +8,7 @@ from pathlib import Path
 
 from cluster.errors import QuireError
 from cluster.node.lifecycle import NodeService
-from cluster.node.store.mount_door import MountDoor
+from cluster.node.store.mount_backend import MountBackend
 from cluster.replica.effects import Committed
 from cluster.store.mount import Mount
 
@@ -16,8 +16,8 @@ log = logging.getLogger(__name__)
 
 
 class StoreMount(NodeService):
-    def __init__(self, door: MountDoor, path: Path | None) -> None:
-        self._mount = Mount(door, path) if path is not None else None
+    def __init__(self, backend: MountBackend, path: Path | None) -> None:
+        self._mount = Mount(backend, path) if path is not None else None
 
     async def startup(self) -> None:
         try:

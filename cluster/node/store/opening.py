@@ -18,36 +18,36 @@ from cluster.store.base import Disk
 from cluster.store.mark import Mark
 from cluster.store.start_blank import replace_with_blank, was_interrupted
 
-ALONE_NODE_ID = 0
+STANDALONE_NODE_ID = 0
 
 
-def wake(path: Path, known: Mark | None = None) -> tuple[Disk, DurableState]:
-    """Open and verify. `known` is whose store it must be, where the caller knows better than the mark on disk.
+def open_store(path: Path, known: Mark | None = None) -> tuple[Disk, DurableState]:
+    """Open and verify the store. `known` identifies the node if the mark on disk is missing.
 
-    Raises StoreDamaged when it is damaged and nobody could fill another, StoreTooNew, Unavailable.
+    Raises StoreTooNew, Unavailable, or StoreDamaged if no cluster has another copy.
     """
     mark = marks.read(path) or known
     if not path.exists():
         if mark is None and not was_interrupted(path):
-            store.create(path, str(uuid.uuid4()), ALONE_NODE_ID, 1)
+            store.create(path, str(uuid.uuid4()), STANDALONE_NODE_ID, 1)
         else:
             replace_with_blank(path, "The store's file is missing.", mark, int(time.time()))
     try:
-        return _opened(path)
+        return _load(path)
     except StoreTooNew:
         raise
     except StoreDamaged as error:
         replace_with_blank(path, error.message, mark, int(time.time()))
-        return _opened(path)
+        return _load(path)
 
 
-def wake_blank(path: Path, reason: str, known: Mark) -> tuple[Disk, DurableState]:
-    """What is there is not to be trusted, whatever it says. Raises as `wake`."""
+def open_blank(path: Path, reason: str, known: Mark) -> tuple[Disk, DurableState]:
+    """Quarantine the store even if it verifies, and open a blank one. Raises like `open_store`."""
     replace_with_blank(path, reason, marks.read(path) or known, int(time.time()))
-    return _opened(path)
+    return _load(path)
 
 
-def _opened(path: Path) -> tuple[Disk, DurableState]:
+def _load(path: Path) -> tuple[Disk, DurableState]:
     disk = store.open_disk(path)
     try:
         return disk, disk.load()

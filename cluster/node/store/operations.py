@@ -1,4 +1,4 @@
-"""What is wanted of the tree, in plain values, as operations for a proposal. Pure; who proposes them is the caller."""
+"""Builds the operations of common changes to the tree. Pure."""
 
 from __future__ import annotations
 
@@ -19,19 +19,20 @@ def writes(files: Mapping[str, bytes]) -> list[AnyOperation]:
     return operations
 
 
-def cleans(tree_change: TreeChange, tree: Tree) -> list[AnyOperation]:
-    """A cleaning, in the order that lets all of it happen: files go to their places before folders are emptied. A
-    folder that goes takes the empty folders in it along; one that has a file in it yet stands against it."""
+def operations_for(tree_change: TreeChange, tree: Tree) -> list[AnyOperation]:
+    """Moves come before removals. Empty subdirectories are removed too, but a remaining file fails the command."""
     operations: list[AnyOperation] = [Expect(path, digest) for path, digest in tree_change.expected.items()]
     folders = dict.fromkeys(target.rsplit("/", 1)[0] for _, target in tree_change.moved)
     operations += [Mkdir(folder, parents=True) for folder in folders]
     operations += [Rename(source, target) for source, target in tree_change.moved]
     operations += writes(tree_change.written)
-    folders_here = [tree.path_of(entry.inode) for entry in tree.walk() if entry.is_dir]
-    gone = [folder for path in tree_change.removed for folder in (*_below(path, folders_here), path)]
-    return operations + [Remove(path, missing_ok=True) for path in dict.fromkeys(gone)]
+    existing = [tree.path_of(entry.inode) for entry in tree.walk() if entry.is_dir]
+    removed = [folder for path in tree_change.removed for folder in (*_below(path, existing), path)]
+    return operations + [Remove(path, missing_ok=True) for path in dict.fromkeys(removed)]
 
 
 def _below(path: str, folders: Iterable[str]) -> list[str]:
     """The deepest first."""
-    return sorted((one for one in folders if one.startswith(f"{path}/")), key=lambda one: -one.count("/"))
+    return sorted(
+        (folder for folder in folders if folder.startswith(f"{path}/")), key=lambda folder: -folder.count("/")
+    )

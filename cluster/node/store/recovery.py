@@ -13,10 +13,10 @@ from cluster.message import Message
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.replica import Phase
 
-LOOK_EVERY_S, LOOK_AGAIN_S = 0.5, 0.2  # the second while the store has failed: a look at the disk costs little
+CHECK_EVERY_S, CHECK_FAILED_EVERY_S = 0.5, 0.2
 TRY_FIRST_S, TRY_MAX_S = 1.0, 30.0
-WELL_AFTER_S = 60.0  # then the next failure is a new one, and not the last one again
-PROBE_BYTES = 1 << 20  # what has to fit before it is worth trying
+HEALTHY_AFTER_S = 60.0  # without a failure, after which the backoff is reset
+PROBE_BYTES = 1 << 20  # must be writable before the store is reopened
 
 log = logging.getLogger(__name__)
 
@@ -34,51 +34,51 @@ class Recovery:
         self.trouble = ""
         self._local_store, self._busy, self._on_change, self._now_s = local_store, busy, on_change, now_s
         self._stopped = False
-        self._again_s, self._delay_s, self._well_since_s = 0.0, TRY_FIRST_S, -WELL_AFTER_S
-        self._had_room, self._errno = True, 0
+        self._retry_at_s, self._delay_s, self._healthy_since_s = 0.0, TRY_FIRST_S, -HEALTHY_AFTER_S
+        self._had_space, self._errno = True, 0
 
     async def watch(self) -> None:
         while True:
-            await asyncio.sleep(LOOK_AGAIN_S if self.trouble and not self._stopped else LOOK_EVERY_S)
+            await asyncio.sleep(CHECK_FAILED_EVERY_S if self.trouble and not self._stopped else CHECK_EVERY_S)
             if self._local_store.is_open and not self._busy():
-                await self.look()
+                await self.check()
 
-    async def look(self) -> None:
-        """Once: is the store well, and if not, is it time to try again?"""
+    async def check(self) -> None:
+        """Detect a failure, and reopen the store if a retry is due."""
         local_store = self._local_store
-        gone = local_store.disk.missing()
-        if gone and local_store.replica.phase is not Phase.FAILED:
-            local_store.fail(gone, damaged=False)
+        missing = local_store.disk.missing()
+        if missing and local_store.replica.phase is not Phase.FAILED:
+            local_store.fail(missing, damaged=False)
         if local_store.replica.phase is not Phase.FAILED:
             return
         if not self.trouble:
-            self._has_failed()
-        if not self._stopped and (self._now_s() >= self._again_s or self._room_was_made()):
-            await self._try()
+            self._on_failure()
+        if not self._stopped and (self._now_s() >= self._retry_at_s or self._space_was_freed()):
+            await self._retry()
 
-    def stop_for_good(self, sentence: str) -> None:
-        """Nothing that this node could do by itself would help."""
+    def halt(self, reason: str) -> None:
+        """Stop writing until an administrator intervenes."""
         self._stopped = True
-        self._local_store.fail(sentence, damaged=False)
+        self._local_store.fail(reason, damaged=False)
         self._report(
             Message(
                 "{reason} This node has stopped writing. Compare the nodes with 'pvecm verify', move the "
                 "incorrect stores away, and restart all nodes.",
-                reason=sentence,
+                reason=reason,
             )
         )
 
-    def _room_was_made(self) -> bool:
-        """On a disk that was full: somebody has just made room, which need not wait for the next try."""
+    def _space_was_freed(self) -> bool:
+        """Freeing space on a full disk triggers an immediate retry."""
         if self._errno != errno.ENOSPC:
             return False
-        had_room, self._had_room = self._had_room, has_room(str(self._local_store.path.parent))
-        return self._had_room and not had_room
+        had_space, self._had_space = self._had_space, has_space(str(self._local_store.path.parent))
+        return self._had_space and not had_space
 
-    def _has_failed(self) -> None:
-        if self._now_s() - self._well_since_s > WELL_AFTER_S:
+    def _on_failure(self) -> None:
+        if self._now_s() - self._healthy_since_s > HEALTHY_AFTER_S:
             self._delay_s = TRY_FIRST_S
-        self._again_s = self._now_s() + self._delay_s
+        self._retry_at_s = self._now_s() + self._delay_s
         if self._local_store.damage:
             self._report(
                 Message(
@@ -93,22 +93,22 @@ class Recovery:
         self._errno = number
         self._report(advice(number, self._local_store.replica.reason, str(self._local_store.path.parent)))
 
-    async def _try(self) -> None:
+    async def _retry(self) -> None:
         local_store = self._local_store
         try:
             await self._probe()
-            await local_store.wake_again()
+            await local_store.reopen()
         except QuireError as error:
             self._delay_s = min(TRY_MAX_S, self._delay_s * 2)
-            self._again_s = self._now_s() + self._delay_s
+            self._retry_at_s = self._now_s() + self._delay_s
             log.warning("The store cannot be opened again yet: %s", error.message)
         else:
-            self._well_since_s = self._now_s()
+            self._healthy_since_s = self._now_s()
             self._delay_s = min(TRY_MAX_S, self._delay_s * 2)
             self._report("")
 
     async def _probe(self) -> None:
-        """What a look at the disk says is more than the first error did, which was in the middle of its failing."""
+        """The probe's errno is more reliable than the first one, which occurred while the disk was failing."""
         folder = str(self._local_store.path.parent)
         try:
             await asyncio.to_thread(probe, folder)
@@ -125,7 +125,7 @@ class Recovery:
 
 
 def advice(number: int, reason: str, folder: str) -> str:
-    """What happened to a disk, and what to do."""
+    """The cause and the fix for an errno."""
     goes_on = Message("The node then recovers automatically; until then it is read-only.")
     if number == errno.ENOSPC:
         return Message("The disk with {folder} is full. Free up disk space. {goes_on}", folder=folder, goes_on=goes_on)
@@ -143,7 +143,7 @@ def advice(number: int, reason: str, folder: str) -> str:
     )
 
 
-def has_room(folder: str) -> bool:
+def has_space(folder: str) -> bool:
     try:
         stats = os.statvfs(folder)
     except OSError:
@@ -152,7 +152,7 @@ def has_room(folder: str) -> bool:
 
 
 def probe(folder: str) -> None:
-    """Does the disk take something and keep it? Raises OSError."""
+    """Write and flush a temporary file. Raises OSError."""
     path = os.path.join(folder, ".probe")
     descriptor = os.open(path, os.O_CREAT | os.O_WRONLY | os.O_TRUNC | os.O_CLOEXEC, 0o600)
     try:

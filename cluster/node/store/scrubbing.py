@@ -8,7 +8,8 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Awaitable, Callable
+import time
+from collections.abc import Callable
 
 from cluster.control.store_requests import ScrubReport
 from cluster.errors import Unavailable
@@ -16,37 +17,28 @@ from cluster.node.store.local_store import LocalStore
 from cluster.replica.replica import Phase
 from cluster.store.scrub import Scrub
 
-REST_PER_WORK = 4.0  # so many times as long as a slice took
-REST_MIN_S = 0.01
+PAUSE_FACTOR = 4.0  # the pause, as a multiple of the slice's duration
+PAUSE_MIN_S = 0.01
 
 log = logging.getLogger(__name__)
 
 
-class Scrubbing:
+class Scrubber:
     """`last` is the latest report. An `every_s` of 0 disables scrubbing."""
 
-    def __init__(
-        self,
-        local_store: LocalStore,
-        every_s: float,
-        now_s: Callable[[], float],
-        monotonic_s: Callable[[], float],
-        sleep: Callable[[float], Awaitable[None]],
-        passed: Callable[[], None],
-    ) -> None:
+    def __init__(self, local_store: LocalStore, every_s: float, on_passed: Callable[[], None]) -> None:
         self.last: ScrubReport | None = None
-        self._local_store, self._every_s, self._passed = local_store, every_s, passed
-        self._now_s, self._monotonic_s, self._sleep = now_s, monotonic_s, sleep
+        self._local_store, self._every_s, self._on_passed = local_store, every_s, on_passed
 
     async def watch(self) -> None:
         while self._every_s:
-            await self._sleep(self._every_s)
+            await asyncio.sleep(self._every_s)
             if self._local_store.is_open and self._local_store.replica.phase is not Phase.FAILED:
                 await self.scrub()
 
     async def scrub(self) -> ScrubReport | None:
         """Returns None if the store was replaced meanwhile, or could not be read."""
-        local_store, disk, began_s = self._local_store, self._local_store.disk, self._monotonic_s()
+        local_store, disk, start_s = self._local_store, self._local_store.disk, time.monotonic()
         scrub = Scrub(local_store.path, lambda inode: local_store.tree.entries.get(inode))
         try:
             while await self._slice(scrub):
@@ -58,17 +50,17 @@ class Scrubbing:
         if local_store.disk is not disk:
             return None
         self.last = ScrubReport(
-            time_s=self._now_s(), took_s=self._monotonic_s() - began_s, rows=scrub.rows, findings=scrub.findings
+            time_s=time.time(), took_s=time.monotonic() - start_s, rows=scrub.rows, findings=scrub.findings
         )
         if scrub.findings:
             log.error("The store does not hold what was written to it: %s", scrub.findings[0])
             local_store.fail(scrub.findings[0], damaged=True)
         else:
-            self._passed()
+            self._on_passed()
         return self.last
 
     async def _slice(self, scrub: Scrub) -> bool:
-        began_s = self._monotonic_s()
+        start_s = time.monotonic()
         more = await asyncio.to_thread(scrub.next_slice)
-        await self._sleep(max(REST_MIN_S, REST_PER_WORK * (self._monotonic_s() - began_s)))
+        await asyncio.sleep(max(PAUSE_MIN_S, PAUSE_FACTOR * (time.monotonic() - start_s)))
         return more

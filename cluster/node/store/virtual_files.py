@@ -1,7 +1,4 @@
-"""The virtual files of the mount, as text: `.version .members .vmlist .clusterlog .rrd .debug` (pmxcfs.md §3.5).
-
-Pure functions of what is handed in. Programs read these with a JSON parser; layout and spelling are pmxcfs's.
-"""
+"""Renders the mount's virtual files in the formats of pmxcfs, which other programs parse. Pure."""
 
 from __future__ import annotations
 
@@ -14,7 +11,7 @@ from cluster.replica.tree import Tree
 
 LOG_ROWS_MAX = 50
 
-# The paths whose changes clients count on (reference §2.5), in pmxcfs's order.
+# The paths with a change counter in `.version`, in pmxcfs's order.
 OBSERVED = (
     "corosync.conf", "corosync.conf.new", "storage.cfg", "user.cfg", "domains.cfg", "notifications.cfg",
     "priv/notifications.cfg", "priv/shadow.cfg", "priv/acme/plugins.cfg", "priv/tfa.cfg", "priv/token.cfg",
@@ -29,32 +26,32 @@ OBSERVED = (
 
 
 def members(state: ClusterState, version: int) -> bytes:
-    """`.members`: who is in the cluster and online; on a stand-alone node its name alone."""
-    shown: dict[str, Any] = {"nodename": state.local_node, "version": version}
+    """`.members`: the nodes and their online state, or only the name of a standalone node."""
+    document: dict[str, Any] = {"nodename": state.local_node, "version": version}
     if state.in_cluster:
         quorate = int(state.quorum.quorate) if state.quorum is not None else 0
-        shown["cluster"] = {
+        document["cluster"] = {
             "name": state.name,
             "version": state.config_version,
             "nodes": len(state.nodes),
             "quorate": quorate,
         }
-        shown["nodelist"] = {
+        document["nodelist"] = {
             node.name: {"id": node.node_id, "online": int(bool(node.online))}
             | ({"ip": node.address} if node.address else {})
             for node in state.nodes
         }
-    return _text(shown)
+    return _text(document)
 
 
 def version(
     started_s: int, cluster_version: int, guest_version: int, observed: dict[str, int], keys: dict[str, dict[str, int]]
 ) -> bytes:
-    """`.version`: counters that rise when what they are named for changes. `keys`: node → its status' keys."""
-    shown: dict[str, Any] = {"starttime": started_s, "clinfo": cluster_version, "vmlist": guest_version}
-    shown.update((path, observed.get(path, 0)) for path in OBSERVED)
-    shown["kvstore"] = keys
-    return _text(shown)
+    """`.version`: change counters. `keys` has the versions of each node's status keys."""
+    document: dict[str, Any] = {"starttime": started_s, "clinfo": cluster_version, "vmlist": guest_version}
+    document.update((path, observed.get(path, 0)) for path in OBSERVED)
+    document["kvstore"] = keys
+    return _text(document)
 
 
 def guests(tree: Tree, guest_version: int) -> bytes:
@@ -75,9 +72,9 @@ def cluster_log(lines: list[dict[str, Any]]) -> bytes:
     return _text({"data": lines[:LOG_ROWS_MAX]})
 
 
-def samples(named: dict[str, Sample], said: Iterable[tuple[str, str]], now_s: float) -> bytes:
-    """`.rrd`: one line per node with a sample of the last five minutes, `U` for what was not measured; then what
-    programs `said` of their own."""
+def samples(named: dict[str, Sample], published: Iterable[tuple[str, str]], now_s: float) -> bytes:
+    """`.rrd`: each node's sample of the last five minutes, with `U` for unknown values, then the `published` lines of
+    other programs."""
     keys = ("uptime", "loadavg", "maxcpu", "cpu", "iowait", "memtotal", "memused", "swaptotal", "swapused",
             "roottotal", "rootused", "netin", "netout")  # fmt: skip
     lines = []
@@ -85,7 +82,7 @@ def samples(named: dict[str, Sample], said: Iterable[tuple[str, str]], now_s: fl
         if now_s - sample.time_s <= 300:
             values = [str(sample.values[key]) if key in sample.values else "U" for key in keys]
             lines.append(f"pve2-node/{name}:{values[0]}::{int(sample.time_s)}:{':'.join(values[1:])}\n")
-    lines += [f"{key}:{value}\n" for key, value in said]
+    lines += [f"{key}:{value}\n" for key, value in published]
     return "".join(lines).encode()
 
 

@@ -91,7 +91,7 @@ from cluster.node.store.api_door import ApiDoor
 from cluster.node.store.catch_up import PeerHistories
 from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.mount_door import MountDoor
+from cluster.node.store.mount_backend import MountBackend
 from cluster.node.store.mounting import StoreMount
 from cluster.node.store.quorum import StoreQuorum
 from cluster.node.tasks.board import TaskBoard
@@ -227,7 +227,7 @@ class Services:
         for by_node in (board, self.status_keys, self.link_history):
             self.files.nodes_changed.connect(by_node.forget)
         self.forwarding = Forwarding(self.publisher.current, lambda node_id: board.card(node_id).announcement)
-        self.door = MountDoor(
+        self.door = MountBackend(
             options.name, store, self.status_keys, self.publisher.current, log.rows, self.check, log.write
         )
         self.mount = StoreMount(self.door, options.mount)
@@ -495,6 +495,6 @@ class Services:
             partitions=self.partitions,
             publisher=self.publisher,
         )
-        self.collector.collected.connect(self.door.shown)
+        self.collector.collected.connect(self.door.on_cluster_state)
         self.collector.collected.connect(self.timeline.shown)
         self.refresh.due.connect(self.collector.publish)

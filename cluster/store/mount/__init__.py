@@ -1,7 +1,7 @@
-"""The store as a file system at /etc/pve. `session.py` mounts; `serving.py` takes the kernel's requests.
+"""The store as a FUSE file system at /etc/pve. It reaches the store only through `backend.py`.
 
-From there: `calls.py` (bytes) → `operations.py`, `file_operations.py`, `read_operations.py` (what the file system
-does). The only place that speaks FUSE. It knows the store through `door.py`; the store knows nothing of it.
+`session.py` mounts it. A request passes from `server.py` through `calls.py`, which decodes it, to `operations.py`,
+`file_operations.py` or `read_operations.py`.
 """
 
 from cluster.store.mount.session import Mount

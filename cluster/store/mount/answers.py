@@ -1,4 +1,4 @@
-"""What a file system call answers: at once, later, or with an error, and names as the kernel spells them."""
+"""The results of file system calls other than plain values: errors and deferred replies."""
 
 from __future__ import annotations
 
@@ -15,7 +15,7 @@ U = TypeVar("U")
 
 
 class Failure(Exception):
-    """The answer is an error number."""
+    """Fails the request with an errno."""
 
     def __init__(self, number: int) -> None:
         super().__init__(errno.errorcode.get(number, number))
@@ -23,26 +23,26 @@ class Failure(Exception):
 
 
 @dataclass(frozen=True, slots=True)
-class Later(Generic[T]):
-    """An answer that needs the daemon's event loop: `work` is done there first, then `then` gives the answer.
+class Deferred(Generic[T]):
+    """A reply that needs the event loop: `work` runs there, and `then` converts its result.
 
-    `holds` are the directories that the kernel keeps locked for the asker until it is answered.
+    `holds` are the inodes that the kernel keeps locked for the caller until the reply.
     """
 
     work: Callable[[], Awaitable[Any]]
-    then: Callable[[Any], T | Later[T]]
+    then: Callable[[Any], T | Deferred[T]]
     holds: tuple[int, ...] = ()
 
 
-def after(answer: T | Later[T], turn: Callable[[T], U | Later[U]]) -> U | Later[U]:
-    """What `turn` makes of an answer, once it is there."""
-    if isinstance(answer, Later):
-        return Later(answer.work, lambda told: after(answer.then(told), turn), answer.holds)
-    return turn(answer)
+def after(result: T | Deferred[T], convert: Callable[[T], U | Deferred[U]]) -> U | Deferred[U]:
+    """Apply `convert` to a result once it is available."""
+    if isinstance(result, Deferred):
+        return Deferred(result.work, lambda value: after(result.then(value), convert), result.holds)
+    return convert(result)
 
 
 def errno_of(error: QuireError) -> int:
-    """What an error of the store is to a program. EIO says that nobody knows whether it happened."""
+    """EIO means that the outcome is unknown."""
     if isinstance(error, StoreRefusal):
         return error.errno
     if isinstance(error, NoQuorum):
@@ -50,14 +50,14 @@ def errno_of(error: QuireError) -> int:
     if isinstance(error, Busy):
         return errno.EBUSY
     if isinstance(error, InvalidInput):
-        return errno.EBADMSG  # not EINVAL: mv takes that for a folder moved into itself
+        return errno.EBADMSG  # mv would report EINVAL as a directory moved into itself
     if isinstance(error, Forbidden):
         return errno.EPERM
     return errno.EIO
 
 
-def text_of(name: bytes) -> str:
-    """A name of one component. Raises Failure for one that can be in no store."""
+def decode_name(name: bytes) -> str:
+    """Raises Failure if the name is invalid in the store."""
     if len(name) > NAME_BYTES_MAX:
         raise Failure(errno.ENAMETOOLONG)
     try:

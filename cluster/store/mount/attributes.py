@@ -1,7 +1,6 @@
-"""Who owns what in the mount and with which mode: the rules of pmxcfs (reference pmxcfs.md §3.2), by path alone.
+"""Ownership and modes, derived from the path as in pmxcfs.
 
-Pure. Everything belongs to root and to the group www-data; without quorum the write bits vanish; what is private is for
-root only.
+Everything belongs to root:www-data. Private paths are for root only, and the write bits are cleared without quorum.
 """
 
 from __future__ import annotations
@@ -37,10 +36,10 @@ def symlink_mode(*, writable: bool) -> int:
 
 
 def accepts_mode(path: str, mode: int, *, is_dir: bool) -> bool:
-    """chmod succeeds only to what the mode is anyway, or to pmxcfs's 0600 for what is private and 0640 for the rest."""
-    asked = stat.S_IMODE(mode)
+    """chmod accepts only the existing mode, or pmxcfs's 0600 for private paths and 0640 for others."""
+    requested = stat.S_IMODE(mode)
     usual = 0o600 if is_private(path) else 0o640
-    return asked in (usual, stat.S_IMODE(mode_of(path, is_dir=is_dir, writable=True)))
+    return requested in (usual, stat.S_IMODE(mode_of(path, is_dir=is_dir, writable=True)))
 
 
 def group_id() -> int:

@@ -19,7 +19,7 @@ from cluster.errors import QuireError
 from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.replica.operations import AnyOperation, Expect, Touch, Write, digest_of
 from cluster.store.mount.answers import Failure, errno_of
-from cluster.store.mount.door import StoreDoor
+from cluster.store.mount.backend import StoreBackend
 from cluster.store.mount.drafts import Draft, check_replaceable
 from cluster.store.mount.handles import Handle, Handles
 from cluster.store.mount.view import View
@@ -35,8 +35,8 @@ log = logging.getLogger(__name__)
 class Committer:
     """The coroutines run on the event loop and take the mount's lock. The other methods need it to be held."""
 
-    def __init__(self, door: StoreDoor, view: View, handles: Handles, lock: threading.Lock) -> None:
-        self._door, self._view, self._handles, self._lock = door, view, handles, lock
+    def __init__(self, backend: StoreBackend, view: View, handles: Handles, lock: threading.Lock) -> None:
+        self._backend, self._view, self._handles, self._lock = backend, view, handles, lock
         self._proposals = asyncio.Semaphore(PROPOSALS_MAX)
         self._waiting = 0
         # By path. Of several concurrent conditional writes, all but one would be refused.
@@ -46,7 +46,7 @@ class Committer:
         """Raises Failure; EIO means that the outcome is unknown."""
         await self._acquire(self._proposals, time.monotonic() + PROPOSAL_WAIT_S)
         try:
-            await self._door.propose(operations, uid)
+            await self._backend.propose(operations, uid)
         except QuireError as error:
             raise Failure(errno_of(error)) from error
         except asyncio.CancelledError:
@@ -172,4 +172,4 @@ class Committer:
             self._handles.abandon(handle.inode)
         else:
             self._handles.settle(handle.inode)
-            self._view.lead(handle.inode, entry.inode)
+            self._view.bind(handle.inode, entry.inode)

@@ -1,8 +1,7 @@
-"""The part of the file system that opens, reads and writes files. `read_operations.py` is below it, `operations.py`
-above.
+"""File system operations on open files.
 
-Writes gather in their handle and are proposed at flush, so `close() == 0` is the acknowledgement. Until then only the
-process that writes sees any of it: a writing handle goes past the kernel's page cache, which readers share.
+Writes are buffered in their handle and committed at a flush, so a successful `close` is the acknowledgement. Writers
+bypass the page cache, so other processes see nothing before that.
 """
 
 from __future__ import annotations
@@ -17,64 +16,62 @@ from cluster.errors import StoreRefusal
 from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from cluster.replica.operations import AnyOperation, Write
 from cluster.store.mount import virtual
-from cluster.store.mount.answers import Failure, Later, text_of
+from cluster.store.mount.answers import Deferred, Failure, decode_name
+from cluster.store.mount.backend import StoreBackend
 from cluster.store.mount.commits import Committer
-from cluster.store.mount.door import StoreDoor
 from cluster.store.mount.drafts import Draft, KnownContent, check_replaceable
 from cluster.store.mount.handles import READING, Handle
 from cluster.store.mount.protocol import DIRECT_IO, KEEP_CACHE, NO_FLUSH, Attributes, Request
-from cluster.store.mount.read_operations import LookingFileSystem
+from cluster.store.mount.read_operations import MetadataOperations
 from cluster.store.mount.view import View
 
 T = TypeVar("T")
-Opened = tuple[int, int]  # a handle's number, and how the kernel is to treat it
+Opened = tuple[int, int]  # handle number, open flags for the kernel
 WRITING = os.O_WRONLY | os.O_RDWR
-# Who only reads has nothing to have acknowledged: with no flush, its close waits for nobody.
+# Readers have nothing to commit, so their close needs no flush.
 OPEN_TO_READ: Opened = (READING, KEEP_CACHE | NO_FLUSH)
 OPEN_TO_READ_UNCACHED: Opened = (READING, DIRECT_IO | NO_FLUSH)
 
 
-class WritingFileSystem(LookingFileSystem):
-    """Requests about open files, and what changes of any kind need: room, quorum, and to be proposed."""
-
-    def __init__(self, door: StoreDoor, view: View, lock: threading.Lock) -> None:
-        super().__init__(door, view)
-        self._committer = Committer(door, view, self._handles, lock)
+class FileOperations(MetadataOperations):
+    def __init__(self, backend: StoreBackend, view: View, lock: threading.Lock) -> None:
+        super().__init__(backend, view)
+        self._committer = Committer(backend, view, self._handles, lock)
 
     # --- requests ---------------------------------------------------------------------------------------------------
 
-    def open(self, node: int, flags: int, asker: Request) -> Opened | Later[Opened]:
+    def open(self, node: int, flags: int, caller: Request) -> Opened | Deferred[Opened]:
         if virtual.is_virtual(node):
-            return self._content_made(
+            return self._with_virtual_content(
                 virtual.name_of(node),
-                lambda content: (self._handles.open(Handle(node, asker.uid, virtual=content)), DIRECT_IO),
+                lambda content: (self._handles.open(Handle(node, caller.uid, virtual=content)), DIRECT_IO),
             )
         self._check_file(node)
         if not flags & WRITING:
-            return OPEN_TO_READ_UNCACHED if self._is_waiting(node) or self._view.is_second(node) else OPEN_TO_READ
+            return OPEN_TO_READ_UNCACHED if self._is_provisional(node) or self._view.is_alias(node) else OPEN_TO_READ
         self._check_writable()
-        handle = _writer(node, flags, asker, self._content(node))
+        handle = _writer(node, flags, caller, self._content(node))
         # After ESTALE for a deleted file, the kernel looks up the name again.
         handle.path = handle.opened_as = self._committer.target(handle, only_appends=False)
         return self._handles.open(handle), DIRECT_IO
 
     def create(
-        self, parent: int, name: bytes, flags: int, asker: Request
-    ) -> tuple[Attributes, Opened] | Later[tuple[Attributes, Opened]]:
-        text = self._changeable(parent, name)
+        self, parent: int, name: bytes, flags: int, caller: Request
+    ) -> tuple[Attributes, Opened] | Deferred[tuple[Attributes, Opened]]:
+        text = self._writable_name(parent, name)
         self._check_new(parent, text)
-        handle = _writer(0, flags, asker, b"")
+        handle = _writer(0, flags, caller, b"")
         handle.path = handle.opened_as = self._view.path(parent, text)
         if flags & os.O_EXCL:
             handle.draft = None
-            made = Write(handle.path, b"", create=True)
-            return self._propose([made], asker.uid, lambda: self._opened(parent, text, handle), holds=(parent,))
-        if self._view.child(parent, text) is not None:  # another node made it just now
+            write = Write(handle.path, b"", create=True)
+            return self._propose([write], caller.uid, lambda: self._opened(parent, text, handle), holds=(parent,))
+        if self._view.child(parent, text) is not None:  # another node has just created it
             return self._opened(parent, text, handle)
         handle.inode = self._handles.make_provisional(parent, text)
         handle.draft = handle.draft or Draft()
         opened = self._handles.open(handle), DIRECT_IO
-        return self._told(self._provisional_attributes(handle.inode, asker.pid)), opened
+        return self._referenced(self._provisional_attributes(handle.inode, caller.pid)), opened
 
     def _opened(self, parent: int, name: str, handle: Handle) -> tuple[Attributes, Opened]:
         entry = self._view.child(parent, name)
@@ -84,7 +81,7 @@ class WritingFileSystem(LookingFileSystem):
             raise Failure(errno.EISDIR)
         handle.inode = self._view.node_of(entry.inode)
         opened = self._handles.open(handle), DIRECT_IO
-        return self._told(self._attributes(entry, handle.inode)), opened
+        return self._referenced(self._attributes(entry, handle.inode)), opened
 
     def read(self, node: int, number: int, offset: int, size: int) -> bytes:
         handle = self._handles.get(number) if number != READING else None
@@ -95,7 +92,7 @@ class WritingFileSystem(LookingFileSystem):
             handle.known.read(content, offset, size)
         return bytes(content[offset : offset + size])
 
-    def write(self, number: int, offset: int, data: memoryview, flags: int) -> int | Later[int]:
+    def write(self, number: int, offset: int, data: memoryview, flags: int) -> int | Deferred[int]:
         handle = self._handles.get(number)
         if handle.virtual is not None:
             return self._write_virtual(handle, offset, bytes(data))
@@ -116,13 +113,13 @@ class WritingFileSystem(LookingFileSystem):
             size = len(latest.content)
             if latest.only_appends and handle.in_flight is None:
                 size += len(current) - len(latest.base)
-        self._check_room(handle.inode, size + len(data))
+        self._check_space(handle.inode, size + len(data))
         self._draft(handle, current).append(data)
         handle.known = None
 
     def _write_at(self, handle: Handle, offset: int, data: memoryview) -> None:
         current = self._current(handle)
-        self._check_room(handle.inode, offset + len(data))
+        self._check_space(handle.inode, offset + len(data))
         if handle.known is not None and not handle.unlinked:
             handle.known.write(handle.visible(current), offset, data)
         self._draft(handle, current).write(offset, data)
@@ -135,7 +132,7 @@ class WritingFileSystem(LookingFileSystem):
         draft.truncate(size)
         return draft
 
-    def flush(self, number: int) -> Later[None] | None:
+    def flush(self, number: int) -> Deferred[None] | None:
         """Also fsync: both acknowledge everything written so far."""
         return self._flush(self._handles.get(number)) if number != READING else None
 
@@ -149,43 +146,43 @@ class WritingFileSystem(LookingFileSystem):
         self,
         operations: Sequence[AnyOperation],
         uid: int,
-        then: Callable[[], T | Later[T]],
+        then: Callable[[], T | Deferred[T]],
         holds: tuple[int, ...] = (),
-    ) -> Later[T]:
-        """The answer when a majority has the change on disk; an error that says whether it has happened."""
+    ) -> Deferred[T]:
+        """Defer the reply until the change is committed."""
         self._check_writable()
-        return Later(lambda: self._committer.propose(operations, uid), lambda _: then(), holds)
+        return Deferred(lambda: self._committer.propose(operations, uid), lambda _: then(), holds)
 
-    def _flush(self, handle: Handle, holds: tuple[int, ...] = ()) -> Later[None] | None:
+    def _flush(self, handle: Handle, holds: tuple[int, ...] = ()) -> Deferred[None] | None:
         if not handle.dirty or handle.unlinked:
             return None
-        return Later(lambda: self._committer.flush(handle), lambda _: None, holds)
+        return Deferred(lambda: self._committer.flush(handle), lambda _: None, holds)
 
-    def _write_virtual(self, handle: Handle, offset: int, data: bytes) -> Later[int]:
+    def _write_virtual(self, handle: Handle, offset: int, data: bytes) -> Deferred[int]:
         if virtual.name_of(handle.inode) != ".debug" or offset or data[:2] not in (b"0\n", b"1\n"):
             raise Failure(errno.EIO)
 
         async def work() -> None:
-            self._door.set_debug(data[:1] == b"1")
+            self._backend.set_debug(data[:1] == b"1")
 
-        return Later(work, lambda _: len(data))
+        return Deferred(work, lambda _: len(data))
 
-    # --- checks before anything is proposed -------------------------------------------------------------------------
+    # --- early checks -------------------------------------------------------------------------------------------------
 
     def _check_writable(self) -> None:
         if not self._view.writable:
             raise Failure(errno.EACCES)
 
-    def _changeable(self, parent: int, name: bytes) -> str:
-        """A name that may be changed, in a directory that is there."""
-        text = text_of(name)
+    def _writable_name(self, parent: int, name: bytes) -> str:
+        """Decode the name. The directory must exist, and the name must not be a virtual file's."""
+        text = decode_name(name)
         self._view.entry(parent)
         if self._view.hides(parent, text):
             raise Failure(errno.EACCES)
         return text
 
     def _check_new(self, parent: int, name: str) -> None:
-        """Refuse at once what the store would refuse when the file is closed, where few programs look."""
+        """Fail at the open if the commit would fail, because few programs check the result of close()."""
         self._check_writable()
         tree = self._view.tree
         try:
@@ -195,7 +192,7 @@ class WritingFileSystem(LookingFileSystem):
         if len(tree.entries) >= ENTRIES_MAX:
             raise Failure(errno.ENOSPC)
 
-    def _check_room(self, node: int, size: int) -> None:
+    def _check_space(self, node: int, size: int) -> None:
         if size > FILE_SIZE_MAX:
             raise Failure(errno.EFBIG)
         tree = self._view.tree
@@ -206,12 +203,12 @@ class WritingFileSystem(LookingFileSystem):
     # --- contents ---------------------------------------------------------------------------------------------------
 
     def _check_file(self, node: int) -> None:
-        if not self._is_waiting(node) and self._entry_or_removed(node).is_dir:
+        if not self._is_provisional(node) and self._entry_or_removed(node).is_dir:
             raise Failure(errno.EISDIR)
 
     def _content(self, node: int) -> bytes:
-        """What a file holds, committed; nothing when it is not in the store yet."""
-        return b"" if self._is_waiting(node) else self._entry_or_removed(node).data or b""
+        """The committed content, which is empty for a provisional file."""
+        return b"" if self._is_provisional(node) else self._entry_or_removed(node).data or b""
 
     def _current(self, handle: Handle, *, only_appends: bool = False) -> bytes:
         """The committed content that a write would change. Fails already here if the file is gone, because shells
@@ -230,8 +227,8 @@ class WritingFileSystem(LookingFileSystem):
         return handle.draft
 
 
-def _writer(node: int, flags: int, asker: Request, current: bytes) -> Handle:
-    handle = Handle(node, asker.uid, asker.pid)
+def _writer(node: int, flags: int, caller: Request, current: bytes) -> Handle:
+    handle = Handle(node, caller.uid, caller.pid)
     if flags & os.O_TRUNC:
         handle.draft, handle.own = Draft(replaces=True, guarded=bool(flags & os.O_APPEND)), b""
         handle.draft.base = current

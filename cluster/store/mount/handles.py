@@ -1,9 +1,7 @@
-"""Files open for writing: each handle keeps what was written through it until it is flushed, then proposes it once.
+"""Open files and their uncommitted writes. Read-only opens of regular files share the handle number `READING`.
 
-Who only reads has no handle (its number is `READING`), except on a virtual file, whose content is made for each.
-
-A new file that was not asked for exclusively is *provisional*: it exists on this node only, until its first flush makes
-it in the store with its content, as one change. One that was removed before that is *abandoned*: it goes nowhere.
+A file created without O_EXCL is *provisional*: it exists only on this node until its first flush commits it together
+with its content. If it is unlinked before that, it is *abandoned*.
 """
 
 from __future__ import annotations
@@ -22,7 +20,7 @@ READING = 0
 class Handle:
     """One open file, which duplicated and inherited descriptors share."""
 
-    inode: int  # as the kernel knows it
+    inode: int  # the FUSE node ID
     uid: int
     pid: int = 0
     path: str = ""  # at the open or the last flush
@@ -69,9 +67,7 @@ class Handle:
 
 @dataclass(slots=True)
 class Provisional:
-    """A file that is not in the store yet: where it will be, if it was not removed before."""
-
-    parent: int  # the directory, as the kernel knows it
+    parent: int  # the directory's FUSE node ID
     name: str
     abandoned: bool = False
 
@@ -87,7 +83,7 @@ class Handles:
         self._next = 1
         self._next_provisional = self.FIRST_PROVISIONAL
         self._provisional: dict[int, Provisional] = {}
-        self._waiting: dict[tuple[int, str], int] = {}
+        self._by_name: dict[tuple[int, str], int] = {}
 
     def open(self, handle: Handle) -> int:
         number = self._next
@@ -97,7 +93,7 @@ class Handles:
         return number
 
     def get(self, number: int) -> Handle:
-        """Raises Failure (EBADF) for a number that no open file has."""
+        """Raises Failure (EBADF) for an unknown number."""
         try:
             return self._handles[number]
         except KeyError:
@@ -115,17 +111,16 @@ class Handles:
             self._of_inode[handle.inode] = others
         else:
             del self._of_inode[handle.inode]
-            self.abandon(handle.inode)  # never flushed with success: it was never anywhere
+            self.abandon(handle.inode)  # a file that is still provisional was never committed
 
     def of(self, inode: int) -> list[Handle]:
-        """Every handle open on an inode."""
         return self._of_inode.get(inode, [])
 
     def dirty_on(self, inode: int, pid: int | None = None) -> Handle | None:
         """A handle with uncommitted writes; only of process `pid` when that is given."""
         if inode not in self._of_inode:
             return None
-        return next((one for one in self.of(inode) if one.dirty and (pid is None or one.pid == pid)), None)
+        return next((file for file in self.of(inode) if file.dirty and (pid is None or file.pid == pid)), None)
 
     # --- provisional files ------------------------------------------------------------------------------------------
 
@@ -133,33 +128,32 @@ class Handles:
         inode = self._next_provisional
         self._next_provisional += 1
         self._provisional[inode] = Provisional(parent, name)
-        self._waiting[(parent, name)] = inode
+        self._by_name[(parent, name)] = inode
         return inode
 
     def provisional(self, inode: int) -> Provisional | None:
-        """One that is in no store yet, or was abandoned."""
+        """Includes abandoned files."""
         return self._provisional.get(inode)
 
-    def find_waiting(self, parent: int, name: str) -> int | None:
-        """The provisional file of this name that is not in the store yet."""
-        return self._waiting.get((parent, name))
+    def find_provisional(self, parent: int, name: str) -> int | None:
+        return self._by_name.get((parent, name))
 
-    def waits_in(self, parent: int) -> bool:
-        return any(directory == parent for directory, _ in self._waiting)
+    def has_provisional(self, parent: int) -> bool:
+        return any(directory == parent for directory, _ in self._by_name)
 
     def settle(self, inode: int) -> None:
-        """It is in the store now, and a file like any other."""
-        one = self._provisional.pop(inode)
-        self._waiting.pop((one.parent, one.name), None)
+        """The file was committed, and is no longer provisional."""
+        file = self._provisional.pop(inode)
+        self._by_name.pop((file.parent, file.name), None)
 
     def abandon(self, inode: int) -> None:
-        one = self._provisional.get(inode)
-        if one is not None and not one.abandoned:
-            self._waiting.pop((one.parent, one.name), None)
-            one.abandoned = True
+        file = self._provisional.get(inode)
+        if file is not None and not file.abandoned:
+            self._by_name.pop((file.parent, file.name), None)
+            file.abandoned = True
 
     def forget(self, inode: int) -> None:
-        """The kernel no longer knows this number."""
+        """The kernel has dropped this node ID."""
         if not self.of(inode):
             self.abandon(inode)
             self._provisional.pop(inode, None)

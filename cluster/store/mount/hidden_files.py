@@ -1,4 +1,4 @@
-"""The directory that a mount covers: files in it are on the disk and nobody sees them, but through this."""
+"""Lists the files that a mount covers, through a descriptor that was opened before mounting."""
 
 from __future__ import annotations
 
@@ -8,7 +8,7 @@ from pathlib import Path
 
 
 class HiddenFiles:
-    """Made before the mount. Every method is for any thread, and waits for the disk."""
+    """Thread-safe and blocking."""
 
     def __init__(self, path: Path) -> None:
         """Raises OSError."""
@@ -16,7 +16,6 @@ class HiddenFiles:
         self._directory: int | None = os.open(path, os.O_RDONLY | os.O_DIRECTORY | os.O_CLOEXEC)
 
     def names(self) -> tuple[str, ...]:
-        """What lies there now; nothing once this is closed."""
         with self._lock:
             return tuple(sorted(os.listdir(self._directory))) if self._directory is not None else ()
 

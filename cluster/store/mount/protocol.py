@@ -1,8 +1,5 @@
-"""The kernel's file system protocol as bytes: structs, opcodes and flags of <linux/fuse.h>, version 7.31 and later.
-
-Layouts and nothing else: what a request means is `calls.py`, where its bytes come from is `channel.py`. Numbers are in
-the machine's own byte order. Only what this mount uses is here.
-"""
+"""The structs, opcodes and flags of <linux/fuse.h> that this mount uses: version 7.31 and later, in native byte
+order."""
 
 from __future__ import annotations
 
@@ -24,7 +21,7 @@ LOOKUP, FORGET, GETATTR, SETATTR, READLINK, SYMLINK, MKNOD, MKDIR, UNLINK, RMDIR
 RENAME, LINK, OPEN, READ, WRITE, STATFS, RELEASE, FSYNC, FLUSH, INIT = 12, 13, 14, 15, 16, 17, 18, 20, 25, 26
 READDIR, CREATE, DESTROY, BATCH_FORGET, READDIRPLUS, RENAME2 = 28, 35, 38, 42, 44, 45
 
-# What the kernel is told without having asked: the out header's error is the code, its unique is 0.
+# A notification has its code in the header's error field, and 0 as its unique ID.
 NOTIFY_INODE, NOTIFY_ENTRY = 2, 3
 
 # --- flags ------------------------------------------------------------------------------------------------------------
@@ -81,8 +78,7 @@ class Request:
 
 
 class Attributes(NamedTuple):
-    """What stat(2) shows of the inode that the kernel knows as `node`, packed, and how long the kernel may keep it and
-    the name that led to it."""
+    """A packed `fuse_attr`, and how long the kernel may cache it and its directory entry."""
 
     node: int
     cache_s: int
@@ -95,7 +91,7 @@ def parse(received: memoryview) -> Request:
 
 
 def names_in(body: memoryview, start: int = 0) -> list[bytes]:
-    """The names at the end of a request, each of which ends with a zero."""
+    """The NUL-terminated names at the end of a request."""
     return bytes(body[start:]).split(b"\0")[:-1]
 
 
@@ -109,16 +105,16 @@ def pack_attributes(node: int, inode: int, mode: int, size: int, mtime_s: int, g
 
 
 def no_inode(cache_s: int) -> Attributes:
-    """There is no such name, and the kernel may keep that in mind; in a listing: no attributes are given."""
+    """A cacheable negative lookup or, in a listing, an entry without attributes."""
     return Attributes(0, cache_s, bytes(ATTRIBUTES.size))
 
 
-def attributes_out(told: Attributes) -> bytes:
-    return ATTRIBUTES_OUT.pack(told.cache_s, 0, 0) + told.packed
+def attributes_out(attributes: Attributes) -> bytes:
+    return ATTRIBUTES_OUT.pack(attributes.cache_s, 0, 0) + attributes.packed
 
 
-def entry_out(told: Attributes) -> bytes:
-    return ENTRY_OUT.pack(told.node, 0, told.cache_s, told.cache_s, 0, 0) + told.packed
+def entry_out(attributes: Attributes) -> bytes:
+    return ENTRY_OUT.pack(attributes.node, 0, attributes.cache_s, attributes.cache_s, 0, 0) + attributes.packed
 
 
 def directory_entry(inode: int, offset: int, name: bytes, kind: int) -> bytes:
@@ -127,10 +123,10 @@ def directory_entry(inode: int, offset: int, name: bytes, kind: int) -> bytes:
 
 
 def inode_notice(node: int) -> tuple[int, bytes]:
-    """Forget an inode's attributes and content, a directory's listing included."""
+    """Invalidate an inode's attributes and its content or listing."""
     return NOTIFY_INODE, INODE_NOTICE.pack(node, 0, 0)
 
 
 def entry_notice(directory: int, name: bytes) -> tuple[int, bytes]:
-    """Forget what a name in a directory leads to."""
+    """Invalidate a directory entry."""
     return NOTIFY_ENTRY, ENTRY_NOTICE.pack(directory, len(name), 0) + name + b"\0"

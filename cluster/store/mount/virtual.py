@@ -1,7 +1,4 @@
-"""The objects in the mount's root that are in no tree: symbolic links to this node's own folders, and virtual files.
-
-They hide entries of the tree with the same name. What a virtual file says comes through the door.
-"""
+"""The symbolic links and virtual files in the mount's root. They hide tree entries of the same name."""
 
 from __future__ import annotations
 

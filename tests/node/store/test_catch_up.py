@@ -8,7 +8,7 @@ import msgspec
 import pytest
 
 from cluster.errors import FingerprintMismatch
-from cluster.node.store.catch_up import POINTS_NAMED, History, PeerHistories, contact_of, some_of
+from cluster.node.store.catch_up import POINTS_NAMED, History, PeerHistories, contact_of, sample_points
 from cluster.replica.effects import Fetch
 from cluster.replica.messages import Point
 from datacenter.peers.views import BODY_BYTES_MAX
@@ -45,6 +45,6 @@ async def test_a_node_with_a_long_uncommitted_log_asks_within_what_the_source_ta
 @pytest.mark.parametrize("count", [0, 1, POINTS_NAMED, POINTS_NAMED + 1, 2 * POINTS_NAMED + 1, 100_000])
 def test_the_committed_point_and_the_newest_are_always_named(count: int) -> None:
     have = tuple(Point(1, index) for index in range(count))
-    named = some_of(have)
+    named = sample_points(have)
     assert named[:1] == have[:1] and named[-POINTS_NAMED:] == have[-POINTS_NAMED:]
     assert len(named) <= 2 * POINTS_NAMED and list(named) == sorted(set(named))

@@ -36,7 +36,7 @@ def commit(one: StateMachine, *operations: AnyOperation) -> tuple[Committed, ...
 
 def test_a_digest_kept_up_is_that_of_the_whole_tree() -> None:
     one, kept = machine(), Digests()
-    kept.begin(one.tree, 0)
+    kept.reset(one.tree, 0)
     steps: list[tuple[AnyOperation, ...]] = [
         (Mkdir("a"), Write("a/b", b"1")), (Write("a/b", b"2"), Write("c", b"3")), (Remove("c"),), (Remove("no"),),
         (Write("a/b", b"2"),),
@@ -46,7 +46,7 @@ def test_a_digest_kept_up_is_that_of_the_whole_tree() -> None:
         for each in commit(one, *step):
             kept.add(each)
         anew = Digests()
-        anew.begin(one.tree, number)
+        anew.reset(one.tree, number)
         assert kept.at(number) == anew.at(number)
         found.append(kept.at(number))
     assert [kept.at(number) for number in range(1, 6)] == found and len(set(found)) == 4  # one step was refused
@@ -71,11 +71,11 @@ class Node:
     def has(self, *contents: bytes) -> None:
         one = machine()
         commit(one, *(Write(f"file-{number}", content) for number, content in enumerate(contents)))
-        self.comparison.digests.begin(one.tree, 5)
+        self.comparison.digests.reset(one.tree, 5)
 
     def say(self, message: Compared) -> None:
         for node in self.table.nodes:
-            node.comparison.hear(self.node_id, message)
+            node.comparison.on_digest(self.node_id, message)
 
 
 @dataclass
@@ -100,7 +100,7 @@ def table() -> Table:
 
 
 def verdicts(table: Table) -> list[list[bool]]:
-    table.nodes[0].comparison.ask()
+    table.nodes[0].comparison.start_round()
     table.pass_time()
     return [[alone for _, alone in node.verdicts] for node in table.nodes]
 
@@ -123,7 +123,7 @@ def test_who_came_too_late_to_hear_one_asks_again_instead_of_stopping(table: Tab
     for number, node in enumerate(table.nodes):
         node.has(b"forged" if number == wrong else b"same")
     late = table.nodes.pop()
-    table.nodes[0].comparison.ask()
+    table.nodes[0].comparison.start_round()
     table.nodes.append(late)
     assert list(map(set, verdicts(table))) == [{True} if number == wrong else set() for number in range(3)]
 
@@ -154,11 +154,11 @@ def test_a_forged_counter_is_a_difference(table: Table) -> None:
     one = machine()
     commit(one, Write("file-0", b"same"))
     one.tree.version += 1000
-    table.nodes[2].comparison.digests.begin(one.tree, 5)
+    table.nodes[2].comparison.digests.reset(one.tree, 5)
     assert verdicts(table) == [[], [], [True]]
 
 
 def test_what_is_asked_without_end_is_bounded(table: Table) -> None:
     for index in range(1000):
-        table.nodes[0].comparison.hear(2, Compared(index, b"x"))
-    assert len(table.nodes[0].comparison._said) <= comparison.QUESTIONS_MAX
+        table.nodes[0].comparison.on_digest(2, Compared(index, b"x"))
+    assert len(table.nodes[0].comparison._rounds) <= comparison.ROUNDS_MAX

@@ -30,7 +30,7 @@ def clock() -> Clock:
 @pytest.fixture
 def watch(clock: Clock, tree: Tree) -> LockWatch:
     watch = LockWatch(lambda: clock.now_s)
-    watch.look(tree)
+    watch.observe(tree)
     return watch
 
 
@@ -42,38 +42,38 @@ def lock(tree: Tree) -> Entry:
 
 def test_a_lock_lives_120_seconds(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     clock.now_s += LIFETIME_S
-    assert not watch.is_too_old(lock(tree))
+    assert not watch.has_expired(lock(tree))
     clock.now_s += 0.001
-    assert watch.is_too_old(lock(tree))
+    assert watch.has_expired(lock(tree))
 
 
 def test_looking_again_does_not_make_it_younger(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     for _ in range(13):
         clock.now_s += 10
         do(tree, Mkdir(f"priv/lock/{clock.now_s}"))
-        watch.look(tree)
-    assert watch.is_too_old(lock(tree))
+        watch.observe(tree)
+    assert watch.has_expired(lock(tree))
 
 
 def test_a_refresh_makes_it_young(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     clock.now_s += 100
     do(tree, Touch(LOCK, NOW_MS // 1000 + 1), node_id=ALPHA.node_id)
-    watch.look(tree)
+    watch.observe(tree)
     clock.now_s += 100
-    assert not watch.is_too_old(lock(tree))
+    assert not watch.has_expired(lock(tree))
     clock.now_s += 21
-    assert watch.is_too_old(lock(tree))
+    assert watch.has_expired(lock(tree))
 
 
 def test_a_lock_taken_again_has_its_own_time(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     clock.now_s += 1000
     do(tree, Remove(LOCK), Mkdir(LOCK))
-    watch.look(tree)
-    assert not watch.is_too_old(lock(tree))
+    watch.observe(tree)
+    assert not watch.has_expired(lock(tree))
 
 
 def test_a_node_that_has_just_started_gives_every_lock_its_full_time(tree: Tree, clock: Clock) -> None:
     watch = LockWatch(lambda: clock.now_s)
-    assert not watch.is_too_old(lock(tree))
+    assert not watch.has_expired(lock(tree))
     clock.now_s += LIFETIME_S + 1
-    assert watch.is_too_old(lock(tree))
+    assert watch.has_expired(lock(tree))

@@ -12,7 +12,7 @@ from cluster.model import ClusterState, NodeState
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.status.keys import StatusKeys
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.mount_door import MountDoor
+from cluster.node.store.mount_backend import MountBackend
 from cluster.replica.tree import Tree
 from tests.cast import ALPHA, BETA
 
@@ -24,7 +24,7 @@ class Shown:
         self.state: ClusterState | None = None
         self.keys = StatusKeys(lambda: ALPHA.node_id, lambda: 0.0, lambda payload: None)
         local_store = SimpleNamespace(tree=Tree(), replica=SimpleNamespace(node_id=ALPHA.node_id, writable=True))
-        self.door = MountDoor(
+        self.backend = MountBackend(
             "alpha",
             cast(LocalStore, local_store),
             self.keys,
@@ -38,10 +38,10 @@ class Shown:
         alpha = NodeState("alpha", ALPHA.node_id, 1, online=True)
         beta = NodeState("beta", BETA.node_id, 1, **of_beta)
         self.state = ClusterState("alpha", "facts", 1, (alpha, beta))
-        self.door.shown(self.state)
+        self.backend.on_cluster_state(self.state)
 
     def read(self, name: str) -> Any:
-        return json.loads(self.door.virtual(name))
+        return json.loads(self.backend.virtual(name))
 
 
 @pytest.fixture

@@ -34,7 +34,7 @@ class FailedLife:
         self.path, self.replica, self.disk = folder / "store.db", FailedReplica(failed_errno), WholeDisk()
         self.tries = 0
 
-    async def wake_again(self) -> None:
+    async def reopen(self) -> None:
         self.tries += 1
         if not self.works:
             raise Unavailable("not yet")
@@ -53,27 +53,27 @@ def watching(local_store: FailedLife, clock: Clock) -> Recovery:
 
 async def test_room_on_a_full_disk_is_used_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     local_store, room = FailedLife(tmp_path, errno.ENOSPC), [False]
-    monkeypatch.setattr(recovery, "has_room", lambda folder: room[0])
+    monkeypatch.setattr(recovery, "has_space", lambda folder: room[0])
     watch = watching(local_store, Clock())
     for _ in range(3):
-        await watch.look()
+        await watch.check()
     assert (local_store.tries, "is full" in watch.trouble) == (0, True)
     room[0] = True
-    await watch.look()
+    await watch.check()
     assert (local_store.tries, watch.trouble) == (1, "")
 
 
 async def test_a_disk_that_has_room_and_fails_all_the_same_waits_longer_each_time(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(recovery, "has_room", lambda folder: True)
+    monkeypatch.setattr(recovery, "has_space", lambda folder: True)
     local_store, clock = FailedLife(tmp_path, errno.ENOSPC), Clock()
     local_store.works = False
     watch = watching(local_store, clock)
     tried_at_s = []
     for _ in range(40):
         before = local_store.tries
-        await watch.look()
+        await watch.check()
         if local_store.tries > before:
             tried_at_s.append(clock.now_s - 1000.0)
         clock.now_s += TRY_FIRST_S / 2
@@ -82,11 +82,11 @@ async def test_a_disk_that_has_room_and_fails_all_the_same_waits_longer_each_tim
 
 async def test_room_means_nothing_to_a_disk_that_is_broken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     local_store, room = FailedLife(tmp_path, errno.EIO), [False]
-    monkeypatch.setattr(recovery, "has_room", lambda folder: room[0])
+    monkeypatch.setattr(recovery, "has_space", lambda folder: room[0])
     watch = watching(local_store, Clock())
-    await watch.look()
+    await watch.check()
     room[0] = True
-    await watch.look()
+    await watch.check()
     assert local_store.tries == 0
 
 
@@ -99,9 +99,9 @@ async def test_what_a_look_at_the_disk_says_replaces_the_first_errors_word(
     local_store, clock = FailedLife(tmp_path, errno.EIO), Clock()
     monkeypatch.setattr(recovery, "probe", refused)
     watch = watching(local_store, clock)
-    await watch.look()
+    await watch.check()
     assert "remount the disk" not in watch.trouble
     clock.now_s += TRY_FIRST_S
-    await watch.look()
+    await watch.check()
     assert "remount the disk" in watch.trouble
     assert local_store.tries == 0

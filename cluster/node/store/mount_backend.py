@@ -29,8 +29,8 @@ LOCKS = "/".join(FOLDER) + "/"
 log = logging.getLogger(__name__)
 
 
-class MountDoor:
-    """See `cluster/store/mount/door.py`."""
+class MountBackend:
+    """Implements the mount's `StoreBackend`."""
 
     def __init__(
         self,
@@ -40,15 +40,15 @@ class MountDoor:
         state: Callable[[], ClusterState | None],
         log_rows: Callable[[int], LogRows],
         check: ConfigurationCheck,
-        tell: Callable[[str], None],
+        write_log: Callable[[str], None],
     ) -> None:
         self.node_name = node_name
         self._local_store, self._state, self._log_rows, self._keys = local_store, state, log_rows, keys
-        self._check, self._tell = check, tell
+        self._check, self._write_log = check, write_log
         self._started_s = int(time.time())
         self._observed = Counter(dict.fromkeys(virtual_files.OBSERVED, 0))
         self._cluster_version = self._guest_version = 1
-        self._members: object = None  # what `.members` told last
+        self._members: object = None  # the last content of `.members`
         self._locks = LockWatch(time.monotonic)
 
     def tree(self) -> Tree:
@@ -58,11 +58,11 @@ class MountDoor:
         return self._local_store.replica.writable
 
     async def propose(self, operations: Sequence[AnyOperation], uid: int) -> None:
-        """A program is told an error's number alone: why corosync.conf was not taken, the cluster's log has."""
+        """The caller receives only an errno, so the reason for rejecting a corosync.conf goes to the cluster log."""
         try:
             admitted = await self._check.admit(operations)
         except QuireError as error:
-            self._tell(f"rejected a change to corosync.conf by uid {uid} through the mount: {error.message}")
+            self._write_log(f"rejected a change to corosync.conf by uid {uid} through the mount: {error.message}")
             raise
         await self._local_store.driver.propose(admitted, user=f"uid {uid}", door="mount", timeout_s=TIMEOUT_S)
 
@@ -70,7 +70,7 @@ class MountDoor:
         lock = self.tree().find(path)
         if lock is None or not is_lock(path.split("/"), is_dir=lock.is_dir):
             return False
-        if self._locks.is_too_old(lock):
+        if self._locks.has_expired(lock):
             try:
                 await self.propose([Expire(path, lock.version)], uid)
             except QuireError as error:
@@ -99,27 +99,26 @@ class MountDoor:
     def set_debug(self, on: bool) -> None:
         logging.getLogger().setLevel(logging.DEBUG if on else logging.INFO)
 
-    # --- counting ---------------------------------------------------------------------------------------------------
+    # --- version counters ---------------------------------------------------------------------------------------------
 
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         if whole:
             self._observed.update(virtual_files.OBSERVED)
             self._guest_version += 1
-        paths = [change.path for one in changes if one.applied is not None for change in one.applied.paths]
+        paths = [change.path for each in changes if each.applied is not None for change in each.applied.paths]
         for path in paths:
             if path in self._observed:
                 self._observed[path] += 1
             if _is_guest(path.split("/")):
                 self._guest_version += 1
         if whole or any(path.startswith(LOCKS) for path in paths):
-            self._locks.look(self.tree())
+            self._locks.observe(self.tree())
 
-    def shown(self, state: ClusterState) -> None:
-        """What `.members` tells is this now."""
+    def on_cluster_state(self, state: ClusterState) -> None:
         members = (
             state.name,
             state.config_version,
-            [(one.name, one.node_id, bool(one.online), one.address) for one in state.nodes],
+            [(node.name, node.node_id, bool(node.online), node.address) for node in state.nodes],
         )
         if members != self._members:
             self._members = members
@@ -127,7 +126,7 @@ class MountDoor:
 
     def _key_versions(self, state: ClusterState | None) -> dict[str, dict[str, int]]:
         ids = {self.node_name: self._local_store.replica.node_id} | {
-            one.name: one.node_id for one in (state.nodes if state is not None else ())
+            node.name: node.node_id for node in (state.nodes if state is not None else ())
         }
         versions = {name: self._keys.versions(node_id) for name, node_id in ids.items()}
         return {name: of_node for name, of_node in versions.items() if of_node}
