@@ -119,7 +119,7 @@ def test_the_tests_of_core_and_disk_pass_on_what_is_compiled(checkout: Path) -> 
 def test_simulated_clusters_live_the_same_lives_compiled_and_not(checkout: Path) -> None:
     program = USING + (
         "from tests.simulation.run import simulate\n"
-        "print(used, [(one.finding, one.events, one.answers, sorted(one.sightings.items()))"
+        "print(used, [(one.finding, one.events, one.answers, sorted(one.coverage.items()))"
         " for one in map(simulate, range(1, 9))])"
     )
     ours, theirs = said(checkout, program), said(checkout, program, QUIRE_COMPILED="0")

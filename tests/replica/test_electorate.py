@@ -25,25 +25,25 @@ def test_a_majority_is_more_than_half(votes: int, majority: int) -> None:
     assert is_majority(electorate, range(1, majority + 1)) and not is_majority(electorate, range(1, majority))
 
 
-def test_votes_have_weight_and_strangers_have_none() -> None:
+def test_votes_are_weighted_and_non_voters_have_none() -> None:
     electorate = {1: 3, 2: 1, 3: 1}
     assert present(electorate, {1, 9}) == 3 and is_majority(electorate, {1})
     assert not is_majority(electorate, {2, 3, 4, 5, 6})
 
 
-def test_nobody_is_no_majority() -> None:
+def test_an_empty_set_is_no_majority() -> None:
     assert not is_majority({}, {1}) and not is_quorum([], {1}) and not is_quorum([VoterSet(0, {})], {1})
 
 
-def test_where_several_electorates_may_count_a_majority_of_each_is_needed() -> None:
+def test_a_quorum_needs_a_majority_of_every_pending_electorate() -> None:
     both = [VoterSet(0, {1: 1, 2: 1}), VoterSet(5, {1: 1, 2: 1, 3: 1})]
     assert is_quorum(both, {1, 2})
     assert not is_quorum(both, {1, 3})
 
 
 @pytest.mark.parametrize("count", range(1, 7))
-def test_any_two_groups_that_may_decide_have_a_member_in_common(count: int) -> None:
-    """Also where one of them counts on half, because the last node was declared gone for good, and whoever knows."""
+def test_any_two_quorums_intersect(count: int) -> None:
+    """This includes a half that removes a lost node, whether or not the other quorum has seen that removal."""
     nodes = range(1, count + 1)
     weights = [dict.fromkeys(nodes, 1), {node_id: 2 if node_id == 1 else 1 for node_id in nodes}]
     groups = [set(some) for size in nodes for some in combinations(nodes, size)]
@@ -67,13 +67,11 @@ def test_any_two_groups_that_may_decide_have_a_member_in_common(count: int) -> N
         ({}, {1: 9}, 0),
     ],
 )
-def test_what_a_majority_holds_is_counted_by_votes(
-    electorate: dict[int, int], held: dict[int, int], index: int
-) -> None:
+def test_the_majority_index_is_weighted_by_votes(electorate: dict[int, int], held: dict[int, int], index: int) -> None:
     assert majority_flushed_index(electorate, held) == index
 
 
-def test_who_left_goes_first_then_weights_then_those_who_are_ready() -> None:
+def test_removals_precede_weight_changes_and_additions() -> None:
     configured = {1: 2, 3: 1, 4: 1, 5: 1}
     step: dict[int, int] | None = {1: 1, 2: 1, 3: 1}
     seen = []
@@ -83,14 +81,14 @@ def test_who_left_goes_first_then_weights_then_those_who_are_ready() -> None:
     assert seen == [{1: 1, 2: 1, 3: 1}, {1: 1, 3: 1}, {1: 2, 3: 1}, {1: 2, 3: 1, 5: 1}]
 
 
-def test_the_last_voter_is_not_taken_away() -> None:
+def test_the_last_voter_is_never_removed() -> None:
     assert next_step({1: 1}, {2: 1}, ready={1}) is None
     assert next_step({1: 1}, {2: 1}, ready={1, 2}) == {1: 1, 2: 1}
     assert next_step({1: 1, 2: 1}, {2: 1}, ready={1, 2}) == {2: 1}
 
 
 def test_every_majority_before_a_step_meets_every_majority_after_it() -> None:
-    """What makes one change at a time safe: with a vote each, no two majorities are without a common member."""
+    """This is why single-node changes are safe with equal votes."""
     nodes = range(1, 7)
     for size in range(1, 6):
         before = dict.fromkeys(range(1, size + 1), 1)

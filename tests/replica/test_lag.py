@@ -1,4 +1,4 @@
-"""A member that does not keep up is noticed by its Acks and a clock, and past a backlog asked to start again."""
+"""A member whose Acks are late is reported, and must resynchronize once its backlog is too large."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cluster.replica.lag import LATE_MS, SAMPLES_MAX, LagTracker, LateMember
 from cluster.replica.messages import Resync
 from cluster.replica.operations import Write
 from cluster.replica.replica import Phase
-from tests.replica.table import ALPHA, BETA, GAMMA, Table, resigned
+from tests.replica.harness import ALPHA, BETA, GAMMA, Cluster, left_group
 
 
 def test_a_member_is_late_once_it_has_not_confirmed_for_ten_seconds() -> None:
@@ -20,7 +20,7 @@ def test_a_member_is_late_once_it_has_not_confirmed_for_ten_seconds() -> None:
     assert lag.late_members(1_000 + LATE_MS, {ALPHA: 9, BETA: 4}, 9) == (LateMember(BETA, LATE_MS, 0),)
 
 
-def test_a_member_that_goes_on_confirming_is_not_late_however_much_is_under_way() -> None:
+def test_a_member_that_keeps_acknowledging_is_never_late() -> None:
     lag = LagTracker()
     for second in range(60):
         assert lag.late_members(second * 1000, {BETA: second * 100}, second * 100 + 150) == ()
@@ -46,65 +46,67 @@ def test_the_backlog_is_counted_in_bytes_and_remembered_coarsely() -> None:
     assert lag.bytes_after(99_999) < 1 << 17 and len(lag._samples) <= SAMPLES_MAX
 
 
-def late_beta(monkeypatch: pytest.MonkeyPatch, backlog: int) -> Table:
-    """Beta's disk hangs; the others write on."""
+def late_beta(monkeypatch: pytest.MonkeyPatch, backlog: int) -> Cluster:
+    """Beta's disk stalls while the others continue to write."""
     monkeypatch.setattr(replica, "BACKLOG_BYTES_MAX", backlog)
-    table = Table(ALPHA, BETA, GAMMA)
-    table.form()
-    table[BETA].disk_works = False
+    cluster = Cluster(ALPHA, BETA, GAMMA)
+    cluster.form()
+    cluster[BETA].disk_works = False
     for number in range(3):
-        table.write(ALPHA, f"file-{number}", bytes(100_000))
-    for seat in table.seats.values():
-        seat.step(Tick(1_000))
-        seat.step(Tick(1_000 + LATE_MS))
-    return table
+        cluster.write(ALPHA, f"file-{number}", bytes(100_000))
+    for node in cluster.nodes.values():
+        node.step(Tick(1_000))
+        node.step(Tick(1_000 + LATE_MS))
+    return cluster
 
 
-def test_who_is_late_is_known_to_everybody_and_left_alone_while_the_backlog_is_small(
+def test_a_late_member_with_a_small_backlog_is_only_reported(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    table = late_beta(monkeypatch, 64 << 20)
-    assert [one.node_id for one in table[ALPHA].replica.behind] == [BETA]
-    assert [one.node_id for one in table[GAMMA].replica.behind] == [BETA]
-    assert not any(seat.outbox for seat in table.seats.values())
-    table[BETA].disk_works = True
-    table.settle()
-    table[BETA].step(TimerFired(f"ack {table[BETA].replica.view.id.hex()}"))  # an Ack that commits nothing comes later
-    table.settle()
-    table[ALPHA].step(Tick(60_000))
-    assert table[ALPHA].replica.behind == ()
+    cluster = late_beta(monkeypatch, 64 << 20)
+    assert [one.node_id for one in cluster[ALPHA].replica.behind] == [BETA]
+    assert [one.node_id for one in cluster[GAMMA].replica.behind] == [BETA]
+    assert not any(node.outbox for node in cluster.nodes.values())
+    cluster[BETA].disk_works = True
+    cluster.settle()
+    cluster[BETA].step(
+        TimerFired(f"ack {cluster[BETA].replica.view.id.hex()}")
+    )  # an Ack that commits nothing comes later
+    cluster.settle()
+    cluster[ALPHA].step(Tick(60_000))
+    assert cluster[ALPHA].replica.behind == ()
 
 
-def test_past_the_backlog_it_is_asked_once_by_one_and_starts_again(monkeypatch: pytest.MonkeyPatch) -> None:
-    table = late_beta(monkeypatch, 250_000)
-    epoch = table[ALPHA].replica.view.epoch
-    said = [message for seat in table.seats.values() for message in seat.said()]
-    assert said == [Resync(table[ALPHA].replica.view.session, epoch, BETA)]
-    table[ALPHA].step(Tick(30_000))
-    assert len(table[ALPHA].outbox) == 1
-    table.settle()
-    assert table[BETA].phase is Phase.OFFLINE and resigned(table[BETA].effects)
-    assert table[ALPHA].replica.writable and not resigned(table[ALPHA].effects)
+def test_a_large_backlog_causes_exactly_one_resync(monkeypatch: pytest.MonkeyPatch) -> None:
+    cluster = late_beta(monkeypatch, 250_000)
+    epoch = cluster[ALPHA].replica.view.epoch
+    sent = [message for node in cluster.nodes.values() for message in node.unsent()]
+    assert sent == [Resync(cluster[ALPHA].replica.view.session, epoch, BETA)]
+    cluster[ALPHA].step(Tick(30_000))
+    assert len(cluster[ALPHA].outbox) == 1
+    cluster.settle()
+    assert cluster[BETA].phase is Phase.OFFLINE and left_group(cluster[BETA].effects)
+    assert cluster[ALPHA].replica.writable and not left_group(cluster[ALPHA].effects)
 
-    table[BETA].disk_works = True
-    table.flush(BETA)
-    table.form()
-    assert table[BETA].read("file-2") == bytes(100_000)
-
-
-def test_the_request_to_start_again_is_only_for_whom_it_names_and_in_its_epoch() -> None:
-    table = Table(ALPHA, BETA, GAMMA)
-    table.form()
-    session, epoch = table[ALPHA].replica.view.session, table[ALPHA].replica.view.epoch
-    table.say(ALPHA, Resync(session, epoch - 1, BETA))
-    table.say(ALPHA, Resync(session, epoch, 77))
-    table.propose(ALPHA, Write("a", b""))
-    table.settle()
-    assert all(seat.phase is Phase.ACTIVE for seat in table.seats.values())
+    cluster[BETA].disk_works = True
+    cluster.flush(BETA)
+    cluster.form()
+    assert cluster[BETA].read("file-2") == bytes(100_000)
 
 
-def test_a_node_that_does_not_write_says_nothing_of_others() -> None:
-    table = Table(ALPHA, BETA, GAMMA)
-    table.form(ALPHA)
-    table[ALPHA].step(Tick(1))
-    assert table[ALPHA].replica.behind == () and not table[ALPHA].outbox
+def test_a_resync_applies_only_to_its_node_and_epoch() -> None:
+    cluster = Cluster(ALPHA, BETA, GAMMA)
+    cluster.form()
+    session, epoch = cluster[ALPHA].replica.view.session, cluster[ALPHA].replica.view.epoch
+    cluster.inject(ALPHA, Resync(session, epoch - 1, BETA))
+    cluster.inject(ALPHA, Resync(session, epoch, 77))
+    cluster.propose(ALPHA, Write("a", b""))
+    cluster.settle()
+    assert all(node.phase is Phase.ACTIVE for node in cluster.nodes.values())
+
+
+def test_an_inactive_node_reports_no_late_members() -> None:
+    cluster = Cluster(ALPHA, BETA, GAMMA)
+    cluster.form(ALPHA)
+    cluster[ALPHA].step(Tick(1))
+    assert cluster[ALPHA].replica.behind == () and not cluster[ALPHA].outbox

@@ -1,4 +1,4 @@
-"""The limits of the store, exactly: the last thing that fits fits, and one more is refused with the right error."""
+"""The store's limits at their exact boundaries, and the errno beyond each."""
 
 from __future__ import annotations
 
@@ -32,7 +32,7 @@ def test_the_tree_holds_128_mebibytes_and_no_byte_more() -> None:
     assert refused(tree, Write("more", b"xx")) == errno.ENOSPC
 
 
-def test_one_change_may_make_room_and_use_it() -> None:
+def test_one_command_may_free_space_and_use_it() -> None:
     tree = tree_with()
     for number in range(TREE_SIZE_MAX // FILE_SIZE_MAX):
         do(tree, Write(f"full{number}", FULL))
@@ -64,17 +64,17 @@ def test_bytes_are_counted_not_letters(name: str, number: int) -> None:
 
 
 @pytest.mark.parametrize("name", ["\udcff", "a\udc80b"])
-def test_what_is_not_utf_8_is_no_name(name: str) -> None:
+def test_a_name_must_be_utf_8(name: str) -> None:
     check_name(name, errno.EILSEQ)
 
 
 @pytest.mark.parametrize("name", [".", "..", "a\0b"])
-def test_what_cannot_be_a_name_is_refused(name: str) -> None:
+def test_invalid_names_are_refused(name: str) -> None:
     check_name(name, errno.EINVAL)
 
 
 def check_name(name: str, number: int) -> None:
-    """Whichever operation would make it."""
+    """Check every operation that creates a name."""
     for operation in (Write(f"folder/{name}", b""), Mkdir(f"folder/{name}"), Rename("file", f"folder/{name}")):
         tree = tree_with("folder")
         do(tree, Write("file", b""))

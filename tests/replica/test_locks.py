@@ -1,4 +1,4 @@
-"""Lock directories: taken by mkdir, refreshed by their writer, ended by name and version, guarded by their token."""
+"""Lock directories: acquisition by mkdir, refresh, expiry and fencing tokens."""
 
 from __future__ import annotations
 
@@ -46,7 +46,7 @@ def test_only_one_takes_a_lock(tree: Tree) -> None:
     assert taken(tree).writer == BETA.node_id
 
 
-def test_the_holder_refreshes_its_lock_and_nobody_else_does(tree: Tree) -> None:
+def test_only_the_holder_refreshes_its_lock(tree: Tree) -> None:
     before = taken(tree)
     assert refused(tree, Touch(LOCK, NOW_S + 60), node_id=BETA.node_id) == errno.EACCES
     do(tree, Touch(LOCK, NOW_S + 60), node_id=ALPHA.node_id)
@@ -98,7 +98,7 @@ def test_a_lock_taken_again_meanwhile_does_not_expire(tree: Tree) -> None:
     assert refused(tree, Expire(LOCK, seen)) == errno.ESTALE
 
 
-def test_a_write_that_shows_its_token_is_done_while_the_lock_is_held(tree: Tree) -> None:
+def test_a_fenced_write_succeeds_while_the_lock_is_held(tree: Tree) -> None:
     token = taken(tree).inode
     do(tree, Holding(LOCK, token), Write("storage.cfg", b"one"))
     do(tree, Touch(LOCK, NOW_S + 60))
@@ -122,6 +122,6 @@ def test_each_holder_has_a_greater_token(tree: Tree) -> None:
     assert tokens == sorted(set(tokens))
 
 
-def test_expiry_and_token_travel_in_the_log() -> None:
+def test_lock_operations_survive_encoding() -> None:
     command = Command("r", 1, NOW_MS, "u", "mount", (Expire(LOCK, 7), Holding(LOCK, 5)))
     assert decode_body(encode_body(command)) == command

@@ -1,4 +1,4 @@
-"""The log is a chain: an entry fits where it was made and nowhere else."""
+"""The log's hash chain, commit point and truncation."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""A committed entry changes the tree once, answers who waits, and is remembered alike on every node."""
+"""The state machine commits by majority, applies each request once and replies to its proposer."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cluster.replica.messages import VoterSet
 from cluster.replica.operations import Command, ElectorateChange, EpochStart, Write, encode_body
 from cluster.replica.tree import AnyOperation
 from cluster.store.memory import MemoryDisk
-from tests.replica.table import nodelist
+from tests.replica.harness import nodelist
 
 ALL = 1 << 30
 
@@ -36,7 +36,7 @@ def committed(effects: list[Effect]) -> list[Committed]:
     return [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
 
 
-def test_a_committed_command_is_kept_shown_and_answered_to_who_waits() -> None:
+def test_a_committed_command_is_saved_published_and_acknowledged() -> None:
     alpha = machine()
     entry = add(alpha, "r1", Write("motd", b"x"))
     alpha.proposals.add("r1", entry.body)
@@ -49,7 +49,7 @@ def test_a_committed_command_is_kept_shown_and_answered_to_who_waits() -> None:
     assert commit(alpha) == []
 
 
-def test_what_may_not_be_committed_yet_is_told_by_path_the_newest_first() -> None:
+def test_uncommitted_writes_are_listed_newest_first() -> None:
     alpha = machine()
     add(alpha, "r1", Write("motd", b"1"))
     commit(alpha)
@@ -60,7 +60,7 @@ def test_what_may_not_be_committed_yet_is_told_by_path_the_newest_first() -> Non
     assert alpha.uncommitted_writes("motd/1") == []
 
 
-def test_a_refused_command_is_kept_and_remembered_and_shown_to_nobody() -> None:
+def test_a_refused_command_is_saved_but_not_published() -> None:
     alpha = machine()
     entry = add(alpha, "r1", Write("no/such", b"x"))
     alpha.proposals.add("r1", entry.body)
@@ -71,7 +71,7 @@ def test_a_refused_command_is_kept_and_remembered_and_shown_to_nobody() -> None:
     assert committed(effects)[0].applied is None and alpha.remembered["r1"].errno == 2
 
 
-def test_a_request_that_is_remembered_is_answered_as_the_first_time() -> None:
+def test_a_duplicate_request_receives_the_first_result() -> None:
     alpha = machine()
     add(alpha, "r1", Write("motd", b"1"))
     commit(alpha)
@@ -83,7 +83,7 @@ def test_a_request_that_is_remembered_is_answered_as_the_first_time() -> None:
     assert committed(effects)[1].remembered is None
 
 
-def test_the_oldest_outcomes_are_forgotten_by_the_clock_in_the_commands_alone() -> None:
+def test_results_expire_by_the_timestamps_in_the_commands() -> None:
     alpha, beta = machine(), machine()
     for number, time_ms in enumerate((0, 10, REMEMBERED_MS, REMEMBERED_MS + 11, 5)):
         for one in (alpha, beta):
@@ -93,7 +93,7 @@ def test_the_oldest_outcomes_are_forgotten_by_the_clock_in_the_commands_alone() 
     assert list(alpha.remembered) == list(beta.remembered) == ["r2", "r3", "r4"]
 
 
-def test_a_body_that_means_nothing_changes_nothing() -> None:
+def test_a_malformed_body_is_a_no_op() -> None:
     alpha = machine()
     alpha.log.append(1, b"\xc1")
     alpha.log.append(1, encode_body(EpochStart(1)))
@@ -142,7 +142,7 @@ def test_of_two_changes_in_a_row_the_first_wins() -> None:
     assert alpha.electorate == {1: 1, 2: 1}
 
 
-def test_what_is_known_to_be_committed_needs_no_votes_but_must_be_ours() -> None:
+def test_another_members_commit_point_needs_no_votes_but_must_be_in_the_log() -> None:
     alpha, effects = machine(n1=1, n2=1, n3=1), list[Effect]()
     entries = [add(alpha, f"r{number}", Write("motd", b"%d" % number)) for number in range(3)]
     elsewhere = machine()
@@ -157,7 +157,7 @@ def test_what_is_known_to_be_committed_needs_no_votes_but_must_be_ours() -> None
 # --- snapshots --------------------------------------------------------------------------------------------------------
 
 
-def test_a_machine_made_of_a_snapshot_goes_on_alike() -> None:
+def test_a_snapshot_restores_an_equivalent_state_machine() -> None:
     alpha = machine(n1=1, n2=1)
     add(alpha, "r1", Write("motd", b"x"))
     add(alpha, "r2", Write("no/such", b"x"))
@@ -170,7 +170,7 @@ def test_a_machine_made_of_a_snapshot_goes_on_alike() -> None:
     assert beta.snapshot() == alpha.snapshot() and beta.log.commit == alpha.log.commit
 
 
-def test_what_a_disk_kept_and_the_rest_of_the_log_make_the_same_machine() -> None:
+def test_the_saved_state_and_the_log_restore_an_equivalent_state_machine() -> None:
     alpha, disk = machine(), MemoryDisk.create("lineage", 1, 1, at_once=False)
     alpha.adopt(disk.load().snapshot)
     for number in range(9):
@@ -187,7 +187,7 @@ def test_what_a_disk_kept_and_the_rest_of_the_log_make_the_same_machine() -> Non
     assert again.snapshot() == alpha.snapshot()
 
 
-def test_the_configuration_says_whose_votes_should_count() -> None:
+def test_the_configured_votes_come_from_corosync_conf() -> None:
     alpha = machine(n1=1)
     assert alpha.configured_votes() == {1: 1}
     add(alpha, "r1", Write("corosync.conf", b"1 2 3"))

@@ -1,4 +1,4 @@
-"""What replicas say is bytes, and bytes from outside are believed only as far as they are well formed."""
+"""The encoding of messages and log entries, and the rejection of malformed input."""
 
 from __future__ import annotations
 
@@ -45,7 +45,7 @@ MESSAGES = [
 
 
 @pytest.mark.parametrize("message", MESSAGES, ids=lambda message: type(message).__name__)
-def test_what_is_encoded_is_decoded(message: AnyMessage) -> None:
+def test_messages_survive_encoding(message: AnyMessage) -> None:
     assert decode(encode(message)) == message
 
 
@@ -55,12 +55,12 @@ def test_a_later_version_may_add_to_the_end(message: AnyMessage) -> None:
     assert decode(bytes([VERSION]) + msgspec.msgpack.encode([*fields, "more", {"and": "more"}])) == message
 
 
-def test_another_version_is_not_understood() -> None:
+def test_another_version_is_rejected() -> None:
     with pytest.raises(InvalidInput, match="version 02"):
         decode(b"\x02" + encode(MESSAGES[1])[1:])
 
 
-def test_every_cut_and_every_flipped_bit_is_a_message_or_malformed_and_nothing_worse() -> None:
+def test_truncated_or_corrupt_input_decodes_or_raises_invalid_input() -> None:
     dice = random.Random(1)
     for message in MESSAGES:
         payload = encode(message)
@@ -83,21 +83,21 @@ def test_noise_is_malformed() -> None:
 
 
 @pytest.mark.parametrize("number", [-1, 1 << 63, (1 << 62) + 1])
-def test_numbers_that_cannot_be_counted_on_from_are_malformed(number: int) -> None:
+def test_numbers_out_of_range_are_malformed(number: int) -> None:
     for fields in (["Promise", b"v", number], ["Ack", b"v", 1, number], ["Append", b"v", number, []]):
         with pytest.raises(InvalidInput):
             decode(b"\x01" + msgspec.msgpack.encode(fields))
 
 
-# --- pieces -----------------------------------------------------------------------------------------------------------
+# --- fragments --------------------------------------------------------------------------------------------------------
 
 
-def test_a_message_that_fits_travels_whole() -> None:
+def test_a_small_message_is_not_fragmented() -> None:
     assert split(MESSAGES[3]) == [encode(MESSAGES[3])]
 
 
 @pytest.mark.parametrize("size", [FRAGMENT_BYTES, FRAGMENT_BYTES * 2 - 30, FRAGMENT_BYTES * 3, 4 << 20])
-def test_a_large_message_travels_in_pieces_that_make_it_again(size: int) -> None:
+def test_a_large_message_is_fragmented_and_reassembled(size: int) -> None:
     message = Append(b"view", 1, (random.Random(size).randbytes(size),))
     parts = [decode(payload) for payload in split(message)]
     assert all(isinstance(part, Fragment) and len(part.data) <= FRAGMENT_BYTES for part in parts)
@@ -145,6 +145,6 @@ def test_bodies_are_encoded_and_decoded() -> None:
     ],
     ids=str,
 )
-def test_bodies_no_disk_could_hold_are_malformed(fields: list[object]) -> None:
+def test_bodies_with_values_out_of_range_are_malformed(fields: list[object]) -> None:
     with pytest.raises(ValueError):
         decode_body(msgspec.msgpack.encode(fields))

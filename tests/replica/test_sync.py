@@ -1,4 +1,4 @@
-"""All members of a view choose alike: the longest history of the latest epoch, where a majority is present."""
+"""All members of a view choose the same epoch and log: the longest of the latest epoch, given a quorum."""
 
 from __future__ import annotations
 
@@ -46,11 +46,11 @@ def test_a_later_epoch_counts_more_than_a_longer_log() -> None:
     assert (choice.source, choice.want, choice.contact) == (2, Point(6, 9, b"6.9"), "contact of 9")
 
 
-def test_having_promised_much_does_not_make_a_source() -> None:
+def test_a_high_promise_does_not_make_a_node_the_source() -> None:
     assert chosen({1: state(5, 9), 2: state(5, 8, promised=1 << 50)}).source == 1
 
 
-def test_everyone_chooses_alike_in_whatever_order_they_heard() -> None:
+def test_the_choice_is_independent_of_the_order_of_states() -> None:
     states = {1: state(5, 7, promised=3), 2: state(6, 2), 3: state(6, 2, promised=9)}
     outcomes = [choose(dict(order), UUID, 4) for order in permutations(states.items())]
     assert all(outcome == outcomes[0] for outcome in outcomes)
@@ -78,20 +78,20 @@ def test_without_a_majority_of_holders_there_is_no_choice(states: dict[int, Stat
     assert isinstance(outcome, NoChoice) and (outcome.present_votes, outcome.needed_votes) == votes
 
 
-def test_without_anyone_who_has_the_store_there_is_no_choice() -> None:
+def test_blank_nodes_alone_have_no_choice() -> None:
     assert choose({1: state(blank=True), 2: state(uuid="x")}, UUID, 1) == NoChoice(
         "No node that is present has the cluster's store yet."
     )
 
 
-def test_the_source_s_electorates_decide_all_that_are_in_force() -> None:
+def test_every_pending_electorate_of_the_source_needs_a_majority() -> None:
     growing = (VoterSet(3, THREE), VoterSet(8, {**THREE, 4: 1}))
     states = {1: state(5, 7), 2: state(6, 9, electorates=growing)}
     assert isinstance(choose(states, UUID, 1), NoChoice)
     assert chosen({**states, 4: state()} | {3: state()}).electorates == growing
 
 
-def test_an_electorate_that_somebody_knows_to_be_past_does_not_count() -> None:
+def test_an_electorate_before_any_members_commit_point_does_not_count() -> None:
     shrinking = (VoterSet(3, THREE), VoterSet(8, {1: 1, 2: 1}), VoterSet(9, {1: 1}))
     assert isinstance(choose({1: state(6, 9, electorates=shrinking)}, UUID, 1), NoChoice)
     known = {1: state(6, 9, electorates=shrinking), 9: state(6, 9, commit=9)}
@@ -100,7 +100,7 @@ def test_an_electorate_that_somebody_knows_to_be_past_does_not_count() -> None:
     assert in_force(shrinking, 2) == in_force(shrinking, 7) == shrinking
 
 
-def test_a_commit_beyond_the_source_s_log_is_not_believed() -> None:
+def test_a_commit_point_beyond_the_sources_log_is_ignored() -> None:
     assert chosen({1: state(6, 9, commit=4), 2: state(5, 3, commit=99)}).committed.index == 4
 
 
@@ -136,5 +136,5 @@ def fetched(common: Point | None = None, snapshot: Point | None = None, *entries
         (fetched(None, None, ONE, TWO), False),
     ],
 )
-def test_a_history_leads_from_what_we_have_to_what_was_chosen(event: HistoryFetched, good: bool) -> None:
+def test_a_valid_history_leads_from_a_local_point_to_the_chosen_one(event: HistoryFetched, good: bool) -> None:
     assert is_valid_history(event, TWO.point, 7, (FIRST,)) is good

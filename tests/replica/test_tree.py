@@ -1,4 +1,4 @@
-"""A command changes the tree as a whole or not at all, alike on every node, with the numbers pmxcfs gives."""
+"""Commands are atomic and deterministic, and assign inodes and versions as pmxcfs does."""
 
 from __future__ import annotations
 
@@ -30,7 +30,7 @@ def tree() -> Tree:
 # --- one operation each -----------------------------------------------------------------------------------------------
 
 
-def test_a_new_file_gets_the_version_as_its_inode_and_says_who_wrote_it(tree: Tree) -> None:
+def test_a_new_file_records_its_version_as_inode_and_its_writer(tree: Tree) -> None:
     applied = do(tree, Write("news", b"x"), node_id=BETA.node_id)
     entry = tree.find("news")
     assert entry == Entry(6, 0, "news", 6, BETA.node_id, NOW_MS // 1000, b"x", 6)
@@ -59,12 +59,12 @@ def test_a_rename_keeps_inode_and_content_and_replaces_a_file(tree: Tree) -> Non
     assert applied.removed == (old.inode,) and tree.find("nodes/motd") is None and tree.size == 5
 
 
-def test_making_parents_makes_those_that_are_missing_and_accepts_what_is_there(tree: Tree) -> None:
+def test_mkdir_with_parents_accepts_existing_directories(tree: Tree) -> None:
     assert paths(tree, Mkdir("nodes/beta/priv", parents=True)) == [("nodes/beta", "dir"), ("nodes/beta/priv", "dir")]
     assert paths(tree, Mkdir("nodes/beta/priv", parents=True)) == []
 
 
-def test_a_change_of_nothing_leaves_the_version(tree: Tree) -> None:
+def test_a_no_op_keeps_the_version(tree: Tree) -> None:
     version, root = tree.version, tree.entries[0]
     applied = do(tree, Rename("nodes/motd", "nodes/motd"), Remove("absent", missing_ok=True), Expect("absent", ""))
     assert applied.paths == applied.entries == () and (tree.version, tree.entries[0]) == (version, root)
@@ -112,16 +112,14 @@ def test_a_path_through_a_file_leads_nowhere(tree: Tree) -> None:
     ],
     ids=str,
 )
-def test_what_cannot_be_done_is_refused_with_the_number_a_file_system_gives(
-    tree: Tree, operation: AnyOperation, number: int
-) -> None:
+def test_invalid_operations_fail_with_the_posix_errno(tree: Tree, operation: AnyOperation, number: int) -> None:
     assert refused(tree, operation) == number
 
 
-# --- several at once --------------------------------------------------------------------------------------------------
+# --- transactions -----------------------------------------------------------------------------------------------------
 
 
-def test_all_of_a_command_happens_or_nothing(tree: Tree) -> None:
+def test_a_command_is_atomic(tree: Tree) -> None:
     assert refused(
         tree,
         Write("nodes/motd", b"gone"),
@@ -134,37 +132,37 @@ def test_all_of_a_command_happens_or_nothing(tree: Tree) -> None:
     ) == (errno.ENOENT)
 
 
-def test_a_write_that_expects_what_is_there_is_done(tree: Tree) -> None:
+def test_a_conditional_write_succeeds_if_the_digest_matches(tree: Tree) -> None:
     do(tree, Expect("nodes/motd", digest_of(b"hello")), Write("nodes/motd", b"seen"), Expect("absent", ""))
     assert tree.read("nodes/motd") == b"seen"
 
 
-def test_what_appears_and_disappears_in_one_command_leaves_no_trace_but_the_version(tree: Tree) -> None:
+def test_creating_and_removing_in_one_command_changes_only_the_version(tree: Tree) -> None:
     version = tree.version
     applied = do(tree, Write("short-lived", b"x"), Remove("short-lived"))
     assert applied.entries == applied.removed == () and tree.version == version + 2
     assert tree.entries[0].version == tree.version
 
 
-# --- many at random ---------------------------------------------------------------------------------------------------
+# --- random commands --------------------------------------------------------------------------------------------------
 
 
 def random_operation(dice: random.Random) -> AnyOperation:
-    def somewhere() -> str:
+    def random_path() -> str:
         return "/".join(dice.choice("abc") for _ in range(dice.randint(1, 3)))
 
     made: list[AnyOperation] = [
-        Write(somewhere(), dice.randbytes(dice.randrange(9)), create=dice.random() < 0.2),
-        Mkdir(somewhere(), parents=dice.random() < 0.5),
-        Rename(somewhere(), somewhere()),
-        Remove(somewhere(), missing_ok=dice.random() < 0.5),
-        Touch(somewhere(), dice.randrange(1000)),
+        Write(random_path(), dice.randbytes(dice.randrange(9)), create=dice.random() < 0.2),
+        Mkdir(random_path(), parents=dice.random() < 0.5),
+        Rename(random_path(), random_path()),
+        Remove(random_path(), missing_ok=dice.random() < 0.5),
+        Touch(random_path(), dice.randrange(1000)),
     ]
     return dice.choice(made)
 
 
 @pytest.mark.parametrize("seed", range(20))
-def test_whatever_is_done_the_tree_stays_a_tree_and_a_refusal_leaves_it_alone(seed: int) -> None:
+def test_random_commands_preserve_the_invariants_and_roll_back_on_refusal(seed: int) -> None:
     dice, tree, rows = random.Random(seed), Tree(), dict[int, Entry]()
     follower = Tree()
     refusals = 0
@@ -191,7 +189,7 @@ def test_whatever_is_done_the_tree_stays_a_tree_and_a_refusal_leaves_it_alone(se
     assert 50 < refusals < 350
 
 
-# --- reading back -----------------------------------------------------------------------------------------------------
+# --- loading ----------------------------------------------------------------------------------------------------------
 
 
 def file(inode: int, parent: int, name: str) -> Entry:

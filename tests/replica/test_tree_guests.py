@@ -1,4 +1,4 @@
-"""A guest id belongs to one guest alone, wherever its configuration is; moving it is a rename."""
+"""Guest IDs are unique across all nodes, and a guest moves by a rename."""
 
 from __future__ import annotations
 
@@ -28,7 +28,7 @@ def where(tree: Tree) -> dict[int, tuple[str, str]]:
     return {guest_id: (guest.node, guest.kind) for guest_id, guest in tree.guests.items()}
 
 
-def test_a_configuration_makes_a_guest_and_its_removal_ends_it(tree: Tree) -> None:
+def test_the_guest_index_follows_the_config_files(tree: Tree) -> None:
     assert where(tree) == {100: ("alpha", "qemu")}
     do(tree, Write(f"{CONTAINER}/101.conf", b""), Write("nodes/beta/openvz/102.conf", b""))
     assert where(tree) == {100: ("alpha", "qemu"), 101: ("beta", "lxc"), 102: ("beta", "openvz")}
@@ -53,7 +53,7 @@ def test_a_rename_moves_a_guest_to_another_node(tree: Tree) -> None:
     assert where(tree) == {100: ("beta", "qemu")}
 
 
-def test_a_tree_that_follows_knows_the_same_guests(tree: Tree) -> None:
+def test_a_mirrored_tree_has_the_same_guests(tree: Tree) -> None:
     follower = tree.copy()
     for operations in (
         [Rename(f"{ON_ALPHA}/100.conf", f"{ON_BETA}/100.conf"), Write(f"{CONTAINER}/101.conf", b"")],
@@ -132,7 +132,7 @@ def test_a_command_may_move_a_guest_in_two_steps(tree: Tree) -> None:
     assert where(tree) == {100: ("beta", "lxc")}
 
 
-def test_a_tree_read_back_knows_its_guests(tree: Tree) -> None:
+def test_a_loaded_tree_indexes_its_guests(tree: Tree) -> None:
     again = Tree.from_entries(reversed(list(tree.walk())), tree.version)
     entry = tree.find(f"{ON_ALPHA}/100.conf")
     assert entry is not None and again.guests == {100: Guest("alpha", "qemu", entry.inode)}

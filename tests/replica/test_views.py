@@ -1,4 +1,4 @@
-"""Group and quorum notices, joined on the ring id: when a view is settled, and when nobody may rely on it."""
+"""A view is settled only while the group and quorum notifications name the same ring."""
 
 import itertools
 
@@ -38,7 +38,7 @@ def test_a_view_settles_once_both_name_the_same_ring_in_either_order(order):
     assert tell[order[1]]() == View(FIRST, (1, 2, 3), (1, 2, 3), QUORATE, True)
 
 
-def test_quorum_alone_makes_nobody_quorate():
+def test_a_quorum_notification_alone_is_not_quorate():
     view = Membership().quorum_changed(FIRST, (1, 2, 3), QUORATE)
     assert view.quorum == QUORATE and not view.quorate
 
@@ -59,7 +59,7 @@ def test_a_new_ring_in_quorum_unsettles_the_view_until_the_group_follows():
     assert membership.group_changed(SECOND, members(1)).settled
 
 
-def test_quorum_lost_and_found_in_the_same_ring_is_taken_as_told():
+def test_quorum_may_change_within_a_ring():
     membership = settled_membership()
     assert not membership.quorum_changed(FIRST, (1, 2, 3), BLOCKED).quorate
     assert membership.quorum_changed(FIRST, (1, 2, 3), QUORATE).quorate
@@ -76,7 +76,7 @@ def test_two_rings_of_the_same_sequence_on_two_sides_are_not_the_same_ring():
     assert not membership.quorum_changed(RingId(8, 2), (2, 3), QUORATE).settled
 
 
-def test_notices_of_a_ring_already_left_behind_change_nothing():
+def test_notifications_of_an_earlier_ring_are_ignored():
     membership = settled_membership()
     membership.group_changed(THIRD, members(2, 3))
     now = membership.quorum_changed(THIRD, (2, 3), QUORATE)
@@ -97,7 +97,7 @@ def test_the_member_list_is_trusted_sorted_and_once_per_node():
     assert view.members == (1, 3)
 
 
-def test_after_the_engine_is_lost_nothing_is_known_and_a_new_life_may_number_rings_anew():
+def test_losing_the_engine_resets_the_view_and_the_ring_numbers():
     membership = settled_membership()
     membership.group_changed(THIRD, members(2, 3))
     assert membership.engine_lost() == View()

@@ -1,4 +1,4 @@
-"""A tree and commands for it, as any node might have proposed them."""
+"""Helpers that build trees and apply commands."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ def do(tree: Tree, *operations: AnyOperation, node_id: int = ALPHA.node_id, time
 
 
 def refused(tree: Tree, *operations: AnyOperation, node_id: int = ALPHA.node_id) -> int:
-    """The error number a command is refused with; the tree must be as it was."""
+    """The errno of a refused command. Asserts that the tree is unchanged."""
     before = (dict(tree.entries), {k: dict(v) for k, v in tree.children.items()}, dict(tree.guests), tree.version)
     with pytest.raises(StoreRefusal) as refusal:
         do(tree, *operations, node_id=node_id)

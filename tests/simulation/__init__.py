@@ -1,7 +1,6 @@
-"""A whole cluster in one process and one seed: the real replicas, a pretended network, disks and clock.
+"""A deterministic simulation of a cluster: real replicas with a simulated network, disks and clock.
 
-`run.py` takes a seed from beginning to end. `network.py` orders messages as corosync does, `world.py` has the hosts,
-`process.py` the daemon on each; `clients.py`, `requests.py` and `load.py` ask, `administrator.py` adds and removes
-nodes, `nemesis.py` breaks things. `judge.py` looks on and asks `properties/` and the checkers of `tests/history`.
-`mutants.py` are cores broken on purpose. `python -m tests.simulation SEED` tells the story of one seed.
+`run.py` runs one seed. `network.py` models corosync, `world.py` the hosts and `process.py` their daemons. `clients.py`,
+`requests.py`, `load.py` and `administrator.py` generate the workload, and `nemesis.py` the faults. `judge.py` checks
+`properties/` and the client histories. `mutants.py` proves that those checks detect bugs.
 """

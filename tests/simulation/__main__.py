@@ -1,7 +1,7 @@
-"""`python -m tests.simulation SEED` tells the story of one seed; `FIRST COUNT` runs many and prints what was found.
+"""`python -m tests.simulation SEED` explains one seed; `FIRST COUNT` runs many and prints the violations.
 
-`--whole` tells all of the story instead of what leads to the finding, `--mutant NAME` breaks the core first, and
-`--traces` prints one line per seed by which two runs can be compared.
+`--whole` prints the complete trace, `--mutant NAME` applies a mutant, and `--traces` prints a checksum for each seed,
+by which two versions of the code can be compared.
 """
 
 from __future__ import annotations
@@ -20,22 +20,22 @@ def main() -> int:
     parser.add_argument("--whole", action="store_true")
     parser.add_argument("--mutant", default="")
     parser.add_argument("--traces", action="store_true")
-    asked = parser.parse_args()
-    seeds = range(asked.seed, asked.seed + max(asked.count, 1))
-    if asked.traces:
+    options = parser.parse_args()
+    seeds = range(options.seed, options.seed + max(options.count, 1))
+    if options.traces:
         for seed in seeds:
-            verdict = campaign.tried(seed, asked.mutant)
-            print(seed, f"{verdict.trace:08x}", verdict.events, verdict.answers, sorted(verdict.sightings.items()))
+            verdict = campaign.run_seed(seed, options.mutant)
+            print(seed, f"{verdict.trace:08x}", verdict.events, verdict.answers, sorted(verdict.coverage.items()))
         return 0
-    if not asked.count:
-        return story.tell(asked.seed, asked.mutant, whole=asked.whole)
+    if not options.count:
+        return story.explain(options.seed, options.mutant, whole=options.whole)
     began_s = time.monotonic()
-    totals = campaign.run(seeds, asked.mutant)
+    totals = campaign.run(seeds, options.mutant)
     for seed, finding in totals.findings.items():
         print(f"seed {seed}: {finding}")
     print(f"{totals} in {time.monotonic() - began_s:.0f} s")
-    for what, times in sorted(totals.sightings.items()):
-        print(f"  {times:8d}  {what}")
+    for name, times in sorted(totals.coverage.items()):
+        print(f"  {times:8d}  {name}")
     return 1 if totals.findings else 0
 
 

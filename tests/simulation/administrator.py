@@ -1,5 +1,4 @@
-"""The administrator of a simulated cluster: adds and removes nodes, one at a time, as the manual says, and declares one
-gone for good without making sure."""
+"""Adds and removes nodes one at a time, and declares nodes lost without verifying that they are."""
 
 from __future__ import annotations
 
@@ -15,9 +14,9 @@ from tests.simulation.process import configuration, nodelist
 if TYPE_CHECKING:
     from tests.simulation.world import World
 
-# A store that is full takes no nodelist; what other clients keep in it is worth less.
+# Frees space for the nodelist in a full store.
 FILES = [f"f{number}" for number in range(5)]
-MAKE_ROOM = tuple(Remove(f"{folder}{file}", missing_ok=True) for folder in ("", "d0/", "d1/", "d2/") for file in FILES)
+FREE_SPACE = tuple(Remove(f"{folder}{file}", missing_ok=True) for folder in ("", "d0/", "d1/", "d2/") for file in FILES)
 
 
 class Administrator:
@@ -41,38 +40,37 @@ class Administrator:
 
     def remove_node(self) -> None:
         world = self.world
-        gone = world.dice.choice(sorted(world.votes))
-        process = world.processes.get(gone)
+        victim = world.dice.choice(sorted(world.votes))
+        process = world.processes.get(victim)
         if process is not None and process.replica.machine.proposals.pending:
             world.judge.saw("S11 removal of a proposer")
-        votes = {node_id: count for node_id, count in world.votes.items() if node_id != gone}
-        self._reconfigure(votes, lambda: self._retire(gone))
+        votes = {node_id: count for node_id, count in world.votes.items() if node_id != victim}
+        self._reconfigure(votes, lambda: self._retire(victim))
 
-    def declare_gone(self, gone: int) -> None:
-        """Whoever cannot write is told, again and again on every side, until somebody can; then the node is removed.
-        Nobody looks whether it is really gone."""
+    def declare_lost(self, victim: int) -> None:
+        """Repeat the declaration in every partition until one can write, and then remove the node."""
         self.busy = True
-        self.world.tell(f"node {gone} is declared gone for good")
-        self.world.clock.after(3 * self.world.weather.reform_s, self._declare, gone)  # its silence has been noticed
+        self.world.tell(f"node {victim} is declared lost")
+        self.world.clock.after(3 * self.world.weather.reform_s, self._declare, victim)  # after the view change
 
-    def _declare(self, gone: int) -> None:
+    def _declare(self, victim: int) -> None:
         world = self.world
         others = [process for node_id, process in sorted(world.processes.items()) if node_id in world.votes]
         if any(process.replica.writable for process in others):
-            votes = {node_id: count for node_id, count in world.votes.items() if node_id != gone}
-            self._reconfigure(votes, lambda: self._retire(gone))
+            votes = {node_id: count for node_id, count in world.votes.items() if node_id != victim}
+            self._reconfigure(votes, lambda: self._retire(victim))
             return
         for process in others:
-            if process.member.node_id != gone:
-                process.feed(DeclaredLost(gone))
-        world.clock.after(0.5, self._declare, gone)
+            if process.member.node_id != victim:
+                process.feed(DeclaredLost(victim))
+        world.clock.after(0.5, self._declare, victim)
 
     def _retire(self, node_id: int) -> None:
-        """A removed node is switched off once nobody who remains depends on its vote, and all have that on disk."""
+        """Power off a removed node once no voter depends on it, in memory or on disk."""
         world = self.world
-        here = [world.processes[voter].replica for voter in world.votes if voter in world.processes]
-        on_disk = any(node_id in counting for voter in world.votes for counting in self.in_force(voter))
-        if not here or on_disk or any(replica.depends_on(node_id) for replica in here):
+        running = [world.processes[voter].replica for voter in world.votes if voter in world.processes]
+        on_disk = any(node_id in electorate for voter in world.votes for electorate in self.in_force(voter))
+        if not running or on_disk or any(replica.depends_on(node_id) for replica in running):
             world.clock.after(0.5, self._retire, node_id)
             return
         world.judge.saw("removal")
@@ -81,7 +79,7 @@ class Administrator:
         world.cut_power(node_id)
 
     def in_force(self, node_id: int) -> list[dict[int, int]]:
-        """Whose votes count, and whose would if what is under way were committed, as a node's disk and memory tell."""
+        """The node's committed and pending electorates, on disk and in memory."""
         found = [one.votes for one in StateMachine(self.world.disks[node_id].load(), nodelist).electorates()]
         if node_id in self.world.processes:
             replica = self.world.processes[node_id].replica
@@ -92,8 +90,8 @@ class Administrator:
     def _reconfigure(self, votes: dict[int, int], then: Callable[[], None]) -> None:
         self.world.votes, self.busy = votes, True
         self.world.judge.ever_configured.update(votes)
-        write = (*MAKE_ROOM, Write(CONFIGURATION, configuration(votes)))
-        self.world.requests.ask(write, stubborn=True, then=lambda asked: self._written(asked.outcome, then))
+        write = (*FREE_SPACE, Write(CONFIGURATION, configuration(votes)))
+        self.world.requests.submit(write, retry_failed=True, then=lambda request: self._written(request.outcome, then))
 
     def _written(self, outcome: object, then: Callable[[], None]) -> None:
         assert isinstance(outcome, Done), f"the nodelist could not be written: {outcome}"

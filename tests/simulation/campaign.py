@@ -1,4 +1,4 @@
-"""Many seeds at once, on all cores, and what was found and seen in them. Work is counted, never timed."""
+"""Runs many seeds in parallel and totals their violations and coverage."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from dataclasses import dataclass, field
 from functools import partial
 from pathlib import Path
 
-from tests.simulation.mutants import broken
+from tests.simulation.mutants import mutated
 from tests.simulation.run import Verdict, simulate
 
 PR_SET_PDEATHSIG = 1
@@ -37,8 +37,8 @@ class Totals:
     faults: int = 0
     answers: int = 0
     events: int = 0
-    findings: dict[int, str] = field(default_factory=dict)  # seed → sentence
-    sightings: Counter[str] = field(default_factory=Counter)
+    findings: dict[int, str] = field(default_factory=dict)  # seed → violation
+    coverage: Counter[str] = field(default_factory=Counter)
 
     def add(self, verdict: Verdict) -> None:
         self.seeds += 1
@@ -46,40 +46,38 @@ class Totals:
         self.faults += verdict.faults
         self.answers += verdict.answers
         self.events += verdict.events
-        self.sightings.update(verdict.sightings)
+        self.coverage.update(verdict.coverage)
         if verdict.finding:
             self.findings[verdict.seed] = verdict.finding
 
     def __str__(self) -> str:
         return (
             f"{self.hours:.1f} cluster-hours in {self.seeds} seeds: {self.faults} faults, {self.answers} answers, "
-            f"{self.sightings['calls judged']} calls judged by both checkers, {self.events} events, "
+            f"{self.coverage['calls judged']} calls judged by both checkers, {self.events} events, "
             f"{len(self.findings)} findings"
         )
 
 
-def tried(seed: int, mutant: str = "", strict: bool = True) -> Verdict:
-    """One seed, with a core that may lack one of its rules."""
-    with broken(mutant):
+def run_seed(seed: int, mutant: str = "", strict: bool = True) -> Verdict:
+    with mutated(mutant):
         return simulate(seed, strict=strict)
 
 
-def _give_way() -> None:
-    """Nothing here has a deadline, and the daemons of tests beside it have. Linux shares the processors out among
-    sessions first, where it groups by them (sched(7)): so the session has to give way, too."""
+def _lower_priority() -> None:
+    """Concurrent tests have deadlines. With autogrouping (sched(7)), the session needs a low priority too."""
     os.setsid()
     ctypes.CDLL(None).prctl(PR_SET_PDEATHSIG, signal.SIGKILL)  # Ctrl-C does not reach another session
     os.sched_setscheduler(0, os.SCHED_IDLE, os.sched_param(0))
-    with contextlib.suppress(OSError):  # it does not group
+    with contextlib.suppress(OSError):  # no autogrouping
         Path("/proc/self/autogroup").write_text("19")
     gc.set_threshold(100_000)  # a world lives until its seed ends
 
 
 def run(seeds: Iterable[int], mutant: str = "") -> Totals:
-    """All of them, on all cores. The outcome does not depend on how many there are."""
+    """The result does not depend on the number of cores."""
     totals = Totals()
-    with ProcessPoolExecutor(os.cpu_count(), initializer=_give_way) as pool:
-        for verdict in pool.map(partial(tried, mutant=mutant), seeds, chunksize=2):
+    with ProcessPoolExecutor(os.cpu_count(), initializer=_lower_priority) as pool:
+        for verdict in pool.map(partial(run_seed, mutant=mutant), seeds, chunksize=2):
             totals.add(verdict)
     return totals
 
@@ -91,4 +89,4 @@ def run_compiled(seeds: Iterable[int]) -> Totals:
     ran = subprocess.run(command, input=json.dumps(list(seeds)), stdout=subprocess.PIPE, text=True, check=True)
     fields = json.loads(ran.stdout)
     findings = {int(seed): finding for seed, finding in fields["findings"].items()}
-    return Totals(**fields | {"findings": findings, "sightings": Counter(fields["sightings"])})
+    return Totals(**fields | {"findings": findings, "coverage": Counter(fields["coverage"])})

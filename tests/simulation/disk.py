@@ -1,4 +1,4 @@
-"""A disk in memory that remembers everything that ever reached it."""
+"""A memory disk that records every entry it has ever stored."""
 
 from __future__ import annotations
 
@@ -10,7 +10,7 @@ from cluster.store.memory import MemoryDisk
 
 
 class WatchedDisk(MemoryDisk):
-    """`ever` is hash → request id (or nothing, for what no client asked) of each entry."""
+    """`ever` maps each entry's hash to its request ID, which is empty unless it is a command."""
 
     ever: dict[bytes, str]
 

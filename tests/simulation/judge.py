@@ -1,7 +1,6 @@
-"""Looks on while a simulated cluster runs, and asks each property at the moments that concern it.
+"""Observes a simulation and checks each of `properties/` at the relevant events.
 
-It believes nobody: commits are compared across nodes by hash, answers with what lies on the disks at that moment, and
-the end with everything that was ever answered. What must hold is in `properties/`; a finding is a `Found`.
+It trusts no replica: it compares commits across nodes by hash, and acknowledgements with the disks' content.
 """
 
 from __future__ import annotations
@@ -23,7 +22,7 @@ from tests.simulation.properties.eventually import EVENTUALLY
 
 if TYPE_CHECKING:
     from tests.simulation.process import Process
-    from tests.simulation.requests import Asked
+    from tests.simulation.requests import Request
     from tests.simulation.world import World
 
 AT_COMMITS = (
@@ -34,23 +33,21 @@ AT_COMMITS = (
 )  # fmt: skip
 
 
-class Found(AssertionError):
-    """A property that does not hold: its name and a sentence."""
-
-    def __init__(self, name: str, sentence: str) -> None:
-        super().__init__(f"{name.replace('_', ' ')}: {sentence}")
+class Violation(AssertionError):
+    def __init__(self, name: str, violation: str) -> None:
+        super().__init__(f"{name.replace('_', ' ')}: {violation}")
         self.name = name
 
 
 class Judge:
-    """`strict` False: findings about one moment are noted but not raised, so that clients go on and see the effect."""
+    """Unless `strict`, violations are only recorded, so that clients can observe their effects."""
 
     def __init__(self, world: World, strict: bool) -> None:
         self.world, self.strict = world, strict
-        self.order: dict[int, Point] = {}  # index → what was committed there
+        self.order: dict[int, Point] = {}  # index → committed point
         self.bodies: dict[bytes, bytes] = {}  # hash → body of every entry that was ever handed to a disk
-        self.happened: dict[str, int] = {}  # request id → index
-        self.never: dict[str, str] = {}  # request id → why its client believes that it was not done
+        self.applied_at: dict[str, int] = {}  # request id → index
+        self.never: dict[str, str] = {}  # request ID → the failure that its client received
         self.electorate: dict[int, int] = {}
         self.electorate_before: dict[int, dict[int, int]] = {}
         self.ever_configured: set[int] = set()
@@ -63,20 +60,20 @@ class Judge:
         self.history = Verdict()
         self.answers = 0
         self.noted: list[str] = []
-        self.sightings: Counter[str] = Counter()
+        self.coverage: Counter[str] = Counter()
 
     def saw(self, what: str) -> None:
-        self.sightings[what] += 1
+        self.coverage[what] += 1
 
-    def found(self, name: str, sentence: str | None) -> None:
-        if sentence is None:
+    def report(self, name: str, violation: str | None) -> None:
+        if violation is None:
             return
         if self.strict:
-            raise Found(name, sentence)
-        self.noted.append(str(Found(name, sentence)))
+            raise Violation(name, violation)
+        self.noted.append(str(Violation(name, violation)))
 
-    def reached(self) -> int:
-        """The highest index that anybody has committed."""
+    def commit_index(self) -> int:
+        """The highest index that any node has committed."""
         return len(self.order)
 
     # --- always -----------------------------------------------------------------------------------------------------
@@ -89,17 +86,17 @@ class Judge:
             self.world.tell(f"node {process.member.node_id} commits to {committed[-1].point.index}: {', '.join(named)}")
         for one in committed:
             for check in AT_COMMITS:
-                sentence = check(self, process, one)
-                if sentence is not None:
-                    self.found(check.__name__, sentence)
-            if one.electorate is not None and one.point.index == self.reached():
+                violation = check(self, process, one)
+                if violation is not None:
+                    self.report(check.__name__, violation)
+            if one.electorate is not None and one.point.index == self.commit_index():
                 self.electorate = one.electorate
-        self.found("a4_a_commit_index_never_goes_back", always.a4_a_commit_index_never_goes_back(self, process))
-        self.found("a11_limits_hold", always.a11_limits_hold(self, process))
+        self.report("a4_a_commit_index_never_goes_back", always.a4_a_commit_index_never_goes_back(self, process))
+        self.report("a11_limits_hold", always.a11_limits_hold(self, process))
 
     def saw_read(self, process: Process) -> None:
-        sentence = always.a6_what_readers_see_is_a_committed_prefix(self, process)
-        self.found("a6_what_readers_see_is_a_committed_prefix", sentence)
+        violation = always.a6_what_readers_see_is_a_committed_prefix(self, process)
+        self.report("a6_what_readers_see_is_a_committed_prefix", violation)
 
     def saw_snapshot(self, process: Process) -> None:
         if not self.world.is_foreign(process):
@@ -113,57 +110,57 @@ class Judge:
         if self.world.is_foreign(process):
             return
         if replica.phase is Phase.ACTIVE:
-            sentence = always.a2_an_epoch_is_writable_in_one_view(self, process)
-            self.found("a2_an_epoch_is_writable_in_one_view", sentence)
-        self.found("a14_queues_are_bounded", always.a14_queues_are_bounded(self, process))
-        self.found("a15_no_content_is_told", always.a15_no_content_is_told(replica.reason))
-        sometimes.look_at_phase(self, process)
+            violation = always.a2_an_epoch_is_writable_in_one_view(self, process)
+            self.report("a2_an_epoch_is_writable_in_one_view", violation)
+        self.report("a14_queues_are_bounded", always.a14_queues_are_bounded(self, process))
+        self.report("a15_no_content_is_leaked", always.a15_no_content_is_leaked(replica.reason))
+        sometimes.on_phase(self, process)
 
     def saw_persist(self, process: Process, record: Record) -> None:
         if self.world.is_foreign(process):
             return
-        self.found("a3_epochs_rise", always.a3_epochs_rise(self, process, record))
+        self.report("a3_epochs_rise", always.a3_epochs_rise(self, process, record))
         if not isinstance(record, PromiseRecord):
             for entry in record.entries:
                 self.bodies[entry.point.hash] = entry.body
-        sometimes.look_at_record(self, record)
+        sometimes.on_record(self, record)
 
     def saw_multicast(self, process: Process, payload: bytes) -> None:
-        sentence = always.a19_only_a_writable_node_writes(self, process, payload)
-        self.found("a19_only_a_writable_node_writes", sentence)
+        violation = always.a19_only_a_writable_node_writes(self, process, payload)
+        self.report("a19_only_a_writable_node_writes", violation)
         if self.world.clock.events % 64 == 0:
-            sentence = always.a16_messages_come_back_from_bytes(payload)
-            self.found("a16_messages_come_back_from_bytes", sentence)
+            violation = always.a16_messages_survive_encoding(payload)
+            self.report("a16_messages_survive_encoding", violation)
 
-    def saw_answer(self, process: Process, asked: Asked, outcome: Outcome) -> None:
+    def saw_answer(self, process: Process, request: Request, outcome: Outcome) -> None:
         self.answers += 1
         if self.world.told is not None:
-            self.world.tell(f"node {process.member.node_id} answers {asked.request_id} with {outcome}")
+            self.world.tell(f"node {process.member.node_id} answers {request.request_id} with {outcome}")
         self.saw(f"answered {type(outcome).__name__}")
-        sentence = always.answered_as_it_happened(self, asked.request_id, outcome)
-        self.found("answered_as_it_happened", sentence)
+        violation = always.outcome_matches_log(self, request.request_id, outcome)
+        self.report("outcome_matches_log", violation)
         if isinstance(outcome, Done):
-            if sentence is None:
+            if violation is None:
                 point = self.order[outcome.revision.index]
-                sentence = always.a5_an_answer_is_on_a_majority_of_disks(self, process, asked.request_id, point)
-                self.found("a5_an_answer_is_on_a_majority_of_disks", sentence)
+                violation = always.a5_an_answer_is_on_a_majority_of_disks(self, process, request.request_id, point)
+                self.report("a5_an_answer_is_on_a_majority_of_disks", violation)
         else:
             if isinstance(outcome, Refused) and outcome.errno == errno.ENOSPC:
                 self.saw("S12 limit hit mid-batch")
-            self.found("a15_no_content_is_told", always.a15_no_content_is_told(outcome.message))
+            self.report("a15_no_content_is_leaked", always.a15_no_content_is_leaked(outcome.message))
 
     def saw_alarm(self, message: str) -> None:
         self.saw("alarm")
-        self.found("a15_no_content_is_told", always.a15_no_content_is_told(message))
+        self.report("a15_no_content_is_leaked", always.a15_no_content_is_leaked(message))
 
-    def saw_given_up(self, asked: Asked) -> None:
-        """The client believes that it was not done, and does not ask again."""
-        self.never[asked.request_id] = f"its client was told {asked.outcome}"
+    def saw_given_up(self, request: Request) -> None:
+        """The client accepts the failure as final, so the request must never commit."""
+        self.never[request.request_id] = f"its client was told {request.outcome}"
 
-    # --- in the end -------------------------------------------------------------------------------------------------
+    # --- final checks -------------------------------------------------------------------------------------------------
 
-    def check_the_end(self) -> None:
-        """Everything is healed and had time to settle."""
+    def check_final_state(self) -> None:
+        """Call this after all faults are healed and the cluster has settled."""
         voters = self.world.voters()
         if any(one.blank for one in voters) and all(one.reason == FORKED for one in voters):
             # The contract promises no progress here (C8). The clients' history must still be correct.
@@ -172,4 +169,4 @@ class Judge:
             assert not (self.history.trusting or self.history.black_box), str(self.history)
             return
         for check in (*EVENTUALLY, *AT_REST):
-            self.found(check.__name__, check(self))
+            self.report(check.__name__, check(self))

@@ -1,4 +1,4 @@
-"""How much is asked of the cluster, and when: a sparse background, and bursts where something breaks."""
+"""The workload's timing: sparse background requests, and bursts around faults."""
 
 from __future__ import annotations
 
@@ -17,15 +17,14 @@ LONG_HAULS_FROM = 100_000  # seeds from here on are long
 
 @dataclass(frozen=True, slots=True)
 class Pace:
-    """`faults_s` is how long things break, then all is healed; `gaps_s` are mean times between faults and
-    `ask_gaps_s` between requests, of which a seed draws one each; `burst` requests come with each fault.
-    A blow at a new view makes more views: after `blows_max` of them the chain rests until the next fault."""
+    """Faults occur for `faults_s`. Each seed draws a mean fault interval from `gaps_s` and a request interval from
+    `request_gaps_s`. Each fault brings about `burst` requests, and at most `view_faults_max` further faults."""
 
     faults_s: float
     gaps_s: tuple[float, ...]
-    ask_gaps_s: tuple[float, ...]
+    request_gaps_s: tuple[float, ...]
     burst: int
-    blows_max: float
+    view_faults_max: float
 
 
 DENSE = Pace(40.0, (0.1, 0.3, 1.0, 4.0), (0.02, 0.1, 0.5), 0, math.inf)
@@ -39,7 +38,7 @@ def pace_of(seed: int) -> Pace:
 class Load:
     def __init__(self, world: World, pace: Pace) -> None:
         self.world, self.dice, self.pace = world, world.dice, pace
-        self.gap_s = self.dice.choice(pace.ask_gaps_s)
+        self.gap_s = self.dice.choice(pace.request_gaps_s)
         self.active = True
         world.clock.after(self.dice.uniform(0.0, 4.0), self._next)
 
@@ -50,11 +49,10 @@ class Load:
             self.world.clock.after(self.dice.expovariate(1 / self.gap_s), self._next)
 
     def calm(self) -> None:
-        """Enough for the healed to have something to catch up with."""
+        """Leave enough load that returning nodes must catch up."""
         self.gap_s = max(self.gap_s, 1.0)
 
     def burst(self) -> None:
-        """Clients are busy just when something breaks: a little before, and for some seconds after."""
         for _ in range(self.dice.randint(0, 2 * self.pace.burst)):
             self.world.clock.after(self.dice.expovariate(1 / 2.0), self.act)
 
@@ -62,13 +60,16 @@ class Load:
         if not self.active:
             return
         if self.dice.random() < 0.6:
-            self.world.clients.someone_acts()
+            self.world.clients.start_call()
         elif len(self.world.requests.open) < OPEN_REQUESTS_MAX:
-            self.world.requests.ask(self.random_operations())
+            self.world.requests.submit(self.random_operations())
 
     def random_operations(self) -> tuple[AnyOperation, ...]:
-        """Anything that can be asked of a tree, on paths of its own."""
-        dice, content = self.dice, b"hunter2 %d " % len(self.world.requests.asked) * self.dice.choice((1, 1, 1, 200))
+        """Any kind of command, on paths that the recording clients do not use."""
+        dice, content = (
+            self.dice,
+            b"hunter2 %d " % len(self.world.requests.submitted) * self.dice.choice((1, 1, 1, 200)),
+        )
         file, folder = f"f{dice.randrange(5)}", f"d{dice.randrange(3)}"
         choice = dice.random()
         if choice < 0.6:

@@ -1,7 +1,6 @@
-"""Cores broken on purpose: what a simulation that means anything must find. Each is one rule left out.
+"""Mutants of the replica, each without one safety rule. `properties/` must detect all of them.
 
-`with broken(name):` patches the real core for as long as it lasts. `SEEN_BY` says which of the two history checkers
-can see a mutant's effect in what clients were told; the properties of `properties/` must see every one.
+`MUTANTS` also lists the history checkers that can observe each one from the clients' side.
 """
 
 from __future__ import annotations
@@ -26,7 +25,7 @@ from cluster.replica.tree import Tree
 from cluster.replica.view_change import ViewChange
 from tests.simulation.witness import witness_vote_counts, witness_vote_counts_out_of_a_writable_view
 
-Broken = Callable[[ExitStack], None]
+Mutation = Callable[[ExitStack], None]
 WRITING = (Phase.INSTALLED, Phase.ACTIVE)
 
 
@@ -42,7 +41,7 @@ def ack_before_fsync(stack: ExitStack) -> None:
 
 
 def ack_on_local_delivery(stack: ExitStack) -> None:
-    """As pmxcfs does: the writer is answered as soon as its own message came back in its place."""
+    """Like pmxcfs, acknowledge a write as soon as it is delivered back to its proposer."""
 
     def append(self: Replica, sender: int, message: AnyMessage, effects: list[Effect]) -> None:
         before = self.machine.log.last.index
@@ -57,7 +56,7 @@ def ack_on_local_delivery(stack: ExitStack) -> None:
 
 
 def skip_epoch_check(stack: ExitStack) -> None:
-    """An epoch is its ring's sequence and nothing else, whoever has promised or begun it already."""
+    """Derive the epoch from the ring sequence alone, ignoring earlier promises."""
 
     def of_the_ring(
         states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0
@@ -65,11 +64,11 @@ def skip_epoch_check(stack: ExitStack) -> None:
         choice = choose(states, uuid, ring_sequence, lost_node)
         return replace(choice, epoch=ring_sequence * EPOCHS_PER_RING) if isinstance(choice, Choice) else choice
 
-    choose_and_go_on = ViewChange._choose
+    original_choose = ViewChange._choose
 
     def unchecked(self: ViewChange, effects: list[Effect], lost_node: int = 0) -> None:
         self.promised = 0
-        choose_and_go_on(self, effects, lost_node)
+        original_choose(self, effects, lost_node)
 
     _set(stack, view_change, "choose", of_the_ring)
     _set(stack, ViewChange, "_choose", unchecked)
@@ -82,7 +81,7 @@ def drop_while_installing(stack: ExitStack) -> None:
 
 
 def merge_by_mtime(stack: ExitStack) -> None:
-    """The history that was written to last goes on, by the clocks of those who wrote."""
+    """Choose the log with the latest timestamp."""
     send_state = ViewChange._send_state
 
     def with_mtime(self: ViewChange, effects: list[Effect]) -> None:
@@ -97,7 +96,7 @@ def merge_by_mtime(stack: ExitStack) -> None:
 
 
 def merge_by_length(stack: ExitStack) -> None:
-    """The longest log goes on, of whatever epoch."""
+    """Choose the longest log, regardless of its epoch."""
     _prefer(stack, lambda state: state.last.index)
 
 
@@ -109,7 +108,7 @@ def stale_read(stack: ExitStack) -> None:
 
 
 def double_apply(stack: ExitStack) -> None:
-    """A request that comes again is applied again."""
+    """Apply a retried request again."""
     apply = StateMachine._apply_command
 
     def again(self: StateMachine, entry: Entry, command: Command, effects: list[Effect]) -> Any:
@@ -134,7 +133,7 @@ def half_of_the_votes(stack: ExitStack) -> None:
 
 
 def epoch_is_max_plus_one(stack: ExitStack) -> None:
-    """The next number after the highest one seen, and nobody promised it."""
+    """Use the highest installed epoch plus one, without promises."""
 
     def counting(states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0) -> Choice | NoChoice:
         choice = choose(states, uuid, 0, lost_node)
@@ -143,11 +142,11 @@ def epoch_is_max_plus_one(stack: ExitStack) -> None:
             return replace(choice, epoch=max(state.last.epoch for state in ours) + 1)
         return choice
 
-    choose_and_go_on = ViewChange._choose
+    original_choose = ViewChange._choose
 
     def unpromised(self: ViewChange, effects: list[Effect], lost_node: int = 0) -> None:
         self.promised = 0
-        choose_and_go_on(self, effects, lost_node)
+        original_choose(self, effects, lost_node)
         if self.phase is Phase.PROMISING and self.view.election.choice is not None:
             self.view.election.promise_sent = True
             self._adopt_log(effects)
@@ -166,7 +165,7 @@ def electorate_without_the_new_majority(stack: ExitStack) -> None:
 
 
 def whoever_is_left_goes_on(stack: ExitStack) -> None:
-    """Once a node is declared gone, however few: as a forced mode would have it."""
+    """A forced mode: any number of nodes may continue once one is declared lost."""
     enough, all_see = electorate.is_quorum, electorate.covers_committed_entries
 
     def is_quorum(in_force: Sequence[VoterSet], nodes: Collection[int]) -> bool:
@@ -189,7 +188,7 @@ def going_on_after_a_failed_fsync(stack: ExitStack) -> None:
 
     persist = ViewChange._persist
 
-    def persist_and_say_so(self: Any, record: Any, effects: list[Effect]) -> int:
+    def persist_without_flush(self: Any, record: Any, effects: list[Effect]) -> int:
         ticket = persist(self, record, effects)
         if getattr(self, "failed_before", False):
             self._flushed_ticket = ticket
@@ -199,12 +198,12 @@ def going_on_after_a_failed_fsync(stack: ExitStack) -> None:
         self.failed_before = True
         as_if_written(self, event, effects)
 
-    _set(stack, ViewChange, "_persist", persist_and_say_so)
+    _set(stack, ViewChange, "_persist", persist_without_flush)
     stack.enter_context(patch.dict(EVENT_HANDLERS, {PersistFailed: remember}))
 
 
 def dropping_silently(stack: ExitStack) -> None:
-    """What is dropped leaves nothing in the journal."""
+    """Do not journal discarded entries."""
     _set(stack, StateMachine, "is_unapplied_command", lambda self, entry: False)
 
 
@@ -213,9 +212,9 @@ def ignoring_forks(stack: ExitStack) -> None:
 
 
 BOTH = frozenset({"trusting", "black box"})
-MUTANTS: dict[str, tuple[Broken, frozenset[str]]] = {
-    broken.__name__.replace("_", "-"): (broken, seen_by)
-    for broken, seen_by in (
+MUTANTS: dict[str, tuple[Mutation, frozenset[str]]] = {
+    mutation.__name__.replace("_", "-"): (mutation, seen_by)
+    for mutation, seen_by in (
         (ack_before_fsync, BOTH),
         (ack_on_local_delivery, BOTH),
         (skip_epoch_check, BOTH),
@@ -240,8 +239,8 @@ MUTANTS: dict[str, tuple[Broken, frozenset[str]]] = {
 
 
 @contextmanager
-def broken(name: str) -> Iterator[None]:
-    """The core without one of its rules, for a while; with all of them when `name` is empty."""
+def mutated(name: str) -> Iterator[None]:
+    """Apply a mutant within the block. An empty name applies none."""
     with ExitStack() as stack:
         if name:
             MUTANTS[name][0](stack)
@@ -253,7 +252,7 @@ def _set(stack: ExitStack, owner: Any, name: str, value: Any) -> None:
 
 
 def _prefer(stack: ExitStack, rank: Callable[[State], int]) -> None:
-    """Another rule for whose history goes on."""
+    """Choose the source by another ranking."""
 
     def by_rank(states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node: int = 0) -> Choice | NoChoice:
         choice = choose(states, uuid, ring_sequence, lost_node)

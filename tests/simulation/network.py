@@ -1,8 +1,8 @@
-"""Corosync, pretended: rings, the one order of each, groups of processes, and what becomes of a message at a split.
+"""A model of corosync: rings, their message order, process groups and partitions.
 
-Each ring has one order. Every node receives a growing prefix of it, at its own pace. When rings change, nodes that move
-together first deliver the same prefix; what was not ordered yet follows its sender into the next ring. Processes join
-and leave the group in places of the order. Two halves of a split may well choose the same ring sequence.
+Every node receives a growing prefix of its ring's order, at its own pace. Nodes that move to a new ring together first
+deliver the same prefix; unordered messages follow their sender. Joins and leaves are ordered too. Two partitions may
+choose the same ring sequence.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ TOKEN_LEFT_S = (0.01, 0.1, 1.0)  # after a split, one side may go on ordering fo
 
 
 class Clock:
-    """What happens next, in order of time; ties in the order they were asked for."""
+    """A queue of timed events. Ties run in the order in which they were scheduled."""
 
     def __init__(self) -> None:
         self.now_s = 0.0
@@ -43,12 +43,12 @@ class Clock:
 
 @dataclass(frozen=True, slots=True)
 class Weather:
-    """How this seed's network and disks are. With `vain_rings`, ring sequences say nothing about what came first."""
+    """A seed's latencies. With `random_ring_ids`, ring sequences are not monotonic."""
 
     latency_s: float
     flush_s: float
     reform_s: float
-    vain_rings: bool
+    random_ring_ids: bool
 
     @classmethod
     def drawn(cls, dice: random.Random) -> Weather:
@@ -61,13 +61,13 @@ class Weather:
 
 
 class Listener(Protocol):
-    """What runs on a host and is joined to the group."""
+    """A process in the group."""
 
     member: Member
 
-    def hear_view(self, ring: RingId, members: tuple[Member, ...]) -> None: ...
+    def on_view(self, ring: RingId, members: tuple[Member, ...]) -> None: ...
 
-    def hear(self, sender: Member, payload: bytes) -> None: ...
+    def on_message(self, sender: Member, payload: bytes) -> None: ...
 
 
 @dataclass(slots=True)
@@ -87,7 +87,7 @@ class Ring:
     order: list[Item] = field(default_factory=list)
     first_members: tuple[Member, ...] = ()
     members: tuple[Member, ...] = ()
-    token_side: frozenset[int] | None = None  # None: whole; else who may still order
+    token_side: frozenset[int] | None = None  # after a split, the nodes that may still order messages
 
     def members_at(self, reach: int) -> tuple[Member, ...]:
         for item in reversed(self.order[:reach]):
@@ -117,13 +117,13 @@ class Network:
         self.hosts: dict[int, Host] = {}
         self.side: dict[int, int] = {}
         self.on_view: Callable[[tuple[Member, ...]], None] = lambda members: None
-        self.on_hole: Callable[[int], None] = lambda node_id: None  # between misplaced messages and the next view
+        self.on_gap: Callable[[int], None] = lambda node_id: None  # between misplaced messages and the next view
         self.deaf: set[int] = set()  # these nodes pass the token on, but lose the messages of others
         self._reforms = 0
-        self._holed: set[int] = set()
-        self.trace = 0  # of every delivery, in order
+        self._gapped: set[int] = set()
+        self.trace = 0  # a checksum of all deliveries
 
-    # --- what others do ---------------------------------------------------------------------------------------------
+    # --- interface ----------------------------------------------------------------------------------------------------
 
     def connected(self, left: int, right: int) -> bool:
         return self.hosts[left].up and self.hosts[right].up and self.side[left] == self.side[right]
@@ -154,7 +154,7 @@ class Network:
         self._send(host, "join", listener.member)
 
     def leave(self, member: Member) -> None:
-        """The process leaves, or has died: what it sent before still goes out."""
+        """The process leaves or has died. Its queued messages are still sent."""
         host = self.hosts[member.node_id]
         if host.listener is not None and host.listener.member == member:
             host.listener, host.in_group = None, False
@@ -219,19 +219,19 @@ class Network:
         host.arrived.discard(host.delivered)
         host.delivered += 1
         if item.view is not None:
-            self._show_view(host, ring, item.view)
+            self._deliver_view(host, ring, item.view)
         elif host.in_group and host.listener is not None and item.member is not None:
-            self._hear(host, item)
+            self._deliver(host, item)
 
-    def _hear(self, host: Host, item: Item) -> None:
+    def _deliver(self, host: Host, item: Item) -> None:
         assert host.listener is not None and item.member is not None
         self.trace = crc32(item.payload, self.trace ^ host.node_id)
-        host.listener.hear(item.member, item.payload)
+        host.listener.on_message(item.member, item.payload)
 
-    def _show_view(self, host: Host, ring: Ring, members: tuple[Member, ...]) -> None:
+    def _deliver_view(self, host: Host, ring: Ring, members: tuple[Member, ...]) -> None:
         host.in_group = host.listener is not None and host.listener.member in members
         if host.in_group and host.listener is not None:
-            host.listener.hear_view(ring.id, members)
+            host.listener.on_view(ring.id, members)
             self.on_view(members)
 
     # --- rings ------------------------------------------------------------------------------------------------------
@@ -272,14 +272,14 @@ class Network:
         for host in hosts:
             together.setdefault(id(host.ring), []).append(host)
         joined: list[Member] = []
-        self._holed.clear()
+        self._gapped.clear()
         for group in together.values():
             joined += self._finish_together(group)
         hosts = [host for host in hosts if host.up]  # delivering may have broken something
         if not hosts:
             return
         sequence = max(host.ring_sequence for host in hosts) + 4
-        if self.weather.vain_rings:
+        if self.weather.random_ring_ids:
             sequence = self.dice.randrange(1, 1 << 30)
         ring = Ring(RingId(sequence, hosts[0].node_id), tuple(host.node_id for host in hosts))
         ring.members = tuple(sorted(one for one in joined if self.hosts[one.node_id] in hosts))
@@ -287,12 +287,12 @@ class Network:
         for host in hosts:
             host.ring, host.ring_sequence, host.delivered, host.arrived = ring, sequence, 0, set()
         self.tell(f"ring {sequence}.{hosts[0].node_id} of {ring.nodes}, group {[m.node_id for m in ring.members]}")
-        self._show_parts(ring, list(together.values()))
+        self._deliver_transitional_views(ring, list(together.values()))
         self._place(ring, Item(hosts[0].node_id, view=ring.members))
         self._kick(hosts)
 
     def _finish_together(self, group: list[Host]) -> list[Member]:
-        """Nodes of one ring that stay together deliver alike before the next; returns who is joined on them."""
+        """Deliver the same messages to all nodes that stay together, and return their group members."""
         ring = group[0].ring
         if ring is None:
             return []
@@ -304,8 +304,8 @@ class Network:
         for host in group:
             while host.up and host.ring is ring and host.delivered < reach:
                 self._deliver_next(host, ring)
-        self._deliver_behind_the_hole(group, ring, reach)
-        for item in reversed(ring.order[reach:]):  # joins and leaves behind a hole are asked for again
+        self._deliver_behind_gap(group, ring, reach)
+        for item in reversed(ring.order[reach:]):  # joins and leaves behind a gap are repeated
             if item.view is not None and item.member is not None and item.sender in node_ids:
                 self.hosts[item.sender].outbox.appendleft((item.payload.decode(), item.member, b""))
         return [
@@ -316,28 +316,27 @@ class Network:
             and listener.member == member
         ]
 
-    def _deliver_behind_the_hole(self, group: list[Host], ring: Ring, reach: int) -> None:
-        """What those who stay together have sent themselves they all hear, although something before it is missing
-        for good: so does corosync, and entries then stand in a wrong place."""
+    def _deliver_behind_gap(self, group: list[Host], ring: Ring, reach: int) -> None:
+        """Like corosync, deliver the group's own messages even behind a permanent gap, which misplaces entries."""
         node_ids = {host.node_id for host in group}
-        self._holed.add(id(group))
+        self._gapped.add(id(group))
         for item in ring.order[reach:]:
             if item.view is None and item.sender in node_ids and item.member is not None:
                 for host in group:
                     if host.up and host.ring is ring and host.in_group and host.listener is not None:
-                        self._hear(host, item)
+                        self._deliver(host, item)
         for host in group if reach < len(ring.order) else ():
-            self.on_hole(host.node_id)
+            self.on_gap(host.node_id)
 
-    def _show_parts(self, ring: Ring, parts: list[list[Host]]) -> None:
-        """Sometimes those who stayed together see themselves alone in the new ring before they see the others."""
+    def _deliver_transitional_views(self, ring: Ring, parts: list[list[Host]]) -> None:
+        """Nodes that stayed together may see a view of only themselves before the merged one."""
         for group in parts:
-            if self.dice.random() < 0.3 or id(group) in self._holed:
+            if self.dice.random() < 0.3 or id(group) in self._gapped:
                 node_ids = {host.node_id for host in group}
                 members = tuple(member for member in ring.members if member.node_id in node_ids)
                 for host in group:
                     if host.up and host.ring is ring:
-                        self._show_view(host, ring, members)
+                        self._deliver_view(host, ring, members)
 
     def _kick(self, hosts: list[Host]) -> None:
         for host in hosts:

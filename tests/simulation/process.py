@@ -1,5 +1,4 @@
-"""One daemon in the simulated world: steps a real replica, and performs its effects on a pretended clock, network and
-disk. What the driver is in a real node (`cluster/node/store/driver.py`)."""
+"""A simulated daemon: the counterpart of `cluster/node/store/driver.py`, around a real replica."""
 
 from __future__ import annotations
 
@@ -31,7 +30,7 @@ if TYPE_CHECKING:
 
 
 def nodelist(text: bytes) -> dict[int, int]:
-    """What stands for a corosync.conf here: `1:1 2:1 3:1`, node ids and votes."""
+    """Parse the simulation's corosync.conf: node IDs and votes, such as `1:1 2:1 3:1`."""
     return {int(node_id): int(votes) for node_id, votes in (word.split(b":") for word in text.split())}
 
 
@@ -40,7 +39,7 @@ def configuration(votes: dict[int, int]) -> bytes:
 
 
 class Process:
-    """One daemon. Stopped for a while (`paused`) it hears nothing, and then everything at once."""
+    """While it is `paused`, events are queued."""
 
     def __init__(self, world: World, node_id: int, pid: int) -> None:
         self.world, self.member = world, Member(node_id, pid)
@@ -56,10 +55,10 @@ class Process:
 
     # --- events in --------------------------------------------------------------------------------------------------
 
-    def hear_view(self, ring: RingId, members: tuple[Member, ...]) -> None:
+    def on_view(self, ring: RingId, members: tuple[Member, ...]) -> None:
         self.feed(ViewChanged(ring, members))
 
-    def hear(self, sender: Member, payload: bytes) -> None:
+    def on_message(self, sender: Member, payload: bytes) -> None:
         self.feed(Delivered(sender.node_id, payload))
 
     def _persist_failed(self, reason: str, errno: int) -> None:
@@ -103,7 +102,7 @@ class Process:
         self.disk.persist(effect.ticket, effect.record)
         self._flush_soon()
 
-    def _keep(self, effect: SaveApplied) -> None:
+    def _save_applied(self, effect: SaveApplied) -> None:
         self.disk.save_applied(effect.committed)
         if self.disk.waiting:
             self._flush_soon()
@@ -119,7 +118,7 @@ class Process:
         for read_id in effect.read_ids:
             self.world.clients.may_not_read(read_id)
 
-    def _expose(self, effect: Publish) -> None:
+    def _publish(self, effect: Publish) -> None:
         if effect.whole:
             self.world.judge.saw_snapshot(self)
 
@@ -130,7 +129,7 @@ class Process:
         number = self._timers[effect.name] = self._timers.get(effect.name, 0) + 1
         self.world.clock.after(effect.delay_ms / 1000, self._fire, effect.name, number)
 
-    def _resign(self, effect: LeaveGroup) -> None:
+    def _leave_group(self, effect: LeaveGroup) -> None:
         self.world.judge.saw("resigned")
         self.world.resigned(self)
 
@@ -157,13 +156,13 @@ class Process:
 PERFORM: dict[type[Effect], Callable[..., None]] = {
     Multicast: Process._multicast,
     Persist: Process._persist,
-    SaveApplied: Process._keep,
+    SaveApplied: Process._save_applied,
     Reply: Process._reply,
     ReadReady: Process._read_ready,
     ReadRefused: Process._read_refused,
-    Publish: Process._expose,
+    Publish: Process._publish,
     Fetch: Process._fetch,
     SetTimer: Process._set_timer,
-    LeaveGroup: Process._resign,
+    LeaveGroup: Process._leave_group,
     Alarm: Process._alarm,
 }

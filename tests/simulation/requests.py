@@ -1,4 +1,4 @@
-"""Requests for changes: put to some node, put again under the same request id until there is an answer to rely on."""
+"""Submits write requests, and retries them with the same ID until their outcome is final."""
 
 from __future__ import annotations
 
@@ -14,106 +14,112 @@ if TYPE_CHECKING:
     from tests.simulation.process import Process
     from tests.simulation.world import World
 
-ASK_TIMEOUT_S = 10.0
+TIMEOUT_S = 10.0
 
-Settled = Callable[["Asked"], None]
+Settled = Callable[["Request"], None]
 
 
-class Asked:
-    """One request of a client, until it is settled. `tries` counts how often it was put to a node; `stubborn` never
-    takes no for an answer, and who is not `patient` does not ask again when the outcome is unknown."""
+class Request:
+    """A write request. `retry_failed` forces a retry after FAILED, and `retry_unknown` after UNKNOWN."""
 
     def __init__(
-        self, request_id: str, operations: tuple[AnyOperation, ...], time_ms: int, stubborn: bool, patient: bool
+        self,
+        request_id: str,
+        operations: tuple[AnyOperation, ...],
+        time_ms: int,
+        retry_failed: bool,
+        retry_unknown: bool,
     ) -> None:
         self.request_id, self.operations, self.time_ms = request_id, operations, time_ms
-        self.stubborn, self.patient = stubborn, patient
+        self.retry_failed, self.retry_unknown = retry_failed, retry_unknown
         self.tries = 0
         self.was_unknown = False
         self.waiting_on: set[Member] = set()
         self.outcome: Outcome | None = None
-        self.then: Settled = lambda asked: None
+        self.then: Settled = lambda request: None
 
 
 class Requests:
     def __init__(self, world: World) -> None:
         self.world = world
-        self.asked: dict[str, Asked] = {}
-        self.open: dict[str, Asked] = {}
+        self.submitted: dict[str, Request] = {}
+        self.open: dict[str, Request] = {}
 
-    def ask(
+    def submit(
         self,
         operations: tuple[AnyOperation, ...],
         *,
         then: Settled | None = None,
-        stubborn: bool = False,
-        patient: bool = True,
+        retry_failed: bool = False,
+        retry_unknown: bool = True,
         node_id: int | None = None,
-    ) -> Asked:
+    ) -> Request:
         """`then` is called once, when it is settled."""
-        request_id = f"r{len(self.asked) + 1}"
-        asked = Asked(request_id, operations, int(self.world.clock.now_s * 1000), stubborn, patient)
-        asked.then = then or asked.then
-        self.asked[request_id] = self.open[request_id] = asked
-        self.put(asked, node_id)
+        request_id = f"r{len(self.submitted) + 1}"
+        request = Request(request_id, operations, int(self.world.clock.now_s * 1000), retry_failed, retry_unknown)
+        request.then = then or request.then
+        self.submitted[request_id] = self.open[request_id] = request
+        self.send(request, node_id)
         if self.world.dice.random() < 0.03:
-            self.put(asked)  # an impatient client, twice at once
-        return asked
+            self.send(request)  # a concurrent duplicate
+        return request
 
-    def put(self, asked: Asked, node_id: int | None = None) -> None:
-        """Put a request to a node; when there is none, try again later."""
+    def send(self, request: Request, node_id: int | None = None) -> None:
+        """Send the request to a node, or retry later if none is running."""
         world = self.world
-        here = [one for one in world.processes if one in world.votes and not world.processes[one].paused]
-        if asked.outcome is not None:
+        running = [one for one in world.processes if one in world.votes and not world.processes[one].paused]
+        if request.outcome is not None:
             return
-        if not here:
-            world.clock.after(1.0, self.put, asked)
+        if not running:
+            world.clock.after(1.0, self.send, request)
             return
-        process = world.processes[node_id if node_id in here else world.dice.choice(here)]
-        if asked.was_unknown:
+        process = world.processes[node_id if node_id in running else world.dice.choice(running)]
+        if request.was_unknown:
             world.judge.saw("S8 duplicate request after UNKNOWN")
-        asked.tries += 1
+        request.tries += 1
         if world.told is not None:
-            world.tell(f"node {process.member.node_id} is asked {asked.request_id}, try {asked.tries}")
-        asked.waiting_on.add(process.member)
-        command = Command(asked.request_id, process.member.node_id, asked.time_ms, "alice@pve", "api", asked.operations)
-        process.feed(Proposed(asked.request_id, encode_body(command)))
-        if process.member in asked.waiting_on:
-            world.clock.after(ASK_TIMEOUT_S, self._expire, asked, process)
+            world.tell(f"node {process.member.node_id} is asked {request.request_id}, try {request.tries}")
+        request.waiting_on.add(process.member)
+        command = Command(
+            request.request_id, process.member.node_id, request.time_ms, "alice@pve", "api", request.operations
+        )
+        process.feed(Proposed(request.request_id, encode_body(command)))
+        if process.member in request.waiting_on:
+            world.clock.after(TIMEOUT_S, self._expire, request, process)
 
-    def _expire(self, asked: Asked, process: Process) -> None:
-        if process.member in asked.waiting_on:
-            process.feed(Expired(asked.request_id))
+    def _expire(self, request: Request, process: Process) -> None:
+        if process.member in request.waiting_on:
+            process.feed(Expired(request.request_id))
 
     def answered(self, process: Process, request_id: str, outcome: Outcome) -> None:
-        asked = self.asked.get(request_id)
-        if asked is None or process.member not in asked.waiting_on:
+        request = self.submitted.get(request_id)
+        if request is None or process.member not in request.waiting_on:
             return
-        asked.waiting_on.discard(process.member)
-        asked.was_unknown |= isinstance(outcome, Unknown)
-        self.world.judge.saw_answer(process, asked, outcome)
-        if isinstance(outcome, Unknown) and not asked.patient and not asked.waiting_on:
-            self._settle(asked, outcome)
+        request.waiting_on.discard(process.member)
+        request.was_unknown |= isinstance(outcome, Unknown)
+        self.world.judge.saw_answer(process, request, outcome)
+        if isinstance(outcome, Unknown) and not request.retry_unknown and not request.waiting_on:
+            self._settle(request, outcome)
         elif isinstance(outcome, Unknown | NotSent):
-            again = asked.tries > 1 or asked.stubborn or isinstance(outcome, Unknown)
-            if again or self.world.dice.random() < 0.5:
-                self.world.clock.after(self.world.dice.uniform(0.3, 4.0), self.put, asked)  # perhaps to another node
+            must_retry = request.tries > 1 or request.retry_failed or isinstance(outcome, Unknown)
+            if must_retry or self.world.dice.random() < 0.5:
+                self.world.clock.after(self.world.dice.uniform(0.3, 4.0), self.send, request)  # perhaps to another node
             else:
-                self._settle(asked, outcome)
-                self.world.judge.saw_given_up(asked)
+                self._settle(request, outcome)
+                self.world.judge.saw_given_up(request)
         else:
-            self._settle(asked, outcome)
+            self._settle(request, outcome)
 
-    def _settle(self, asked: Asked, outcome: Outcome) -> None:
-        first = asked.outcome is None
+    def _settle(self, request: Request, outcome: Outcome) -> None:
+        first = request.outcome is None
         if first or not isinstance(outcome, Unknown | NotSent):
-            asked.outcome = outcome
+            request.outcome = outcome
         if first:
-            self.open.pop(asked.request_id, None)
-            asked.then(asked)
+            self.open.pop(request.request_id, None)
+            request.then(request)
 
     def connection_lost(self, member: Member) -> None:
-        """A process is gone, and whoever waited on it asks elsewhere."""
-        for asked in [one for one in self.open.values() if member in one.waiting_on]:
-            asked.waiting_on.discard(member)
-            self.world.clock.after(0.5, self.put, asked)
+        """Retry the requests that were waiting on a dead process."""
+        for request in [one for one in self.open.values() if member in one.waiting_on]:
+            request.waiting_on.discard(member)
+            self.world.clock.after(0.5, self.send, request)

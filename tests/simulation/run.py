@@ -1,4 +1,4 @@
-"""One seed from beginning to end: safety while things break, a majority healed and probed, everybody healed, judged."""
+"""Runs one seed: inject faults, heal a majority and probe it, heal all nodes, and run the final checks."""
 
 from __future__ import annotations
 
@@ -14,15 +14,14 @@ from tests.simulation.load import Load, pace_of
 from tests.simulation.nemesis import Nemesis
 from tests.simulation.world import World
 
-MAJORITY_S = 60.0  # a healed majority has this long to take a write
+MAJORITY_S = 60.0  # the deadline for a healed majority to commit a write
 SETTLE_S = 60.0
 SMALL_STORE_BYTES = 6000
 
 
 @dataclass
 class Verdict:
-    """What came of a seed. `finding` is empty when every property held; `noted` is what a run that is not strict
-    saw on its way."""
+    """A seed's result. `finding` is the violation that ended it, and `noted` are those of a non-strict run."""
 
     seed: int
     finding: str = ""
@@ -33,39 +32,39 @@ class Verdict:
     answers: int = 0
     faults: int = 0
     trace: int = 0
-    sightings: dict[str, int] = field(default_factory=dict)
+    coverage: dict[str, int] = field(default_factory=dict)
 
 
 def simulate(
     seed: int,
-    told: Callable[[str], None] | None = None,
+    log: Callable[[str], None] | None = None,
     *,
     strict: bool = True,
-    see: Callable[[World], None] = lambda world: None,
+    on_world: Callable[[World], None] = lambda world: None,
 ) -> Verdict:
-    """Run one seed to its end. The same seed is the same story, always. `told` hears it, `see` is shown the world."""
+    """Deterministic for a seed. `log` receives the trace, and `on_world` the world."""
     small = random.Random(-seed).random() < 0.12
     with patch.object(tree, "TREE_SIZE_MAX", SMALL_STORE_BYTES if small else tree.TREE_SIZE_MAX):
-        return _simulate(seed, told, strict, see)
+        return _simulate(seed, log, strict, on_world)
 
 
-def _simulate(seed: int, told: Callable[[str], None] | None, strict: bool, see: Callable[[World], None]) -> Verdict:
+def _simulate(seed: int, log: Callable[[str], None] | None, strict: bool, on_world: Callable[[World], None]) -> Verdict:
     pace = pace_of(seed)
-    world = World(seed, 1 + seed % 5, told, strict=strict)
-    see(world)
+    world = World(seed, 1 + seed % 5, log, strict=strict)
+    on_world(world)
     load = Load(world, pace)
     nemesis = Nemesis(world, load)
     verdict = Verdict(seed)
     try:
         world.clock.run(pace.faults_s)
-        nemesis.relent()
+        nemesis.heal_majority()
         world.clock.run(pace.faults_s + MAJORITY_S)
-        nemesis.heal_everybody()
+        nemesis.heal_all()
         world.clock.run(pace.faults_s + MAJORITY_S + SETTLE_S / 2)
         load.active = False
         world.clock.run(pace.faults_s + MAJORITY_S + SETTLE_S)
-        world.judge.check_the_end()
-    except Exception as error:  # a core that breaks down is a finding, and clients have seen what they have seen
+        world.judge.check_final_state()
+    except Exception as error:  # a crash is a violation too, and the history is still checked
         known = isinstance(error, AssertionError) and str(error)
         verdict.finding = str(error) if known else f"{type(error).__name__}: {error}"
         world.judge.history = judge_history(world.clients.calls)
@@ -74,5 +73,5 @@ def _simulate(seed: int, told: Callable[[str], None] | None, strict: bool, see: 
     verdict.noted, verdict.history = tuple(judge.noted), judge.history
     verdict.events, verdict.simulated_s = world.clock.events, world.clock.now_s
     verdict.answers, verdict.faults, verdict.trace = judge.answers, nemesis.faults, world.network.trace
-    verdict.sightings = dict(judge.sightings)
+    verdict.coverage = dict(judge.coverage)
     return verdict

@@ -1,18 +1,18 @@
-"""Cores broken on purpose: each is caught by a property, and by every history checker that can see its effect.
+"""Each mutant is caught by a property, and by every history checker that can observe its effect.
 
-`python -m tests.simulation SEED --mutant NAME` tells the story of one.
+`python -m tests.simulation SEED --mutant NAME` explains one.
 """
 
 from __future__ import annotations
 
 import pytest
 
-from tests.simulation.campaign import tried
+from tests.simulation.campaign import run_seed
 from tests.simulation.mutants import MUTANTS
 from tests.simulation.run import Verdict
 
 SEEDS = range(1, 400)
-# Where each was caught, to be tried first. After a change of the simulation the others are searched.
+# The seeds to try first. The others are searched if the simulation has changed.
 CAUGHT_BY = {
     "ack-before-fsync": 15,
     "ack-on-local-delivery": 6,
@@ -37,7 +37,7 @@ SHOWN_ELSEWHERE = {"witness-vote-counts-out-of-a-writable-view"}  # by hand, in 
 
 
 def seen_by(verdict: Verdict) -> set[str]:
-    """Which of the three saw something in this seed."""
+    """The checks that detected a violation."""
     seen = {"properties"} if verdict.finding or verdict.noted else set()
     seen |= {"trusting"} if verdict.history.trusting else set()
     return seen | ({"black box"} if verdict.history.black_box else set())
@@ -46,15 +46,15 @@ def seen_by(verdict: Verdict) -> set[str]:
 @pytest.mark.slow
 @pytest.mark.timeout(600)
 @pytest.mark.parametrize("name", sorted(set(MUTANTS) - SHOWN_ELSEWHERE))
-def test_a_core_without_one_of_its_rules_is_caught(name: str) -> None:
+def test_the_mutant_is_caught(name: str) -> None:
     missing = {"properties", *MUTANTS[name][1]}
     for seed in (CAUGHT_BY.get(name, SEEDS.start), *SEEDS):
-        missing -= seen_by(tried(seed, mutant=name, strict=False))
+        missing -= seen_by(run_seed(seed, mutant=name, strict=False))
         if not missing:
             return
     pytest.fail(f"not seen by {sorted(missing)} in {len(SEEDS)} seeds")
 
 
-def test_there_are_twelve_at_least_and_a_whole_core_shows_nothing() -> None:
+def test_there_are_enough_mutants_and_the_real_replica_passes() -> None:
     assert len(MUTANTS) >= 12
-    assert seen_by(tried(3, strict=False)) == set()
+    assert seen_by(run_seed(3, strict=False)) == set()

@@ -1,4 +1,4 @@
-"""A thousand hours of simulated clusters: every property holds, both history checkers agree, and the faults bite.
+"""A thousand hours of simulated clusters: every property holds, both history checkers agree, and all faults occur.
 
 CI runs all of it whenever the simulated code has changed (`sources.py`); otherwise it only repeats ten hours,
 since the same code and seeds give the same result. Outside CI, changed code gets a hundred hours.
@@ -46,18 +46,16 @@ def totals(hours: int) -> campaign.Totals:
     return campaign.run_compiled([*long, *dense])
 
 
-def test_no_cluster_hour_breaks_a_promise(totals: campaign.Totals) -> None:
-    assert totals.findings == {}, "python -m tests.simulation SEED tells a seed's story"
+def test_no_property_is_violated(totals: campaign.Totals) -> None:
+    assert totals.findings == {}, "python -m tests.simulation SEED explains a seed"
 
 
-def test_as_many_hours_were_simulated_as_were_asked_for(
-    totals: campaign.Totals, hours: int, tell: Callable[[str], None]
-) -> None:
+def test_the_requested_hours_were_simulated(totals: campaign.Totals, hours: int, tell: Callable[[str], None]) -> None:
     tell(f"simulated {totals}")
     assert totals.hours >= hours
 
 
-def test_the_faults_bite(totals: campaign.Totals, hours: int) -> None:
-    """The rarest things take the whole run to happen."""
+def test_the_faults_reach_every_coverage_goal(totals: campaign.Totals, hours: int) -> None:
+    """The rarest cases need the full run."""
     expected = (*SOMETIMES, *ALSO_HAPPENS) if hours >= ALL_HOURS else ("answered Done", "calls judged")
-    assert [what for what in expected if not totals.sightings[what]] == []
+    assert [what for what in expected if not totals.coverage[what]] == []

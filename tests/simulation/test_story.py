@@ -1,4 +1,4 @@
-"""A seed is the same story always (A20), and a failing one says what happened, to what, and who kept it."""
+"""A seed is deterministic (A20), and a failing one is explained."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ from tests.simulation.run import simulate
 ROOT = Path(__file__).resolve().parents[2]
 
 
-def test_the_same_seed_is_the_same_story() -> None:
+def test_a_seed_is_deterministic() -> None:
     first: list[str] = []
     second: list[str] = []
     assert simulate(7, first.append) == simulate(7, second.append)
@@ -26,27 +26,27 @@ def test_the_same_seed_is_the_same_story() -> None:
 
 
 @pytest.mark.slow
-def test_another_process_with_other_hashes_tells_the_same_story() -> None:
+def test_traces_do_not_depend_on_the_hash_seed() -> None:
     def traces(hash_seed: str, first: int, count: int) -> str:
         command = [sys.executable, "-m", "tests.simulation", str(first), str(count), "--traces"]
         environment = {**os.environ, "PYTHONHASHSEED": hash_seed}
         return subprocess.run(command, cwd=ROOT, env=environment, capture_output=True, text=True, check=True).stdout
 
     for first, count in ((1, 8), (LONG_HAULS_FROM, 5)):
-        told = traces("1", first, count)
-        assert told == traces("2", first, count) and len(told.splitlines()) == count
+        output = traces("1", first, count)
+        assert output == traces("2", first, count) and len(output.splitlines()) == count
 
 
 def test_a_failing_seed_explains_itself(capsys: pytest.CaptureFixture[str]) -> None:
-    assert story.tell(1, "ack-before-fsync") == 1
-    told = capsys.readouterr().out
-    found = re.search(r"FOUND in seed 1, at [\d.]+ s of it: a5 an answer is on a majority of disks: (.*)", told)
-    assert found is not None, told
-    assert "on the disks of nodes" in told, "who keeps it"
-    assert re.search(r"request  r\d+: outcome", told) and re.search(r"node \d answers r\d+ with Done", told)
-    assert re.search(r"node 1   active, epoch \d+, committed \d+, last [\d.]+; acks heard", told), told
+    assert story.explain(1, "ack-before-fsync") == 1
+    output = capsys.readouterr().out
+    found = re.search(r"FOUND in seed 1, at [\d.]+ s of it: a5 an answer is on a majority of disks: (.*)", output)
+    assert found is not None, output
+    assert "on the disks of nodes" in output, output
+    assert re.search(r"request  r\d+: outcome", output) and re.search(r"node \d answers r\d+ with Done", output)
+    assert re.search(r"node 1   active, epoch \d+, committed \d+, last [\d.]+; acks heard", output), output
 
 
-def test_a_seed_without_a_finding_says_so(capsys: pytest.CaptureFixture[str]) -> None:
-    assert story.tell(1) == 0
+def test_a_passing_seed_is_reported(capsys: pytest.CaptureFixture[str]) -> None:
+    assert story.explain(1) == 0
     assert "seed 1: nothing found" in capsys.readouterr().out

@@ -1,8 +1,7 @@
-"""A QDevice's witness, and what would happen if its vote counted for what is kept: two more broken cores.
+"""Two mutants that count a QDevice's vote for writes: always, or only directly after a writable view.
 
-The witness sees who reaches it, votes for one side, and remembers nothing, as `corosync-qnetd` does: for the greater
-side, and among equal ones for any. In the core its vote counts for nothing (docs/decisions/replica.md says why). Here
-it counts in clusters with an even number of votes: always, or only for nodes that come directly out of a writable view.
+Like `corosync-qnetd`, the witness is stateless and votes for the larger partition. It counts only in clusters with an
+even number of votes. docs/decisions/replica.md explains why the real replica ignores it.
 """
 
 from __future__ import annotations
@@ -25,14 +24,14 @@ Votes = Mapping[int, int]
 
 
 class Witness:
-    """`side` are the nodes it votes for now; `counts` whether that vote counts for the replica that is at work."""
+    """`side` are the nodes it votes for, and `counts` whether the current replica counts that vote."""
 
-    def __init__(self, by_the_rule: bool) -> None:
-        self.by_the_rule = by_the_rule
+    def __init__(self, only_after_writable: bool) -> None:
+        self.only_after_writable = only_after_writable
         self.side: set[int] = set()
         self.counts = True
 
-    def look(self, network: Network) -> None:
+    def choose_side(self, network: Network) -> None:
         sides: dict[int, set[int]] = {}
         for node_id, host in network.hosts.items():
             if host.up:
@@ -62,12 +61,12 @@ class Witness:
         return 0
 
 
-def counting(stack: ExitStack, *, by_the_rule: bool) -> None:
-    witness = Witness(by_the_rule)
+def counting(stack: ExitStack, *, only_after_writable: bool) -> None:
+    witness = Witness(only_after_writable)
 
     def reform(self: Network, number: int) -> None:
         if number == self._reforms:
-            witness.look(self)
+            witness.choose_side(self)
         original_reform(self, number)
 
     def on_view(self: Replica, event: ViewChanged, effects: list[Effect]) -> None:
@@ -83,7 +82,7 @@ def counting(stack: ExitStack, *, by_the_rule: bool) -> None:
     ) -> Choice | NoChoice:
         witness.counts = False
         outcome = choose(states, uuid, ring_sequence, lost_node)
-        may_count = not by_the_rule or all(state.contact for state in states.values())
+        may_count = not only_after_writable or all(state.contact for state in states.values())
         if isinstance(outcome, NoChoice) and may_count:
             witness.counts = True
             outcome = choose(states, uuid, ring_sequence, lost_node)
@@ -112,9 +111,8 @@ def counting(stack: ExitStack, *, by_the_rule: bool) -> None:
 
 
 def witness_vote_counts(stack: ExitStack) -> None:
-    counting(stack, by_the_rule=False)
+    counting(stack, only_after_writable=False)
 
 
 def witness_vote_counts_out_of_a_writable_view(stack: ExitStack) -> None:
-    """The rule that was believed safe: see docs/decisions/replica.md."""
-    counting(stack, by_the_rule=True)
+    counting(stack, only_after_writable=True)

@@ -1,8 +1,4 @@
-"""The world around the replicas: hosts with a disk each, processes that come and go, and the history they fetch.
-
-Everything random comes from one seed. Who asks is `clients.py` and `requests.py`, who breaks things `nemesis.py`, who
-looks on `judge.py`.
-"""
+"""The simulated hosts, with their disks and processes, and the transfer of history. All randomness is seeded."""
 
 from __future__ import annotations
 
@@ -25,7 +21,7 @@ from tests.simulation.judge import Judge
 from tests.simulation.network import Clock, Network, Weather
 from tests.simulation.process import Process, configuration
 from tests.simulation.properties import sometimes
-from tests.simulation.requests import Asked, Requests
+from tests.simulation.requests import Request, Requests
 
 LINEAGE = "8a4f2d1c-lineage-of-the-simulation"
 FOREIGN = "77777777-another-cluster-of-that-name"
@@ -48,8 +44,8 @@ class World:
         self.requests = Requests(self)
         self.clients = Clients(self)
         self.administrator = Administrator(self)
-        self.left_away: tuple[int, ...] = ()
-        self.probe: Asked | None = None
+        self.still_down: tuple[int, ...] = ()
+        self.probe: Request | None = None
         self.fetches_across_splits = self.dice.random() < 0.3
         self.versions_mix = self.dice.random() < 0.2
         self.versions: dict[int, int] = {}
@@ -106,7 +102,7 @@ class World:
         self.network.join(process)
 
     def kill(self, node_id: int) -> bool:
-        """kill -9 of the daemon; corosync lives on and tells the group."""
+        """SIGKILL the daemon. corosync keeps running and reports the leave."""
         process = self.processes.pop(node_id, None)
         if process is None:
             return False
@@ -130,7 +126,6 @@ class World:
         return True
 
     def wipe(self, node_id: int) -> None:
-        """Its disk is lost, with everything on it."""
         self.cut_power(node_id)
         self.tell(f"node {node_id} loses its disk")
         self.judge.wiped.add(node_id)
@@ -138,13 +133,13 @@ class World:
         self.add_disk(node_id)
 
     def _end(self, process: Process) -> None:
-        sometimes.look_at_death(self.judge, process)
+        sometimes.on_crash(self.judge, process)
         process.alive = False
         process.disk.cut(survive=self.dice.randint(0, process.disk.waiting))
         self.requests.connection_lost(process.member)
 
     def resigned(self, process: Process) -> None:
-        """What the driver does: leave, and come back after a while; a process whose disk failed starts anew."""
+        """Like the driver, leave and rejoin the group. A process with a failed disk is restarted."""
         self.tell(f"node {process.member.node_id} resigns: {process.replica.reason}")
         self.network.leave(process.member)
         if process.replica.phase is Phase.FAILED:
@@ -164,8 +159,8 @@ class World:
     def flush_s(self, node_id: int) -> float:
         return self.dice.expovariate(1 / self.slow.get(node_id, self.weather.flush_s)) + 0.0002
 
-    def invade(self) -> None:
-        """A node of another cluster, with a longer history, comes into the same ring."""
+    def add_foreign_node(self) -> None:
+        """A node of another cluster joins the ring."""
         if FOREIGN_NODE not in self.disks:
             snapshot = Snapshot(first_point(FOREIGN), 2, 0, self.first_entries, {FOREIGN_NODE: 5})
             self.disks[FOREIGN_NODE] = WatchedDisk(FOREIGN, FOREIGN_NODE, snapshot, blank=False, at_once=False)
@@ -175,7 +170,7 @@ class World:
     # --- histories --------------------------------------------------------------------------------------------------
 
     def serve(self, process: Process, wanted: Fetch) -> None:
-        """What `cluster/node/store/catch_up.py` does on the source, and the way there and back."""
+        """Simulate `cluster/node/store/catch_up.py`, with delays and failures."""
         source = self.processes.get(wanted.source)
         reachable = self.fetches_across_splits or self.network.connected(process.member.node_id, wanted.source)
         if source is None or source.paused or not reachable or self.dice.random() < 0.1:
@@ -200,9 +195,9 @@ class World:
 
     # --- the end ----------------------------------------------------------------------------------------------------
 
-    def ask_a_probe(self) -> None:
+    def submit_probe(self) -> None:
         """A write that a healed majority must take within a minute."""
-        self.probe = self.requests.ask((Write("probe", b"probe"),), stubborn=True)
+        self.probe = self.requests.submit((Write("probe", b"probe"),), retry_failed=True)
 
     def was_probed(self) -> bool:
         return self.probe is not None and isinstance(self.probe.outcome, Done)

@@ -1,4 +1,4 @@
-"""A store of its own for each test, and who writes to it."""
+"""A new, open store for each test."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Calls that fail when a test says so, in a process of their own: `fails_at.c`, compiled once per run and preloaded."""
+"""Injects I/O errors into another process by preloading `fails_at.c`, which is compiled once per run."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SOURCE = Path(__file__).with_name("fails_at.c")
 
 @dataclass(frozen=True)
 class Failing:
-    """Which calls of one process fail. `environment` is for starting it."""
+    """Controls the faults of the process that is started with `environment`."""
 
     library: Path
     rule: Path

@@ -1,7 +1,7 @@
-"""Serves a tree at a mount point, in a process of its own: `python -m tests.store.mount_server PATH`.
+"""Serves a tree at a mount point for `mounted.py`: `python -m tests.store.mount_server PATH`.
 
-Takes one JSON command per line on its standard input and answers each with one line. It ends with its input. Nothing
-here touches the mount, which is its own. `mounted.py` is the other side.
+It reads one JSON command per line, replies with one line each, and exits at the end of its input. It never accesses its
+own mount.
 """
 
 from __future__ import annotations
@@ -30,7 +30,7 @@ FAILURES = {
 
 
 class FakeBackend:
-    """A door to a plain tree: what is proposed is done at once, or fails the way a test asked for."""
+    """Applies proposals to a plain tree, or stalls or fails them on request."""
 
     node_name = "alpha"
 
@@ -69,13 +69,13 @@ class FakeBackend:
         if self.mount is not None:
             self.mount.committed([Committed(Point(1, self.the_tree.version), self.the_tree.version, applied)], False)
 
-    def replace(self, files: dict[str, str], told: bool) -> None:
-        """Another store, as after joining a cluster; unless `told`, the mount hears of it with the next change."""
+    def replace(self, files: dict[str, str], notify: bool) -> None:
+        """Replace the tree, as a join does. Without `notify`, the mount finds out at the next commit."""
         self.the_tree = Tree(1, 1_700_000_000, 1)
         for name, text in files.items():
             command = Command("r", 1, 1_700_000_001_000, "u", "mount", (Write(name, text.encode()),))
             self.the_tree.apply(command)
-        if self.mount is not None and told:
+        if self.mount is not None and notify:
             self.mount.committed((), True)
 
     async def unlock(self, path: str, uid: int) -> bool:
@@ -102,21 +102,21 @@ class Server:
         self.mount = self.backend.mount = Mount(self.backend, path)
         self.requests: Counter[str] = Counter()
         self._count_requests()
-        self._late: list[tuple[int, bytes | None]] = []
+        self._delayed: list[tuple[int, bytes | None]] = []
 
     def _count_requests(self) -> None:
-        """Count what the kernel asks, by name."""
+        """Count the kernel's requests by name."""
         fs: Any = self.mount._fs
         for name in ("lookup", "getattr", "open", "read", "flush", "release", "readdir", "write"):
             setattr(fs, name, self._counted(name, getattr(fs, name)))
         is_plain_file = fs.view.is_plain_file
 
-        def opened_the_short_way(node: int) -> bool:
+        def count_fast_open(node: int) -> bool:
             plain: bool = is_plain_file(node)
             self.requests.update(["open"] if plain else [])
             return plain
 
-        fs.view.is_plain_file = opened_the_short_way
+        fs.view.is_plain_file = count_fast_open
 
     def _counted(self, name: str, method: Any) -> Any:
         def counted(*arguments: Any, **named: Any) -> Any:
@@ -125,27 +125,26 @@ class Server:
 
         return counted
 
-    def _be_late(self, late: bool) -> None:
-        """From now on the kernel is told of nothing, until a test says `tell` for each notice; or of all at once."""
+    def _delay_invalidations(self, late: bool) -> None:
+        """Start queueing invalidations for the `tell` command, or stop and send them all."""
         mount: Any = self.mount
         if late:
-            mount._invalidate = lambda node, name=None: self._late.append((node, name))
+            mount._invalidate = lambda node, name=None: self._delayed.append((node, name))
         else:
             vars(mount).pop("_invalidate", None)
-            while self._tell():
+            while self._send_delayed():
                 pass
 
-    def _tell(self) -> int:
-        """Tell the kernel the oldest late notice. Returns how many are left."""
-        if self._late:
-            node, name = self._late.pop(0)
+    def _send_delayed(self) -> int:
+        """Send the oldest delayed invalidation, and return the number that remain."""
+        if self._delayed:
+            node, name = self._delayed.pop(0)
             notice = protocol.inode_notice(node) if name is None else protocol.entry_notice(node, name)
             assert self.mount._session is not None
             self.mount._session.channel.notify(*notice)
-        return len(self._late)
+        return len(self._delayed)
 
-    def answer(self, command: str, *arguments: Any) -> Any:
-        """Do what a test asks for."""
+    def execute(self, command: str, *arguments: Any) -> Any:
         backend = self.backend
         if command == "write":
             return backend.do([Write(arguments[0], arguments[1].encode("latin-1"))], 2)
@@ -168,8 +167,8 @@ class Server:
             backend.now_s += arguments[0]
             return None
         if command == "proposed":
-            told, backend.proposed = backend.proposed, []
-            return told
+            proposed, backend.proposed = backend.proposed, []
+            return proposed
         if command == "requests":
             counted = dict(self.requests)
             self.requests.clear()
@@ -177,9 +176,9 @@ class Server:
         if command == "replace":
             return backend.replace(*arguments)
         if command == "late":
-            return self._be_late(arguments[0])
+            return self._delay_invalidations(arguments[0])
         if command == "tell":
-            return self._tell()
+            return self._send_delayed()
         if command == "hidden":
             return self.mount.hidden()
         if command == "entries":
@@ -197,7 +196,7 @@ async def main(path: Path) -> None:
     await asyncio.get_running_loop().connect_read_pipe(lambda: asyncio.StreamReaderProtocol(reader), sys.stdin)
     print(json.dumps("mounted"), flush=True)
     while line := await reader.readline():
-        print(json.dumps(server.answer(*json.loads(line))), flush=True)
+        print(json.dumps(server.execute(*json.loads(line))), flush=True)
     await server.mount.stop()
 
 

@@ -1,7 +1,6 @@
-"""A mounted tree for tests, served by another process, with a way down that works when nothing else does.
+"""A real mount for tests, served by another process.
 
-A file system whose server hangs takes whoever touches it along. So a watchdog ends the server, then cuts the kernel's
-connection to it through fusectl, before the test's own time is up.
+A hung FUSE server blocks all its clients, so a watchdog kills it and aborts the connection before the test times out.
 """
 
 from __future__ import annotations
@@ -30,7 +29,7 @@ class Mounted:
     def __init__(self, path: Path, server: subprocess.Popen[str]) -> None:
         self.path, self.server = path, server
 
-    def ask(self, *command: Any) -> Any:
+    def command(self, *command: Any) -> Any:
         assert self.server.stdin is not None and self.server.stdout is not None
         self.server.stdin.write(json.dumps(command) + "\n")
         self.server.stdin.flush()
@@ -39,22 +38,21 @@ class Mounted:
         return json.loads(line)
 
     def content(self, path: str) -> bytes | None:
-        """What the store holds, not what the kernel shows."""
-        data = self.ask("read", path)
+        """The committed content, bypassing the kernel."""
+        data = self.command("read", path)
         return None if data is None else data.encode("latin-1")
 
     def put(self, path: str, data: bytes) -> None:
         """A change made by another node."""
-        self.ask("write", path, data.decode("latin-1"))
+        self.command("write", path, data.decode("latin-1"))
 
     def changes(self) -> list[list[str]]:
-        """What was proposed through the mount since this was last asked: the operations of each change."""
-        return [operations for _, operations in self.ask("proposed")]
+        """The operations of each change proposed since the last call."""
+        return [operations for _, operations in self.command("proposed")]
 
     @contextlib.contextmanager
     def other_reader(self) -> Iterator[Callable[[Path], bytes]]:
-        """What another process of this node reads. It runs already when a test opens a file: a child that is made
-        later closes its copies of what is open, and a close is a flush."""
+        """Read from another process. It starts first, because a later child would inherit and flush open files."""
         with subprocess.Popen(
             [sys.executable, "-c", READER], stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True
         ) as reader:
@@ -67,17 +65,17 @@ class Mounted:
             yield read
             reader.communicate(timeout=10)
 
-    def as_it_was(self) -> None:
-        """Undo what a test told the server to be, for the next test on the same mount."""
-        self.ask("hold", False)
-        self.ask("late", False)
-        self.ask("fail", "")
-        self.ask("writable", True)
-        self.ask("proposed")
-        self.ask("requests")
+    def reset(self) -> None:
+        """Reset the server's injected faults for the next test."""
+        self.command("hold", False)
+        self.command("late", False)
+        self.command("fail", "")
+        self.command("writable", True)
+        self.command("proposed")
+        self.command("requests")
 
     def run(self, *argv: str, **options: Any) -> subprocess.CompletedProcess[str]:
-        """An ordinary tool, in the mount."""
+        """Run a program in the mount."""
         ran = subprocess.run(
             argv, cwd=options.pop("cwd", self.path), capture_output=True, text=True, timeout=30, **options
         )
@@ -90,7 +88,7 @@ def mounted(path: Path) -> Iterator[Mounted]:
     path.mkdir(parents=True, exist_ok=True)
     server = start(path)
     minor = 0
-    watchdog = threading.Timer(PATIENCE_S, lambda: bring_down(server, path, minor))
+    watchdog = threading.Timer(PATIENCE_S, lambda: force_unmount(server, path, minor))
     watchdog.daemon = True
     watchdog.start()
     try:
@@ -102,7 +100,7 @@ def mounted(path: Path) -> Iterator[Mounted]:
             server.communicate(timeout=10)
     finally:
         watchdog.cancel()
-        bring_down(server, path, minor)
+        force_unmount(server, path, minor)
 
 
 def start(path: Path) -> subprocess.Popen[str]:
@@ -115,8 +113,8 @@ def start(path: Path) -> subprocess.Popen[str]:
     )
 
 
-def bring_down(server: subprocess.Popen[str], path: Path, minor: int) -> None:
-    """By every means, mildest first; each is harmless where the one before was enough."""
+def force_unmount(server: subprocess.Popen[str], path: Path, minor: int) -> None:
+    """Escalate until the mount is gone. Each step is harmless if an earlier one succeeded."""
     if server.poll() is None:
         server.kill()
         with contextlib.suppress(subprocess.TimeoutExpired):

@@ -1,4 +1,4 @@
-"""Writes to a store as a replica alone would, step by step: what goes to the log, what is committed, what is kept."""
+"""Drives a real store as a single replica would, with separate steps for appending, flushing and committing."""
 
 from __future__ import annotations
 
@@ -24,7 +24,6 @@ DEADLINE_S = 20.0
 
 
 def read_back(path: Path) -> DurableState:
-    """What a replica would wake up with."""
     disk = store.open_disk(path)
     try:
         return disk.load()
@@ -32,11 +31,11 @@ def read_back(path: Path) -> DurableState:
         disk.close()
 
 
-class Ear:
-    """Stands for the event loop: calls back at once, and lets a test wait for what it is told."""
+class FakeLoop:
+    """Runs callbacks immediately, and lets a test wait for them."""
 
     def __init__(self) -> None:
-        self.told: list[int] = []
+        self.tickets: list[int] = []
         self.failures: list[str] = []
         self.errnos: list[int] = []
         self._changed = threading.Condition()
@@ -56,13 +55,15 @@ class Ear:
         self.failures.append(reason)
         self.errnos.append(errno)
 
-    def wait(self, true: Callable[[], bool]) -> None:
+    def wait(self, condition: Callable[[], bool]) -> None:
         with self._changed:
-            assert self._changed.wait_for(true, DEADLINE_S), f"told {self.told[-3:]}, failures {self.failures}"
+            assert self._changed.wait_for(condition, DEADLINE_S), (
+                f"flushed {self.tickets[-3:]}, failures {self.failures}"
+            )
 
 
 class Scribe:
-    """A store that is open, and the machine that knows what should be in it."""
+    """An open store, and a state machine with its expected content."""
 
     def __init__(self, path: Path, *, make: bool = True) -> None:
         self.path = path
@@ -70,13 +71,13 @@ class Scribe:
             store.create(path, LINEAGE, 1, 1)
         self.disk = store.open_disk(path)
         self.machine = StateMachine(self.disk.load(), lambda text: {})
-        self.ear = Ear()
+        self.loop = FakeLoop()
         self.ticket = 0
         self.requests = self.machine.log.last.index
-        self.disk.start(self.ear, self.ear.told.append, self.ear.fail)  # type: ignore[arg-type]
+        self.disk.start(self.loop, self.loop.tickets.append, self.loop.fail)  # type: ignore[arg-type]
 
     def append(self, *operations: AnyOperation, body: bytes | None = None) -> Entry:
-        """One more log entry, handed to the disk; nobody waits for it."""
+        """Append an entry without waiting for the flush."""
         self.requests += 1
         if body is None:
             command = Command(f"request-{self.requests}", 1, self.requests * 1000, "alice@pve", "api", operations)
@@ -90,25 +91,27 @@ class Scribe:
         self.disk.persist(self.ticket, record)
 
     def commit(self) -> tuple[Committed, ...]:
-        """Everything in the log becomes committed, and is handed over to be kept."""
+        """Commit the whole log and queue the results for saving."""
         effects: list[Effect] = []
         self.machine.commit(dict.fromkeys(range(9), self.machine.log.last.index), effects)
-        kept = [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
-        self.disk.save_applied(tuple(kept))
-        return tuple(kept)
+        committed = [one for effect in effects if isinstance(effect, SaveApplied) for one in effect.committed]
+        self.disk.save_applied(tuple(committed))
+        return tuple(committed)
 
     def write(self, path: str, data: bytes) -> Entry:
-        """A file written, committed and on disk."""
+        """Append, flush and commit one write."""
         entry = self.append(Write(path, data))
         self.settle()
         self.commit()
         return entry
 
     def settle(self) -> None:
-        """Wait until everything handed over is on disk."""
+        """Wait until all records are flushed."""
         ticket = self.ticket
-        self.ear.wait(lambda: bool(self.ear.failures) or (bool(self.ear.told) and self.ear.told[-1] >= ticket))
-        assert not self.ear.failures
+        self.loop.wait(
+            lambda: bool(self.loop.failures) or (bool(self.loop.tickets) and self.loop.tickets[-1] >= ticket)
+        )
+        assert not self.loop.failures
 
     def reopen(self) -> Scribe:
         self.disk.close()
@@ -122,8 +125,8 @@ class Scribe:
         with read_transaction(self.path) as connection:
             return int(connection.execute(f"SELECT count(*) FROM {table}").fetchone()[0])  # noqa: S608
 
-    def await_true(self, true: Callable[[], bool]) -> None:
+    def wait_until(self, condition: Callable[[], bool]) -> None:
         until_s = time.monotonic() + DEADLINE_S
-        while not true():
-            assert time.monotonic() < until_s, "waited in vain"
+        while not condition():
+            assert time.monotonic() < until_s, "timed out"
             time.sleep(0.02)

@@ -1,4 +1,4 @@
-"""A store whose file was changed behind its back is refused, or reads as it was: never as something else."""
+"""A corrupted store either fails to load or loads unchanged."""
 
 from __future__ import annotations
 
@@ -21,7 +21,7 @@ FLIPS = 300
 
 @pytest.fixture(scope="module")
 def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, DurableState]:
-    """A store with a tree, contents inside and outside the log, and entries that are not kept."""
+    """A store with content inside and outside the log, and unapplied entries."""
     scribe = Scribe(tmp_path_factory.mktemp("written") / "store.db")
     scribe.append(Mkdir("nodes"))
     for number in range(60):
@@ -29,14 +29,14 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, DurableStat
     scribe.settle()
     scribe.commit()
     scribe.disk.trim(keep_entries=30)
-    scribe.await_true(lambda: scribe.rows("log") == 30)
+    scribe.wait_until(lambda: scribe.rows("log") == 30)
     for number in range(3):
         scribe.append(Write("motd", b"%d" % number))
     scribe.disk.close()
     return scribe.path, read_back(scribe.path)
 
 
-def test_a_flipped_bit_is_noticed_or_changes_nothing(written: tuple[Path, DurableState], tmp_path: Path) -> None:
+def test_a_flipped_bit_is_detected_or_harmless(written: tuple[Path, DurableState], tmp_path: Path) -> None:
     original, expected = written
     dice, noticed, path = random.Random(1), 0, tmp_path / "store.db"
     content = original.read_bytes()
@@ -54,7 +54,7 @@ def test_a_flipped_bit_is_noticed_or_changes_nothing(written: tuple[Path, Durabl
     assert noticed > FLIPS / 5  # the rest hit pages that are not in use
 
 
-def test_a_store_cut_short_is_noticed(written: tuple[Path, DurableState], tmp_path: Path) -> None:
+def test_a_truncated_store_is_detected(written: tuple[Path, DurableState], tmp_path: Path) -> None:
     original, _ = written
     content, path = original.read_bytes(), tmp_path / "store.db"
     for length in (0, 1, 100, 4096, len(content) // 2, len(content) - 4096):
@@ -86,7 +86,7 @@ def test_a_store_cut_short_is_noticed(written: tuple[Path, DurableState], tmp_pa
         ("DROP TABLE content", "no such table"),
     ],
 )
-def test_rows_changed_by_hand_are_noticed_and_named(
+def test_edited_rows_are_detected_and_named(
     written: tuple[Path, DurableState], tmp_path: Path, statement: str, told: str
 ) -> None:
     path = tmp_path / "store.db"

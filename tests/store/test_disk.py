@@ -1,4 +1,4 @@
-"""What is written to a store is read back: the tree, the log, outcomes, histories, backups, other lineages."""
+"""The SQLite store persists the tree, log, request results and history, and supports backups and lineage changes."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_t54_a_new_store_is_empty_alone_and_readable_by_root_only(tmp_path: Path
     disk.close()
 
 
-def test_a_store_is_not_made_where_there_is_one(scribe: Scribe) -> None:
+def test_create_refuses_an_existing_store(scribe: Scribe) -> None:
     with pytest.raises(Conflict):
         store.create(scribe.path, "another", 1, 1)
 
@@ -61,7 +61,7 @@ def test_a_store_is_open_in_one_place_only(scribe: Scribe) -> None:
     store.open_disk(scribe.path).close()
 
 
-def test_what_is_no_store_is_not_opened(tmp_path: Path) -> None:
+def test_another_kind_of_file_is_not_opened(tmp_path: Path) -> None:
     with pytest.raises(Unavailable):
         store.open_disk(tmp_path / "missing.db")
     (tmp_path / "text.db").write_text("This is a letter to Bob. " * 400)
@@ -83,7 +83,7 @@ def test_a_store_of_a_later_format_is_left_alone(scribe: Scribe) -> None:
 # --- log and tree -----------------------------------------------------------------------------------------------------
 
 
-def test_what_is_committed_and_kept_comes_back_as_the_tree_and_the_rest_as_the_log(scribe: Scribe) -> None:
+def test_applied_entries_load_as_the_tree_and_the_rest_as_the_log(scribe: Scribe) -> None:
     scribe.write("motd", b"hello")
     scribe.append(Mkdir("nodes"))
     scribe.settle()
@@ -96,7 +96,7 @@ def test_what_is_committed_and_kept_comes_back_as_the_tree_and_the_rest_as_the_l
     assert durable.snapshot == expected and durable.suffix == (waiting,)
 
 
-def test_everything_a_tree_can_do_is_kept_row_for_row(scribe: Scribe) -> None:
+def test_every_tree_operation_is_saved_exactly(scribe: Scribe) -> None:
     steps = [
         [Mkdir("a"), Mkdir("b"), Write("a/one", b"1"), Write("a/two", b"")],
         [Rename("a/one", "b/one")],
@@ -123,7 +123,7 @@ def test_everything_a_tree_can_do_is_kept_row_for_row(scribe: Scribe) -> None:
     again.disk.close()
 
 
-def test_kept_one_by_one_or_all_together_makes_the_same_rows(tmp_path: Path) -> None:
+def test_batching_does_not_change_the_saved_rows(tmp_path: Path) -> None:
     kept = []
     for name in ("one by one", "together"):
         scribe = Scribe(tmp_path / f"{name}.db")
@@ -133,7 +133,7 @@ def test_kept_one_by_one_or_all_together_makes_the_same_rows(tmp_path: Path) -> 
                 scribe.append(Remove(f"file-{number % 4}"))
             if name == "one by one":
                 scribe.commit()
-                scribe.disk.trim(keep_bytes=1 << 30)  # writes what is to be kept
+                scribe.disk.trim(keep_bytes=1 << 30)  # saves the deferred results
         scribe.settle()
         scribe.commit()
         scribe.disk.close()
@@ -141,7 +141,7 @@ def test_kept_one_by_one_or_all_together_makes_the_same_rows(tmp_path: Path) -> 
     assert kept[0] == kept[1]
 
 
-def test_an_entry_whose_body_means_nothing_is_carried_along(scribe: Scribe) -> None:
+def test_a_malformed_entry_is_retained(scribe: Scribe) -> None:
     scribe.append(body=b"\xc1 noise")
     scribe.settle()
     scribe.commit()
@@ -165,17 +165,15 @@ def test_promises_only_rise(scribe: Scribe) -> None:
     assert scribe.disk.load().promised == 9
 
 
-def test_the_electorate_is_on_disk_without_waiting_for_anything(
-    scribe: Scribe, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_electorate_change_is_saved_immediately(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
     scribe.append(body=encode_body(ElectorateChange({1: 1}, {1: 1, 2: 1})))
     scribe.settle()
     scribe.commit()
-    scribe.await_true(lambda: scribe.disk.load().snapshot.electorate == {1: 1, 2: 1})
+    scribe.wait_until(lambda: scribe.disk.load().snapshot.electorate == {1: 1, 2: 1})
 
 
-def test_outcomes_are_remembered_for_a_day_and_then_forgotten_as_the_machine_does(scribe: Scribe) -> None:
+def test_request_results_expire_after_a_day_as_in_memory(scribe: Scribe) -> None:
     for hours in (0, 1, 5, 25, 26, 23, 49, 1000, 3):
         time_ms = hours * 3600 * 1000
         command = Command(f"at hour {hours}", 1, time_ms, "bob@pve", "cli", (Write("motd", b"%d" % hours),))
@@ -193,14 +191,14 @@ def test_t70_a_gap_in_the_log_is_refused_and_told_as_a_failure(scribe: Scribe) -
     scribe.write("motd", b"x")
     last = scribe.machine.log.last
     scribe.persist(AppendRecord((chained(Point(EPOCH, last.index + 1, b""), EPOCH, b""),)))
-    scribe.ear.wait(lambda: bool(scribe.ear.failures))
-    assert scribe.ear.failures == [f"Log entry {last.index + 2} cannot follow entry {last.index}."]
+    scribe.loop.wait(lambda: bool(scribe.loop.failures))
+    assert scribe.loop.failures == [f"Log entry {last.index + 2} cannot follow entry {last.index}."]
 
 
 # --- installing -------------------------------------------------------------------------------------------------------
 
 
-def test_installing_drops_what_is_not_the_clusters_and_journals_it(scribe: Scribe) -> None:
+def test_an_install_journals_the_discarded_entries(scribe: Scribe) -> None:
     kept = scribe.write("motd", b"kept")
     dropped = [scribe.append(Write("motd", b"%d" % number)) for number in range(2)]
     start = chained(kept.point, 2 * EPOCH, encode_body(EpochStart(2 * EPOCH)))
@@ -241,7 +239,7 @@ def test_installing_a_snapshot_replaces_everything_at_once(scribe: Scribe, tmp_p
     assert scribe.disk.verify() == () and scribe.rows("content") == 5
 
 
-def test_what_is_overwritten_after_a_snapshot_leaves_no_content_behind(scribe: Scribe, tmp_path: Path) -> None:
+def test_overwritten_snapshot_content_is_deleted(scribe: Scribe, tmp_path: Path) -> None:
     scribe.write("motd", b"first")
     snapshot = scribe.machine.snapshot()
     scribe.persist(InstallRecord(EPOCH, snapshot.point.index, snapshot, (), ()))
@@ -281,7 +279,7 @@ def test_a_trimmed_log_still_has_every_content_and_knows_where_it_begins(scribe:
     scribe.settle()
     expected = scribe.disk.load()
     scribe.disk.trim(keep_entries=2)
-    scribe.await_true(lambda: scribe.rows("log") == 2)
+    scribe.wait_until(lambda: scribe.rows("log") == 2)
     assert scribe.disk.history((entries[3].point,), entries[9].point) is None
     assert scribe.disk.history((entries[8].point,), entries[9].point) == (entries[8].point, (entries[9],))
     durable = scribe.disk.load()
@@ -290,16 +288,16 @@ def test_a_trimmed_log_still_has_every_content_and_knows_where_it_begins(scribe:
     assert scribe.rows("content") == 2
 
 
-def test_only_what_is_committed_and_kept_is_trimmed(scribe: Scribe) -> None:
+def test_only_applied_entries_are_trimmed(scribe: Scribe) -> None:
     scribe.write("motd", b"x")
     waiting = [scribe.append(Write("motd", b"%d" % number)) for number in range(5)]
     scribe.disk.trim(keep_bytes=0, keep_entries=0)
     scribe.settle()
-    scribe.await_true(lambda: scribe.rows("log") == 5)
+    scribe.wait_until(lambda: scribe.rows("log") == 5)
     assert scribe.disk.load().suffix == tuple(waiting)
 
 
-def test_committed_changes_are_listed_newest_first_with_who_and_where(scribe: Scribe) -> None:
+def test_changes_are_listed_newest_first_with_their_author(scribe: Scribe) -> None:
     scribe.append(Mkdir("nodes"), Mkdir("nodes/alpha"), Write("nodes/alpha/config", b"1"))
     scribe.append(Write("motd", b"1"))
     scribe.append(Write("no/such", b"refused"))
@@ -307,7 +305,7 @@ def test_committed_changes_are_listed_newest_first_with_who_and_where(scribe: Sc
     scribe.settle()
     committed = scribe.commit()
     scribe.disk.trim(keep_bytes=1 << 30)
-    scribe.await_true(lambda: scribe.rows("history") == 3)
+    scribe.wait_until(lambda: scribe.rows("history") == 3)
     changes = scribe.changes()
     assert [change.point for change in changes] == [committed[3].point, committed[1].point, committed[0].point]
     assert (changes[0].user, changes[0].door, changes[0].node_id, changes[0].time_ms) == ("alice@pve", "api", 1, 4000)
@@ -321,7 +319,7 @@ def test_committed_changes_are_listed_newest_first_with_who_and_where(scribe: Sc
 # --- backups and other lineages ---------------------------------------------------------------------------------------
 
 
-def test_a_backup_of_a_store_in_use_can_be_put_back(scribe: Scribe, tmp_path: Path) -> None:
+def test_a_backup_of_an_open_store_can_be_restored(scribe: Scribe, tmp_path: Path) -> None:
     scribe.write("motd", b"before")
     backup = tmp_path / "backup.db"
     scribe.disk.backup_to(backup)
@@ -336,7 +334,7 @@ def test_a_backup_of_a_store_in_use_can_be_put_back(scribe: Scribe, tmp_path: Pa
     again.disk.close()
 
 
-def test_a_damaged_backup_is_not_put_back(scribe: Scribe, tmp_path: Path) -> None:
+def test_a_damaged_backup_is_not_restored(scribe: Scribe, tmp_path: Path) -> None:
     scribe.write("motd", b"precious")
     scribe.disk.close()
     (tmp_path / "backup.db").write_bytes(b"rubbish" * 1000)
@@ -347,7 +345,7 @@ def test_a_damaged_backup_is_not_put_back(scribe: Scribe, tmp_path: Path) -> Non
     again.disk.close()
 
 
-def test_founding_keeps_the_tree_and_everything_answered_and_begins_a_new_log(scribe: Scribe) -> None:
+def test_founding_a_cluster_keeps_acknowledged_writes_and_starts_a_new_log(scribe: Scribe) -> None:
     scribe.write("motd", b"kept")
     scribe.append(Write("news", b"answered, and not kept yet"))
     scribe.settle()
@@ -365,7 +363,7 @@ def test_founding_keeps_the_tree_and_everything_answered_and_begins_a_new_log(sc
     disk.close()
 
 
-def test_a_blank_store_has_nothing_but_its_name(scribe: Scribe) -> None:
+def test_a_blank_store_has_only_its_identity(scribe: Scribe) -> None:
     scribe.write("motd", b"secret of the old lineage")
     scribe.disk.close()
     lineage.blank(scribe.path, "the cluster", 3)
@@ -376,7 +374,7 @@ def test_a_blank_store_has_nothing_but_its_name(scribe: Scribe) -> None:
     disk.close()
 
 
-def test_a_blank_store_is_blank_no_more_once_it_has_installed(scribe: Scribe) -> None:
+def test_an_install_clears_the_blank_flag(scribe: Scribe) -> None:
     scribe.write("motd", b"x")
     snapshot = scribe.machine.snapshot()
     scribe.disk.close()

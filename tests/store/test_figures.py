@@ -1,4 +1,4 @@
-"""Figures of the store, printed and not judged: how quickly it loads, and what a change costs the disk."""
+"""Prints the store's load time and write amplification, without asserting limits."""
 
 from __future__ import annotations
 
@@ -51,8 +51,8 @@ def test_a_store_of_ten_thousand_files_is_loaded(tmp_path: Path, say: Say) -> No
 
 
 @pytest.mark.parametrize("together", [1, 16])
-def test_what_a_change_of_one_kibibyte_writes(tmp_path: Path, say: Say, together: int) -> None:
-    """`together` writers, each waiting for its own: so many changes share a flush at most."""
+def test_bytes_written_per_change_of_one_kibibyte(tmp_path: Path, say: Say, together: int) -> None:
+    """`together` is the number of concurrent writers, and so the most changes that share a flush."""
     scribe = Scribe(tmp_path / "store.db")
     for number in range(200):
         scribe.append(Write(f"file-{number}", os.urandom(1024)))

@@ -17,7 +17,7 @@ import pytest
 from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.store.mount.commits import PROPOSALS_MAX
 from tests.store.mounted import Mounted, mounted
-from tests.store.test_mount_errors import number_of
+from tests.store.test_mount_errors import errno_of
 from tests.store.test_mount_files import until
 
 
@@ -33,7 +33,7 @@ def path(mount: Mounted, request: pytest.FixtureRequest) -> Iterator[Path]:
     path = mount.path / request.node.name
     mount.put(path.name, b"old ")
     yield path
-    mount.as_it_was()
+    mount.reset()
 
 
 def flush(file: FileIO) -> None:
@@ -43,14 +43,14 @@ def flush(file: FileIO) -> None:
 @contextlib.contextmanager
 def in_flight(mount: Mounted, call: Callable[[], object]) -> Iterator[Future[int]]:
     """The call's change has been proposed, and reaches the log after the block. Yields the call's error number."""
-    mount.ask("hold", True)
+    mount.command("hold", True)
     with ThreadPoolExecutor() as pool:
         try:
-            result = pool.submit(number_of, call)
-            until(lambda: mount.ask("waiting") == 1, "nothing was proposed")
+            result = pool.submit(errno_of, call)
+            until(lambda: mount.command("waiting") == 1, "nothing was proposed")
             yield result
         finally:
-            mount.ask("hold", False)
+            mount.command("hold", False)
 
 
 @pytest.mark.parametrize(
@@ -70,7 +70,7 @@ def test_shells_that_append_keep_every_line(mount: Mounted, path: Path, script: 
 
 def test_an_append_follows_changes_at_any_time_before_its_commit(mount: Mounted, path: Path) -> None:
     with FileIO(path, "a") as file:
-        mount.ask("late", True)  # the kernel keeps the old size
+        mount.command("late", True)  # the kernel keeps the old size
         mount.put(path.name, b"after open ")
         file.write(b"mine")
         mount.put(path.name, b"after write ")
@@ -120,7 +120,7 @@ def test_a_conflict_fails_every_flush(mount: Mounted, path: Path, change: Callab
     with FileIO(path, "r+") as file:
         change(file.fileno())
         mount.put(path.name, theirs)
-        assert number_of(lambda: flush(file)) == number_of(file.close) == errno.ESTALE
+        assert errno_of(lambda: flush(file)) == errno_of(file.close) == errno.ESTALE
     assert mount.content(path.name) == theirs
 
 
@@ -168,7 +168,7 @@ def test_truncating_in_append_mode_keeps_an_append_since_the_open(mount: Mounted
         file.write(b"mine")
         with FileIO(path, "a") as other:
             other.write(b"theirs")
-        assert (number_of(file.close), mount.content(path.name)) == (errno.ESTALE, b"old theirs")
+        assert (errno_of(file.close), mount.content(path.name)) == (errno.ESTALE, b"old theirs")
 
 
 def test_a_redirection_keeps_an_append_that_its_node_has_not_seen_yet(mount: Mounted, path: Path) -> None:
@@ -177,8 +177,8 @@ def test_a_redirection_keeps_an_append_that_its_node_has_not_seen_yet(mount: Mou
         file.write(b"mine")
         other.write(b"theirs")
         with in_flight(mount, other.close) as appended:
-            closed = pool.submit(number_of, file.close)
-            until(lambda: mount.ask("waiting") == 2, "the file is not being closed")
+            closed = pool.submit(errno_of, file.close)
+            until(lambda: mount.command("waiting") == 2, "the file is not being closed")
     assert (appended.result(), closed.result(), mount.content(path.name)) == (0, errno.ESTALE, b"theirs")
 
 
@@ -186,10 +186,10 @@ def test_close_waits_for_the_flush_of_a_duplicate(mount: Mounted, path: Path) ->
     with FileIO(path, "a") as file, ThreadPoolExecutor() as pool:
         file.write(b"mine")
         with in_flight(mount, lambda: flush(file)) as first:
-            mount.ask("requests")
-            second = pool.submit(number_of, file.close)
-            until(lambda: "flush" in mount.ask("requests"), "the file is not being closed")
-            mount.ask("fail", "no-quorum")
+            mount.command("requests")
+            second = pool.submit(errno_of, file.close)
+            until(lambda: "flush" in mount.command("requests"), "the file is not being closed")
+            mount.command("fail", "no-quorum")
         assert first.result() == second.result() == errno.EACCES
 
 
@@ -203,19 +203,19 @@ def test_a_write_during_a_flush_is_applied_once(
         with in_flight(mount, lambda: flush(file)):
             file.write(b"2")
             mount.put(path.name, b"old +")
-            mount.ask("fail", failure)
-        mount.ask("fail", "")
+            mount.command("fail", failure)
+        mount.command("fail", "")
     assert path.read_bytes() == expected
 
 
 def test_an_append_with_an_unknown_outcome_is_never_repeated(mount: Mounted, path: Path) -> None:
     with FileIO(path, "a") as file:
         file.write(b"mine ")
-        mount.ask("fail", "unknown")
-        assert number_of(lambda: flush(file)) == errno.EIO
-        mount.ask("fail", "")
+        mount.command("fail", "unknown")
+        assert errno_of(lambda: flush(file)) == errno.EIO
+        mount.command("fail", "")
         mount.put(path.name, b"old mine theirs")  # it was committed after all
-        assert number_of(lambda: file.write(b"more")) == number_of(file.close) == errno.EIO
+        assert errno_of(lambda: file.write(b"more")) == errno_of(file.close) == errno.EIO
     assert mount.content(path.name) == b"old mine theirs"
 
 
@@ -223,7 +223,7 @@ def test_the_size_limit_applies_to_the_merged_content(mount: Mounted, path: Path
     with FileIO(path, "a") as file:
         file.write(b"mine")
         path.write_bytes(b"x" * (FILE_SIZE_MAX - 3))
-        assert number_of(lambda: file.write(b"!")) == number_of(file.close) == errno.EFBIG
+        assert errno_of(lambda: file.write(b"!")) == errno_of(file.close) == errno.EFBIG
     assert mount.content(path.name) == b"x" * (FILE_SIZE_MAX - 3)
 
 
@@ -231,7 +231,7 @@ def test_an_append_follows_a_concurrent_rename(mount: Mounted, path: Path) -> No
     with FileIO(path, "a") as file:
         file.write(b"mine")
         with in_flight(mount, file.close) as closed:
-            mount.ask("rename", path.name, "renamed")
+            mount.command("rename", path.name, "renamed")
     assert (closed.result(), mount.content(path.name), mount.content("renamed")) == (0, None, b"old mine")
 
 
@@ -246,22 +246,22 @@ def test_only_appends_continue_in_a_replacement(
         file.write(b"mine")
         (mount.path / "temporary").write_bytes(b"new ")
         (mount.path / "temporary").rename(path)
-        assert (number_of(file.close), mount.content(path.name)) == (error, expected)
+        assert (errno_of(file.close), mount.content(path.name)) == (error, expected)
 
 
 def test_writing_to_a_file_that_another_node_deleted_fails(mount: Mounted, path: Path) -> None:
     with FileIO(path, "a") as file:
         file.write(b"mine")
-        mount.ask("remove", path.name)
-        assert number_of(lambda: file.write(b"more")) == number_of(file.close) == errno.ESTALE
+        mount.command("remove", path.name)
+        assert errno_of(lambda: file.write(b"more")) == errno_of(file.close) == errno.ESTALE
     assert mount.content(path.name) is None
 
 
 def test_a_cached_name_does_not_open_a_deleted_file(mount: Mounted, path: Path) -> None:
     (mount.path / "barrier").write_bytes(b"")  # returns after all earlier invalidations
     path.stat()
-    mount.ask("late", True)
-    mount.ask("remove", path.name)
+    mount.command("late", True)
+    mount.command("remove", path.name)
     with FileIO(path, "a") as file:
         file.write(b"mine")
     assert mount.content(path.name) == b"mine"
@@ -282,14 +282,14 @@ def test_a_burst_of_closes_waits_instead_of_failing(mount: Mounted, path: Path) 
     requests = Counter[str]()
 
     def all_are_closing() -> bool:
-        requests.update(mount.ask("requests"))
+        requests.update(mount.command("requests"))
         return requests["flush"] >= len(paths)
 
-    mount.ask("hold", True)
+    mount.command("hold", True)
     with ThreadPoolExecutor(len(paths)) as pool:
         written = pool.map(lambda one: one.write_bytes(b"x"), paths)
         until(all_are_closing, "not all files are being closed")
-        mount.ask("hold", False)
+        mount.command("hold", False)
         assert sum(written) == len(paths)
     assert {mount.content(one.name) for one in paths} == {b"x"}
 
@@ -300,7 +300,7 @@ def test_an_exclusive_creator_does_not_write_into_another_version(mount: Mounted
     with FileIO(path, "x") as file:
         with FileIO(path, mode) as other:
             other.write(b"theirs, which is longer")
-        assert number_of(lambda: file.write(b"mine")) == errno.ESTALE
+        assert errno_of(lambda: file.write(b"mine")) == errno.ESTALE
     assert mount.content(path.name) == b"theirs, which is longer"
 
 
@@ -314,7 +314,7 @@ def test_a_change_before_the_first_write_conflicts(mount: Mounted, path: Path, f
         mount.put(path.name, theirs)
         flush(file)
         os.pread(file.fileno(), 1, 0)
-        assert number_of(lambda: file.write(b"mine")) == number_of(file.truncate) == errno.ESTALE
+        assert errno_of(lambda: file.write(b"mine")) == errno_of(file.truncate) == errno.ESTALE
     assert mount.content(path.name) == theirs
 
 
@@ -348,7 +348,7 @@ def test_saving_with_a_backup_is_a_replacement(
         file.write(b"1")
         path.write_bytes(b"new ")
         backup.unlink()
-        assert number_of(lambda: file.write(b"2")) == number_of(file.close) == error
+        assert errno_of(lambda: file.write(b"2")) == errno_of(file.close) == error
     assert mount.content(path.name) == expected
 
 

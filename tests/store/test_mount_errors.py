@@ -1,4 +1,4 @@
-"""What the mount answers when something is wrong or not allowed, one error after the other (docs/decisions has why)."""
+"""The mount's errors, locks and permissions. docs/decisions/mount.md has the reasons."""
 
 from __future__ import annotations
 
@@ -24,7 +24,7 @@ LIMIT = 1 << 20
 def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mounted]:
     base = tmp_path_factory.mktemp("mount")
     for above in takewhile(lambda folder: folder.name.startswith(("pytest-", "popen-")), base.parents):
-        above.chmod(0o755)  # others must get as far as the mount itself
+        above.chmod(0o755)  # other users must be able to reach the mount point
     with mounted(base) as mount:
         for folder in ("priv", "priv/lock", "nodes", "nodes/alpha", "nodes/alpha/priv", "nodes/alpha/qemu-server"):
             (mount.path / folder).mkdir()
@@ -39,12 +39,12 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mounted]:
 
 @pytest.fixture
 def mount(served: Mounted) -> Iterator[Mounted]:
-    served.as_it_was()
+    served.reset()
     yield served
-    served.as_it_was()
+    served.reset()
 
 
-def number_of(call: Callable[[], object]) -> int:
+def errno_of(call: Callable[[], object]) -> int:
     """The error a call fails with; 0 when it succeeds."""
     try:
         call()
@@ -87,7 +87,7 @@ REFUSALS: dict[str, tuple[Callable[[Path], object], int]] = {
     "list an absent folder": (lambda at: os.listdir(at / "absent"), errno.ENOENT),
     "read an absent file": (lambda at: (at / "absent").read_bytes(), errno.ENOENT),
     "touch what is absent": (lambda at: os.utime(at / "absent"), errno.ENOENT),
-    # what a configuration file system has not
+    # unsupported features
     "symlink": (lambda at: os.symlink("user.cfg", at / "link"), errno.EPERM),
     "hard link": (lambda at: os.link(at / "user.cfg", at / "link"), errno.EPERM),
     "fifo": (lambda at: os.mkfifo(at / "fifo"), errno.EPERM),
@@ -158,13 +158,13 @@ def touch_lock(at: Path, mtime_s: int) -> None:
 @pytest.mark.parametrize("what", REFUSALS)
 def test_it_is_refused_with_the_right_error(mount: Mounted, what: str) -> None:
     call, number = REFUSALS[what]
-    before = [path for path in mount.ask("entries") if path not in ("big", "priv/lock/name")]
-    assert errno.errorcode.get(number_of(lambda: call(mount.path)), "success") == errno.errorcode[number]
-    assert [path for path in mount.ask("entries") if path not in ("big", "priv/lock/name")] == before
+    before = [path for path in mount.command("entries") if path not in ("big", "priv/lock/name")]
+    assert errno.errorcode.get(errno_of(lambda: call(mount.path)), "success") == errno.errorcode[number]
+    assert [path for path in mount.command("entries") if path not in ("big", "priv/lock/name")] == before
     assert mount.content("user.cfg") == b"user"
 
 
-def test_what_is_at_the_limit_is_accepted(mount: Mounted) -> None:
+def test_values_at_the_limits_are_accepted(mount: Mounted) -> None:
     (mount.path / ("n" * 255)).write_bytes(b"x")
     (mount.path / "big").write_bytes(b"x" * LIMIT)
     assert (mount.path / "big").stat().st_size == LIMIT
@@ -174,7 +174,7 @@ def test_what_is_at_the_limit_is_accepted(mount: Mounted) -> None:
     (mount.path / "deep").rmdir()
 
 
-# --- a cluster that cannot --------------------------------------------------------------------------------------------
+# --- cluster failures -------------------------------------------------------------------------------------------------
 
 MUTATIONS: dict[str, Callable[[Path], object]] = {
     "make": lambda at: write(at / "new"),
@@ -191,39 +191,39 @@ MUTATIONS: dict[str, Callable[[Path], object]] = {
 
 
 @pytest.mark.parametrize("what", MUTATIONS)
-def test_without_quorum_every_change_is_refused_and_reading_goes_on(mount: Mounted, what: str) -> None:
-    mount.ask("writable", False)
-    assert errno.errorcode.get(number_of(lambda: MUTATIONS[what](mount.path))) == "EACCES"
+def test_without_quorum_changes_fail_and_reads_succeed(mount: Mounted, what: str) -> None:
+    mount.command("writable", False)
+    assert errno.errorcode.get(errno_of(lambda: MUTATIONS[what](mount.path))) == "EACCES"
     assert (mount.path / "user.cfg").read_bytes() == b"user"
     assert mount.changes() == []
 
 
 @pytest.mark.parametrize(("why", "number"), [("no-quorum", "EACCES"), ("busy", "EBUSY"), ("unknown", "EIO")])
-def test_what_the_cluster_answers_is_what_close_answers(mount: Mounted, why: str, number: str) -> None:
+def test_close_returns_the_clusters_error(mount: Mounted, why: str, number: str) -> None:
     fd = os.open(mount.path / "user.cfg", os.O_WRONLY)
     os.write(fd, b"USER")
-    mount.ask("fail", why)
-    assert errno.errorcode.get(number_of(lambda: os.close(fd))) == number
+    mount.command("fail", why)
+    assert errno.errorcode.get(errno_of(lambda: os.close(fd))) == number
     assert (mount.path / "user.cfg").read_bytes() == b"user"
 
 
 def test_a_failed_fsync_can_be_tried_again(mount: Mounted) -> None:
     with open(mount.path / "again", "wb", buffering=0) as file:
         file.write(b"kept")
-        mount.ask("fail", "busy")
-        assert errno.errorcode.get(number_of(lambda: os.fsync(file.fileno()))) == "EBUSY"
-        mount.ask("fail", "")
+        mount.command("fail", "busy")
+        assert errno.errorcode.get(errno_of(lambda: os.fsync(file.fileno()))) == "EBUSY"
+        mount.command("fail", "")
         os.fsync(file.fileno())
         assert mount.content("again") == b"kept"
     (mount.path / "again").unlink()
 
 
-def test_a_second_guest_of_an_id_is_refused_when_it_is_made(mount: Mounted) -> None:
+def test_a_duplicate_guest_id_is_refused_at_creation(mount: Mounted) -> None:
     at = mount.path / "nodes/alpha"
     (at / "qemu-server/100.conf").write_bytes(b"memory: 1\n")
-    assert errno.errorcode.get(number_of(lambda: os.open(at / "lxc/100.conf", os.O_CREAT | os.O_WRONLY))) == "EEXIST"
+    assert errno.errorcode.get(errno_of(lambda: os.open(at / "lxc/100.conf", os.O_CREAT | os.O_WRONLY))) == "EEXIST"
     (at / "lxc/100.conf.tmp").write_bytes(b"x")
-    assert errno.errorcode.get(number_of(lambda: os.rename(at / "lxc/100.conf.tmp", at / "lxc/100.conf"))) == "EEXIST"
+    assert errno.errorcode.get(errno_of(lambda: os.rename(at / "lxc/100.conf.tmp", at / "lxc/100.conf"))) == "EEXIST"
     os.rename(at / "qemu-server/100.conf", at / "lxc/100.conf")
     (at / "lxc/100.conf").unlink()
     (at / "lxc/100.conf.tmp").unlink()
@@ -235,34 +235,34 @@ def test_a_second_guest_of_an_id_is_refused_when_it_is_made(mount: Mounted) -> N
 def test_a_lock_ends_on_request_after_120_seconds_and_not_before(mount: Mounted) -> None:
     path = mount.path / "priv/lock/storage"
     path.mkdir()
-    mount.ask("later", 120)
-    assert number_of(lambda: os.utime(path, (0, 0))) == errno.EACCES
+    mount.command("later", 120)
+    assert errno_of(lambda: os.utime(path, (0, 0))) == errno.EACCES
     assert path.is_dir()
-    mount.ask("later", 0.001)
-    assert number_of(lambda: os.utime(path, (0, 0))) == errno.EACCES
-    assert mount.content("priv/lock") is None and "priv/lock/storage" not in mount.ask("entries")
+    mount.command("later", 0.001)
+    assert errno_of(lambda: os.utime(path, (0, 0))) == errno.EACCES
+    assert mount.content("priv/lock") is None and "priv/lock/storage" not in mount.command("entries")
     path.mkdir()  # the next one takes it
     path.rmdir()
 
 
-def test_a_refresh_by_its_writer_gives_a_lock_its_time_again(mount: Mounted) -> None:
+def test_a_refresh_renews_a_lock(mount: Mounted) -> None:
     path = mount.path / "priv/lock/storage"
     path.mkdir()
-    mount.ask("later", 119)
+    mount.command("later", 119)
     os.utime(path)
-    mount.ask("later", 119)
-    number_of(lambda: os.utime(path, (0, 0)))
-    assert "priv/lock/storage" in mount.ask("entries")
+    mount.command("later", 119)
+    errno_of(lambda: os.utime(path, (0, 0)))
+    assert "priv/lock/storage" in mount.command("entries")
     path.rmdir()
 
 
 def test_another_node_s_lock_cannot_be_refreshed(mount: Mounted) -> None:
-    mount.ask("mkdir", "priv/lock/theirs")
-    assert number_of(lambda: os.utime(mount.path / "priv/lock/theirs")) == errno.EACCES
-    mount.ask("remove", "priv/lock/theirs")
+    mount.command("mkdir", "priv/lock/theirs")
+    assert errno_of(lambda: os.utime(mount.path / "priv/lock/theirs")) == errno.EACCES
+    mount.command("remove", "priv/lock/theirs")
 
 
-# --- who may, and how it looks ----------------------------------------------------------------------------------------
+# --- permissions and attributes ---------------------------------------------------------------------------------------
 
 
 def as_user(mount: Mounted, group: str, *argv: str) -> int:
@@ -271,14 +271,14 @@ def as_user(mount: Mounted, group: str, *argv: str) -> int:
     return subprocess.run(command, capture_output=True, timeout=20).returncode
 
 
-def test_others_may_look_at_folders_and_read_nothing(mount: Mounted) -> None:
+def test_other_users_can_list_directories_but_not_read_files(mount: Mounted) -> None:
     assert as_user(mount, "nogroup", "ls", str(mount.path)) == 0
     assert as_user(mount, "nogroup", "cat", str(mount.path / "user.cfg")) != 0
     assert as_user(mount, "nogroup", "touch", str(mount.path / "new")) != 0
-    assert "new" not in mount.ask("entries")
+    assert "new" not in mount.command("entries")
 
 
-def test_the_web_s_group_reads_what_is_public_only(mount: Mounted) -> None:
+def test_www_data_can_read_only_public_files(mount: Mounted) -> None:
     assert as_user(mount, "www-data", "cat", str(mount.path / "user.cfg")) == 0
     assert as_user(mount, "www-data", "cat", str(mount.path / "priv/authkey.key")) != 0
     assert as_user(mount, "www-data", "ls", str(mount.path / "priv")) != 0
@@ -297,7 +297,7 @@ MODES = {
 @pytest.mark.parametrize("path", MODES)
 def test_modes_with_and_without_quorum(mount: Mounted, path: str) -> None:
     for writable, mode in zip((True, False), MODES[path], strict=True):
-        mount.ask("writable", writable)
+        mount.command("writable", writable)
         deadline = time.monotonic() + 10
         while (told := os.lstat(mount.path / path)) and stat.S_IMODE(told.st_mode) != mode:
             assert time.monotonic() < deadline, oct(told.st_mode)
@@ -323,12 +323,12 @@ def test_links_lead_to_this_node(mount: Mounted) -> None:
     }
 
 
-def test_virtual_files_are_made_anew_each_time(mount: Mounted) -> None:
+def test_virtual_files_are_generated_at_each_open(mount: Mounted) -> None:
     assert (mount.path / ".version").read_bytes() == b'{"starttime": 1}\n'
     for number in range(20):
-        mount.ask("virtual", ".version", f"{'x' * number}\n")
+        mount.command("virtual", ".version", f"{'x' * number}\n")
         assert (mount.path / ".version").read_text() == f"{'x' * number}\n"
-    mount.ask("virtual", ".version", '{"starttime": 1}\n')
+    mount.command("virtual", ".version", '{"starttime": 1}\n')
 
 
 def test_debugging_is_turned_on_and_off_by_writing(mount: Mounted) -> None:
@@ -338,14 +338,14 @@ def test_debugging_is_turned_on_and_off_by_writing(mount: Mounted) -> None:
     assert (mount.path / ".debug").read_text() == "0\n"
 
 
-def test_statfs_tells_the_truth(mount: Mounted) -> None:
+def test_statfs_reports_the_real_usage(mount: Mounted) -> None:
     before = os.statvfs(mount.path)
     assert (before.f_bsize, before.f_blocks, before.f_files, before.f_namemax) == (4096, 32768, 262144, 255)
     (mount.path / "big").write_bytes(b"x" * LIMIT)
     (mount.path / "small").write_bytes(b"")
     after = os.statvfs(mount.path)
     assert (before.f_bavail - after.f_bavail, before.f_ffree - after.f_ffree) == (256, 2)
-    assert after.f_ffree == 262144 - 1 - len(mount.ask("entries"))
+    assert after.f_ffree == 262144 - 1 - len(mount.command("entries"))
     (mount.path / "big").unlink()
     (mount.path / "small").unlink()
     assert os.statvfs(mount.path).f_bavail == before.f_bavail

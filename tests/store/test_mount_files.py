@@ -1,4 +1,4 @@
-"""Reading and writing through a real mount: what is acknowledged, who sees what when, and what the kernel keeps."""
+"""Reads and writes through a real mount: commits, visibility and the kernel's caches."""
 
 from __future__ import annotations
 
@@ -25,9 +25,9 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mounted]:
 
 @pytest.fixture
 def mount(served: Mounted) -> Iterator[Mounted]:
-    served.as_it_was()
+    served.reset()
     yield served
-    served.as_it_was()
+    served.reset()
 
 
 @pytest.fixture
@@ -142,7 +142,7 @@ def test_renaming_over_a_file_replaces_it_at_once(mount: Mounted, folder: Path) 
     assert sorted(os.listdir(folder)) == ["file"]
 
 
-def test_a_file_made_exclusively_is_there_for_everyone_at_once(mount: Mounted, folder: Path) -> None:
+def test_an_exclusive_create_commits_immediately(mount: Mounted, folder: Path) -> None:
     fd = os.open(folder / "file", os.O_WRONLY | os.O_CREAT | os.O_EXCL)
     try:
         assert mount.content(f"{folder.name}/file") == b""
@@ -154,7 +154,7 @@ def test_a_file_made_exclusively_is_there_for_everyone_at_once(mount: Mounted, f
     assert mount.content(f"{folder.name}/file") == b"mine"
 
 
-def test_a_file_removed_before_it_was_closed_is_nowhere(mount: Mounted, folder: Path) -> None:
+def test_a_file_unlinked_before_its_close_is_never_committed(mount: Mounted, folder: Path) -> None:
     with open(folder / "file", "wb", buffering=0) as file:
         file.write(b"x")
         os.unlink(folder / "file")
@@ -164,7 +164,7 @@ def test_a_file_removed_before_it_was_closed_is_nowhere(mount: Mounted, folder: 
     folder.rmdir()
 
 
-def test_a_folder_in_which_a_file_is_being_made_is_not_empty(mount: Mounted, folder: Path) -> None:
+def test_a_directory_with_a_provisional_file_is_not_empty(mount: Mounted, folder: Path) -> None:
     with open(folder / "file", "wb", buffering=0) as file:
         file.write(b"x")
         with pytest.raises(OSError, match="not empty"):
@@ -225,56 +225,54 @@ def test_a_time_set_while_writing_goes_with_the_content(mount: Mounted, folder: 
     assert (folder / "file").stat().st_mtime == 1_600_000_000
 
 
-def test_what_is_written_while_a_flush_is_under_way_is_not_lost(mount: Mounted, folder: Path) -> None:
+def test_a_write_during_a_flush_is_not_lost(mount: Mounted, folder: Path) -> None:
     with open(folder / "file", "wb", buffering=0) as file:
         file.write(b"one ")
-        mount.ask("hold", True)
+        mount.command("hold", True)
         flushing = threading.Thread(target=os.close, args=(os.dup(file.fileno()),))
         flushing.start()
-        until(lambda: mount.ask("requests").get("flush", 0) > 0, "nothing is flushed")
+        until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
         file.write(b"two")
-        mount.ask("hold", False)
+        mount.command("hold", False)
         flushing.join(10)
     assert mount.content(f"{folder.name}/file") == b"one two"
 
 
-# --- what the kernel keeps, and is told ------------------------------------------------------------------------------
+# --- kernel caches ----------------------------------------------------------------------------------------------------
 
 
-def test_reading_again_asks_for_no_attributes_no_content_and_no_flush(mount: Mounted, folder: Path) -> None:
+def test_a_repeated_read_is_served_from_the_cache(mount: Mounted, folder: Path) -> None:
     (folder / "file").write_bytes(b"content")
     (folder / "file").read_bytes()
-    mount.ask("requests")
+    mount.command("requests")
     for _ in range(50):
         assert (folder / "file").read_bytes() == b"content"
         os.stat(folder / "file")
-    asked = mount.ask("requests")
+    asked = mount.command("requests")
     assert asked.get("read", 0) + asked.get("getattr", 0) + asked.get("lookup", 0) <= 3
     assert (asked["open"], asked.get("flush", 0)) == (50, 0)
 
 
-def test_listing_again_asks_for_nothing_until_something_is_made(mount: Mounted, folder: Path) -> None:
+def test_a_listing_is_cached_until_the_directory_changes(mount: Mounted, folder: Path) -> None:
     for number in range(300):
         mount.put(f"{folder.name}/file-{number:04}", b"")
     names = [f"file-{number:04}" for number in range(300)]
     until(lambda: sorted(os.listdir(folder)) == names, "not all are listed")
 
     def asked() -> int:
-        mount.ask("requests")
+        mount.command("requests")
         for _ in range(20):
             assert sorted(os.listdir(folder)) == names
-        return sum(mount.ask("requests").values())
+        return sum(mount.command("requests").values())
 
     until(lambda: asked() == 0, "it is asked for again and again")
     mount.put(f"{folder.name}/file-0300", b"")
     until(lambda: sorted(os.listdir(folder)) == [*names, "file-0300"], "a new file is not listed")
-    mount.ask("remove", f"{folder.name}/file-0000")
+    mount.command("remove", f"{folder.name}/file-0000")
     until(lambda: sorted(os.listdir(folder)) == [*names[1:], "file-0300"], "a removed file is listed")
 
 
-def test_who_has_closed_a_file_sees_it_listed_and_its_content_whoever_looked_before(
-    mount: Mounted, folder: Path, read_elsewhere: Reader
-) -> None:
+def test_close_invalidates_the_cached_listing_and_content(mount: Mounted, folder: Path, read_elsewhere: Reader) -> None:
     for number in range(30):
         path = folder / f"file-{number}"
         with open(path, "wb") as file:
@@ -289,23 +287,23 @@ def test_who_has_closed_a_file_sees_it_listed_and_its_content_whoever_looked_bef
         assert path.read_bytes() == b"New"
 
 
-def test_links_and_absent_names_are_not_asked_for_again(mount: Mounted, folder: Path) -> None:
+def test_links_and_negative_lookups_are_cached(mount: Mounted, folder: Path) -> None:
     def asked() -> int:
-        mount.ask("requests")
+        mount.command("requests")
         for _ in range(20):
             assert os.readlink(mount.path / "local") == "nodes/alpha"
             assert not (folder / "absent").exists()
-        return sum(mount.ask("requests").values())
+        return sum(mount.command("requests").values())
 
     until(lambda: asked() == 0, "they are asked for again and again")
     mount.put(f"{folder.name}/absent", b"x")
     until(lambda: (folder / "absent").exists(), "what was made stays absent")
 
 
-def test_a_file_removed_by_another_node_can_be_read_on(mount: Mounted, folder: Path) -> None:
+def test_an_open_file_stays_readable_after_a_remote_delete(mount: Mounted, folder: Path) -> None:
     (folder / "file").write_bytes(b"content")
     with open(folder / "file", "rb", buffering=0) as file:
-        mount.ask("remove", f"{folder.name}/file")
+        mount.command("remove", f"{folder.name}/file")
         until(lambda: not (folder / "file").exists(), "a removed file stays")
         assert os.fstat(file.fileno()).st_size == 7
         assert file.read() == b"content"
@@ -313,11 +311,11 @@ def test_a_file_removed_by_another_node_can_be_read_on(mount: Mounted, folder: P
 
 @pytest.mark.parametrize("told", [True, False])
 def test_a_store_replaced_by_another_shows_nothing_of_the_old(mount: Mounted, told: bool) -> None:
-    mount.ask("replace", {"one": "old one", "two": "old two", "three": "old three"}, True)
+    mount.command("replace", {"one": "old one", "two": "old two", "three": "old three"}, True)
     assert {name: (mount.path / name).read_text() for name in ("one", "two")} == {"one": "old one", "two": "old two"}
     until((mount.path / "three").exists, "a name that the kernel has cached as absent stays absent")
     assert os.stat(mount.path / "three").st_size == 9
-    mount.ask("replace", {"two": "new", "one": "old"}, told)  # with the same inodes for other names
+    mount.command("replace", {"two": "new", "one": "old"}, told)  # with the same inodes for other names
     mount.put("one", b"new one")
     until(
         lambda: (mount.path / "one").read_text() == "new one" and (mount.path / "two").read_text() == "new",
@@ -327,16 +325,16 @@ def test_a_store_replaced_by_another_shows_nothing_of_the_old(mount: Mounted, to
     until(lambda: not (mount.path / "three").exists(), "an old file stays")
 
 
-def test_no_name_shows_what_another_holds_however_late_the_kernel_hears_of_another_store(mount: Mounted) -> None:
+def test_late_invalidations_never_expose_another_files_content(mount: Mounted) -> None:
     def read() -> dict[str, str]:
         return {name: (mount.path / name).read_text() for name in ("one", "two")}
 
-    mount.ask("replace", {"one": "one, old", "two": "two, old"}, True)
+    mount.command("replace", {"one": "one, old", "two": "two, old"}, True)
     assert read() == {"one": "one, old", "two": "two, old"}
-    mount.ask("late", True)
-    mount.ask("replace", {"two": "two, new", "one": "one, new"}, True)  # each with the inode of the other
+    mount.command("late", True)
+    mount.command("replace", {"two": "two, new", "one": "one, new"}, True)  # each with the inode of the other
     seen = [read()]
-    while mount.ask("tell"):
+    while mount.command("tell"):
         seen.append(read())
     assert len(seen) > 3
     assert seen == [{"one": "one, new", "two": "two, new"}] * len(seen)
@@ -344,32 +342,32 @@ def test_no_name_shows_what_another_holds_however_late_the_kernel_hears_of_anoth
 
 def test_stores_replaced_one_after_the_other_never_show_a_file_under_another_s_name(mount: Mounted) -> None:
     names = ["one", "two", "three", "four"]
-    mount.ask("replace", dict.fromkeys(names, ""), True)
+    mount.command("replace", dict.fromkeys(names, ""), True)
     until(lambda: all((mount.path / name).exists() for name in names), "a name that was missing stays so")
     for turn in range(200):
         names.append(names.pop(0))
-        mount.ask("replace", {name: f"{name:5} {turn}" for name in names}, True)
+        mount.command("replace", {name: f"{name:5} {turn}" for name in names}, True)
         assert {name: (mount.path / name).read_text().split()[0] for name in names} == {name: name for name in names}
 
 
-def test_what_is_being_written_when_the_store_is_replaced_goes_into_no_file_of_the_other(mount: Mounted) -> None:
-    mount.ask("replace", {"one": "1", "two": "2"}, True)
+def test_an_open_writer_cannot_write_into_a_replaced_store(mount: Mounted) -> None:
+    mount.command("replace", {"one": "1", "two": "2"}, True)
     (mount.path / "open").mkdir()
     changed = open(mount.path / "one", "r+b", buffering=0)  # noqa: SIM115
     made = open(mount.path / "open/new", "wb", buffering=0)  # noqa: SIM115
     for file in (changed, made):
         file.write(b"mine")
-    mount.ask("replace", {"two": "2", "one": "1"}, True)
-    mount.ask("mkdir", "priv")  # with the inode that `open` had
+    mount.command("replace", {"two": "2", "one": "1"}, True)
+    mount.command("mkdir", "priv")  # with the inode that `open` had
     for file in (changed, made):
         with pytest.raises(OSError) as failed:
             file.close()
         assert failed.value.errno == errno.ESTALE
-    assert mount.ask("entries") == ["one", "priv", "two"]
+    assert mount.command("entries") == ["one", "priv", "two"]
     assert (mount.content("one"), mount.content("two")) == (b"1", b"2")
 
 
-def test_what_another_node_changes_is_seen(mount: Mounted, folder: Path) -> None:
+def test_remote_writes_are_visible(mount: Mounted, folder: Path) -> None:
     path = folder / "file"
     path.write_bytes(b"first")
     for number in range(30):
@@ -378,45 +376,45 @@ def test_what_another_node_changes_is_seen(mount: Mounted, folder: Path) -> None
         until(lambda data=data: (path.read_bytes(), path.stat().st_size) == (data, len(data)), "the old content stays")
 
 
-def test_what_another_node_makes_removes_and_renames_is_seen(mount: Mounted, folder: Path) -> None:
+def test_remote_creates_deletes_and_renames_are_visible(mount: Mounted, folder: Path) -> None:
     assert not (folder / "file").exists()
     mount.put(f"{folder.name}/file", b"x")
     until(lambda: (folder / "file").exists(), "a new file is missing")
-    mount.ask("rename", f"{folder.name}/file", f"{folder.name}/other")
+    mount.command("rename", f"{folder.name}/file", f"{folder.name}/other")
     until(lambda: not (folder / "file").exists() and (folder / "other").read_bytes() == b"x", "the old name stays")
-    mount.ask("remove", f"{folder.name}/other")
+    mount.command("remove", f"{folder.name}/other")
     until(lambda: not (folder / "other").exists() and os.listdir(folder) == [], "a removed file stays")
 
 
-def test_a_file_replaced_by_another_node_is_read_anew(mount: Mounted, folder: Path) -> None:
+def test_a_remote_replacement_invalidates_the_cache(mount: Mounted, folder: Path) -> None:
     path = folder / "file"
     path.write_bytes(b"old")
     assert path.read_bytes() == b"old"
     mount.put(f"{folder.name}/tmp", b"new")
-    mount.ask("rename", f"{folder.name}/tmp", f"{folder.name}/file")
+    mount.command("rename", f"{folder.name}/tmp", f"{folder.name}/file")
     until(lambda: path.read_bytes() == b"new", "the old file stays")
 
 
 def test_modes_follow_the_quorum_at_once(mount: Mounted, folder: Path) -> None:
     (folder / "file").write_bytes(b"x")
     assert (folder / "file").stat().st_mode & 0o777 == 0o640
-    mount.ask("writable", False)
+    mount.command("writable", False)
     until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o440, "still writable")
     until(lambda: folder.stat().st_mode & 0o777 == 0o555, "still writable")
     assert os.lstat(mount.path / "local").st_mode & 0o200 == 0
-    mount.ask("writable", True)
+    mount.command("writable", True)
     until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o640, "still read-only")
 
 
 def test_a_stalled_cluster_does_not_stop_reading(mount: Mounted, folder: Path, read_elsewhere: Reader) -> None:
     (folder / "file").write_bytes(b"content")
-    mount.ask("hold", True)
+    mount.command("hold", True)
     writing = [threading.Thread(target=(folder / f"w{n}").write_bytes, args=(b"x",)) for n in range(8)]
     for thread in writing:
         thread.start()
     assert read_elsewhere(folder / "file") == b"content"
     assert "file" in os.listdir(folder)
-    mount.ask("hold", False)
+    mount.command("hold", False)
     for thread in writing:
         thread.join(10)
     assert len(os.listdir(folder)) == 9
@@ -428,7 +426,7 @@ def test_a_large_folder_is_listed_whole(mount: Mounted, folder: Path) -> None:
     assert sorted(os.listdir(folder)) == [f"file-{number:04}" for number in range(700)]
 
 
-def test_a_folder_lists_itself_and_the_one_above(mount: Mounted, folder: Path) -> None:
+def test_a_listing_includes_dot_and_dot_dot(mount: Mounted, folder: Path) -> None:
     (folder / "below").mkdir()
     listed = mount.run("ls", "-ai", str(folder / "below")).stdout.split()
     assert listed == [str((folder / "below").stat().st_ino), ".", str(folder.stat().st_ino), ".."]
@@ -440,7 +438,7 @@ def test_a_folder_may_change_while_it_is_listed(mount: Mounted, folder: Path) ->
     with os.scandir(folder) as listing:
         seen = [next(listing).name]
         for number in range(0, 300, 2):
-            mount.ask("remove", f"{folder.name}/file-{number:04}")
+            mount.command("remove", f"{folder.name}/file-{number:04}")
         seen += [entry.name for entry in listing]
     assert len(seen) == len(set(seen))
     assert {f"file-{number:04}" for number in range(1, 300, 2)} <= set(seen)

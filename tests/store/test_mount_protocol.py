@@ -1,4 +1,4 @@
-"""What `protocol.py` says of the kernel's bytes, against the installed <linux/fuse.h>."""
+"""Compares `protocol.py` with the installed <linux/fuse.h>."""
 
 from __future__ import annotations
 
@@ -17,7 +17,7 @@ SIZES = {
     "fuse_statfs_out": p.STATFS_OUT, "fuse_notify_inval_inode_out": p.INODE_NOTICE,
     "fuse_notify_inval_entry_out": p.ENTRY_NOTICE, "fuse_dirent": p.DIRECTORY_ENTRY,
 }  # fmt: skip
-# Where a field begins: struct and field, our layout up to it.
+# Field offsets: each field, and our layout of the fields before it.
 OFFSETS = {
     "fuse_in_header.opcode": "=I", "fuse_in_header.unique": "=II", "fuse_in_header.nodeid": "=IIQ",
     "fuse_in_header.uid": "=IIQQ", "fuse_in_header.pid": "=IIQQII",

@@ -1,4 +1,4 @@
-"""Ordinary tools on a real mount: each does its work, and the store holds what the tool was given."""
+"""Common command-line tools and editors work on a real mount."""
 
 from __future__ import annotations
 
@@ -29,7 +29,7 @@ def served(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mounted]:
 
 @pytest.fixture
 def mount(served: Mounted) -> Iterator[Mounted]:
-    served.as_it_was()
+    served.reset()
     yield served
 
 
@@ -52,7 +52,7 @@ def sources(tmp_path: Path) -> Path:
 def stored(mount: Mounted, above: str) -> dict[str, bytes]:
     """Every file below a folder, as the store holds it."""
     found = {}
-    for path in mount.ask("entries"):
+    for path in mount.command("entries"):
         content = mount.content(path) if path.startswith(f"{above}/") else None
         if content is not None:
             found[path.removeprefix(f"{above}/")] = content
@@ -127,7 +127,7 @@ def test_cp_mv_rm_dd_and_shell_redirections(mount: Mounted, folder: Path, source
 
 
 def test_the_steps_of_a_careful_editor(mount: Mounted, folder: Path) -> None:
-    """What vim does: try whether it may make files here, keep the old one aside, write a new one, read it back."""
+    """Like vim: probe the directory, rename the old file, write a new one and read it back."""
     path, probe, aside = folder / "storage.cfg", folder / "4913", folder / "storage.cfg~"
     path.write_text("dir: local\n")
     os.close(os.open(probe, os.O_CREAT | os.O_WRONLY | os.O_EXCL | os.O_NOFOLLOW, 0o100640))
@@ -158,7 +158,6 @@ def test_an_editor_saves_a_file(mount: Mounted, mount_file: Path, editor: str) -
 
 
 def test_vim_with_its_swap_file_and_a_backup(mount: Mounted, mount_file: Path) -> None:
-    """As a person has it: a swap file beside the file while it is open, the old content kept aside while saving."""
     vim, settings = shutil.which("vim") or "vim.tiny", "set swapfile directory=. backup backupskip= backupcopy=auto"
     commands = ("-c", settings, "-c", "edit", "-c", "%s/512/1024/", "-c", "write", "-c", "quit")
     mount.run(vim, "-u", "NONE", "-i", "NONE", "-es", *commands, mount_file.name, cwd=mount_file.parent)
@@ -186,8 +185,7 @@ def test_rsync_into_the_mount_and_out_of_it(mount: Mounted, folder: Path, source
     mount.run("diff", "-r", str(sources), str(tmp_path / "back"))
 
 
-def test_a_script_that_takes_turns_by_making_a_folder(mount: Mounted, folder: Path) -> None:
-    """Without flock: mkdir either makes the folder or fails, so one of many adds at a time."""
+def test_mkdir_works_as_a_mutex_in_a_script(mount: Mounted, folder: Path) -> None:
     script = """
         until mkdir turn 2>/dev/null; do sleep 0.01; done
         read -r number < count || number=0
@@ -205,8 +203,7 @@ def mount_file(folder: Path) -> Path:
     return folder / "100.conf"
 
 
-def test_a_program_replaces_a_file_the_way_clients_do(mount: Mounted, folder: Path) -> None:
-    """Written beside it, flushed, renamed over it: two changes, and a reader sees the old or the new."""
+def test_a_file_is_replaced_atomically_by_a_rename(mount: Mounted, folder: Path) -> None:
     (folder / "user.cfg").write_bytes(b"old")
     mount.changes()
     temporary = folder / f"user.cfg.tmp.{os.getpid()}"

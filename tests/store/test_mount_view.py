@@ -1,4 +1,4 @@
-"""The numbers by which the kernel knows files: each is given once, whatever becomes of the tree."""
+"""FUSE node IDs are never reused, even when the tree is replaced."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def change(changed: Tree, *operations: AnyOperation, view: View | None = None) -
 
 
 def node(view: View, path: str) -> int:
-    """As the kernel gets it, name by name."""
+    """Look up each component, as the kernel does."""
     number = ROOT_NODE
     for name in path.split("/"):
         entry = view.child(number, name)
@@ -36,26 +36,26 @@ def node(view: View, path: str) -> int:
     return number
 
 
-def what_is_gone(view: View, number: int) -> int:
+def lookup_errno(view: View, number: int) -> int:
     with pytest.raises(Failure) as gone:
         view.entry(number)
     return gone.value.errno
 
 
-def test_a_number_of_a_replaced_tree_is_never_given_again() -> None:
+def test_node_ids_of_a_replaced_tree_are_never_reused() -> None:
     view = View()
     given: set[int] = set()
     for turn in range(5):
-        names = [f"file-{(turn + place) % 4}" for place in range(4)]  # in each tree another one has an inode
+        names = [f"file-{(turn + place) % 4}" for place in range(4)]  # each tree assigns the inodes differently
         view.replace(tree(*(Write(name, f"{name} {turn}".encode()) for name in names)))
         numbers = {node(view, name) for name in names}
         assert len(numbers) == 4
         assert not numbers & given
-        assert {what_is_gone(view, number) for number in given} <= {errno.ESTALE}
+        assert {lookup_errno(view, number) for number in given} <= {errno.ESTALE}
         given |= numbers
 
 
-def test_what_is_the_same_in_the_next_tree_keeps_its_number_and_is_not_told_of() -> None:
+def test_unchanged_files_keep_their_node_ids_without_invalidation() -> None:
     same = (Mkdir("priv"), Write("priv/key", b"key"), Mkdir("nodes"), Write("nodes/note", b"a"))
     view = View()
     view.replace(tree(*same))
@@ -65,30 +65,30 @@ def test_what_is_the_same_in_the_next_tree_keeps_its_number_and_is_not_told_of()
         (ROOT_NODE, "new"),
     }
     assert [view.entry(numbers[path]).name for path in ("priv", "priv/key", "nodes")] == ["priv", "key", "nodes"]
-    assert what_is_gone(view, numbers["nodes/note"]) == errno.ESTALE
+    assert lookup_errno(view, numbers["nodes/note"]) == errno.ESTALE
 
 
 def test_the_same_entry_in_another_folder_is_another_file() -> None:
-    """Its inode, name and content say nothing of where it is: `priv` has taken the place of `open`."""
+    """The inode, name and content are equal, but the path is not."""
     view = View()
     view.replace(tree(Mkdir("priv"), Write("priv/key", b"key")))
     key = node(view, "priv/key")
     view.replace(tree(Mkdir("open"), Write("open/key", b"key")))
-    assert what_is_gone(view, key) == errno.ESTALE
+    assert lookup_errno(view, key) == errno.ESTALE
 
 
-def test_a_file_that_is_renamed_keeps_its_number_and_one_that_is_removed_and_made_again_does_not() -> None:
+def test_a_node_id_survives_a_rename_but_not_a_recreation() -> None:
     store = tree(Write("one", b"one"), Write("two", b"two"))
     view = View()
     view.replace(store)
     one, two = node(view, "one"), node(view, "two")
     change(store, Rename("one", "three"), Remove("two"), view=view)
     change(store, Write("two", b"again"), view=view)
-    assert (node(view, "three"), what_is_gone(view, two)) == (one, errno.ENOENT)
+    assert (node(view, "three"), lookup_errno(view, two)) == (one, errno.ENOENT)
     assert node(view, "two") not in (one, two)
 
 
-def test_a_number_that_the_kernel_has_forgotten_is_not_given_again_either() -> None:
+def test_a_forgotten_node_id_is_not_reused() -> None:
     view = View()
     view.replace(tree(Write("one", b"one")))
     first = node(view, "one")
@@ -109,7 +109,7 @@ def test_a_directory_is_sorted_once_for_all_pages_of_a_listing_and_again_when_it
             assert view.inodes_in(inode) == sorted(names.values())
 
 
-def test_only_a_committed_file_by_its_first_number_is_opened_the_short_way() -> None:
+def test_the_fast_path_excludes_directories_removed_files_and_aliases() -> None:
     view, original = View(), tree(Write("a", b""), Write("gone", b""), Mkdir("folder"))
     view.replace(original)
     plain, gone, folder = (node(view, name) for name in ("a", "gone", "folder"))

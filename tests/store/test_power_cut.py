@@ -1,7 +1,6 @@
-"""What was reported is there after the process is killed, and after the power goes: real processes, a real file system.
+"""Flushed entries survive a killed process and a power failure, on a real file system.
 
-A cut is made with ext4's own shutdown call on a loop device: from one moment to the next nothing reaches the disk, and
-what the kernel had not written yet is gone.
+ext4's shutdown ioctl on a loop device simulates the power failure: it discards all unwritten data.
 """
 
 from __future__ import annotations

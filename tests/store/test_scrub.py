@@ -1,4 +1,4 @@
-"""Reading a store in use again finds what changed on the disk behind it, beside writing, and writes nothing itself."""
+"""A scrub detects corruption in an open store, tolerates concurrent writes, and writes nothing."""
 
 from __future__ import annotations
 
@@ -26,7 +26,7 @@ def scribe(tmp_path: Path) -> Iterator[Scribe]:
     made.settle()
     made.commit()
     made.disk.trim(keep_entries=30)
-    made.await_true(lambda: made.rows("log") == 30)
+    made.wait_until(lambda: made.rows("log") == 30)
     yield made
     made.disk.close()
 
@@ -38,7 +38,7 @@ def passed(scribe: Scribe) -> Scrub:
     return one
 
 
-def test_a_store_that_is_well_has_no_findings_and_every_row_was_read(scribe: Scribe) -> None:
+def test_a_healthy_store_is_read_completely_without_findings(scribe: Scribe) -> None:
     one = passed(scribe)
     assert one.findings == []
     assert one.rows == scribe.rows("log") + scribe.rows("tree") + scribe.rows("remembered")
@@ -56,7 +56,7 @@ def test_a_store_that_is_well_has_no_findings_and_every_row_was_read(scribe: Scr
         ("DROP TABLE content", "no such table"),
     ],
 )
-def test_what_was_changed_behind_an_open_store_is_found(scribe: Scribe, statement: str, told: str) -> None:
+def test_external_changes_to_an_open_store_are_detected(scribe: Scribe, statement: str, told: str) -> None:
     with closing(sqlite3.connect(scribe.path)) as connection:
         connection.execute(statement)
         connection.commit()
@@ -74,7 +74,7 @@ def test_a_page_changed_on_the_disk_alone_is_found(scribe: Scribe) -> None:
     assert len(passed(scribe).findings) == 1
 
 
-def test_a_row_forged_with_its_checksum_is_not_what_is_in_memory(scribe: Scribe) -> None:
+def test_a_row_with_a_forged_checksum_differs_from_memory(scribe: Scribe) -> None:
     inode = scribe.machine.tree.find("nodes/file-9").inode  # type: ignore[union-attr]
     other = scribe.machine.tree.find("nodes/file-8")
     one = Scrub(scribe.path, lambda number: other if number == inode else scribe.machine.tree.entries.get(number))
@@ -93,9 +93,7 @@ def test_a_row_forged_with_its_checksum_is_not_what_is_in_memory(scribe: Scribe)
     assert "differs from the copy in memory" in one.findings[0]
 
 
-def test_writing_trimming_and_replacing_the_log_meanwhile_is_no_finding(
-    scribe: Scribe, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_concurrent_writes_trims_and_installs_cause_no_finding(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(scrub, "SLICE_ROWS", 3)
     one, number = Scrub(scribe.path, scribe.machine.tree.entries.get), 0
     while one.next_slice():
@@ -121,14 +119,14 @@ def test_no_slice_is_longer_than_allowed(scribe: Scribe, monkeypatch: pytest.Mon
 def test_a_scrub_writes_nothing(scribe: Scribe) -> None:
     scribe.write("motd", b"the last change for now")
     scribe.disk.trim(keep_entries=30)
-    scribe.await_true(lambda: not scribe.disk.load().suffix)  # nothing is left to be written
+    scribe.wait_until(lambda: not scribe.disk.load().suffix)  # nothing is left to be written
     before = written_bytes()
     assert passed(scribe).findings == []
     assert written_bytes() == before
 
 
 def written_bytes() -> int:
-    """What this process has had the kernel write to disks, or put aside for that."""
+    """The bytes that this process has written to storage, including dirty pages."""
     lines = dict(line.split(": ") for line in Path("/proc/self/io").read_text().splitlines())
     return int(lines["write_bytes"])
 

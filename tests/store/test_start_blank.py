@@ -1,4 +1,4 @@
-"""A store that cannot be trusted goes to the quarantine, and what only it may have is not lost."""
+"""A damaged or outdated store is quarantined, and the data that only this node has is salvaged."""
 
 from __future__ import annotations
 
@@ -31,12 +31,12 @@ OURS = Mark(LINEAGE, 1)
 
 @pytest.fixture
 def scribe(tmp_path: Path) -> Scribe:
-    """Closed, with two entries that nobody knows to be committed."""
+    """A closed store with two uncommitted entries."""
     made = Scribe(tmp_path / "store.db")
     for number in range(20):
         made.write(f"file-{number}", b"%d" % number * 50)
     made.disk.trim(keep_entries=20)
-    made.await_true(lambda: not made.disk.load().suffix)
+    made.wait_until(lambda: not made.disk.load().suffix)
     for name in ("charlie-1", "charlie-2"):
         made.append(Write(name, b"perhaps nowhere else"))
     made.settle()
@@ -44,7 +44,7 @@ def scribe(tmp_path: Path) -> Scribe:
     return made
 
 
-def woken(path: Path) -> DurableState:
+def reopened(path: Path) -> DurableState:
     disk, durable = open_store(path)
     disk.close()
     return durable
@@ -58,16 +58,16 @@ def names(durable: DurableState) -> list[str]:
 # --- the mark ---------------------------------------------------------------------------------------------------------
 
 
-def test_the_mark_says_whose_the_store_is_and_how_far_it_was_on_disk(scribe: Scribe) -> None:
+def test_the_mark_records_the_identity_and_the_flushed_position(scribe: Scribe) -> None:
     last = scribe.machine.log.last
     assert marks.read(scribe.path) == Mark(LINEAGE, 1, 0, last.epoch, last.index)
     assert marks.path_of(scribe.path).stat().st_size == marks.RECORD_BYTES
 
 
 @pytest.mark.parametrize("content", [b"", b"noise" * 200, bytes(512)])
-def test_a_mark_that_cannot_be_read_accuses_nobody(scribe: Scribe, content: bytes) -> None:
+def test_a_corrupt_mark_is_ignored(scribe: Scribe, content: bytes) -> None:
     marks.path_of(scribe.path).write_bytes(content)
-    assert marks.read(scribe.path) is None and names(woken(scribe.path)) == ["charlie-1", "charlie-2"]
+    assert marks.read(scribe.path) is None and names(reopened(scribe.path)) == ["charlie-1", "charlie-2"]
 
 
 def test_an_older_copy_is_not_opened(scribe: Scribe, tmp_path: Path) -> None:
@@ -78,7 +78,7 @@ def test_an_older_copy_is_not_opened(scribe: Scribe, tmp_path: Path) -> None:
     shutil.copy(tmp_path / "old.db", scribe.path)
     with pytest.raises(StoreDamaged, match="older copy"):
         read_back(scribe.path)
-    assert woken(scribe.path).blank
+    assert reopened(scribe.path).blank
 
 
 def test_a_lost_write_ahead_log_is_noticed(scribe: Scribe, tmp_path: Path) -> None:
@@ -93,19 +93,19 @@ def test_a_lost_write_ahead_log_is_noticed(scribe: Scribe, tmp_path: Path) -> No
         read_back(tmp_path / "copy" / "store.db")
 
 
-def test_what_is_put_back_on_purpose_is_opened(scribe: Scribe, tmp_path: Path) -> None:
+def test_a_deliberately_restored_backup_is_opened(scribe: Scribe, tmp_path: Path) -> None:
     shutil.copy(scribe.path, tmp_path / "old.db")
     again = Scribe(scribe.path, make=False)
     again.write("newer", b"1")
     again.disk.close()
     store.restore(scribe.path, tmp_path / "old.db")
-    assert names(woken(scribe.path)) == ["charlie-1", "charlie-2"]
+    assert names(reopened(scribe.path)) == ["charlie-1", "charlie-2"]
 
 
-# --- set aside, and begun again ---------------------------------------------------------------------------------------
+# --- quarantine -------------------------------------------------------------------------------------------------------
 
 
-def test_what_is_set_aside_is_kept_whole_with_the_reason(scribe: Scribe) -> None:
+def test_a_quarantined_store_is_complete_and_has_its_reason(scribe: Scribe) -> None:
     before = scribe.path.read_bytes()
     replace_with_blank(scribe.path, "Row 7 is wrong.", OURS, 1700000000)
     (aside,) = quarantine.listed(scribe.path)
@@ -121,14 +121,14 @@ def test_the_quarantine_keeps_the_newest(scribe: Scribe) -> None:
     assert len(reasons) == quarantine.KEPT_MAX and reasons[0] == f"Reason {quarantine.KEPT_MAX + 2}."
 
 
-def test_the_blank_store_keeps_the_promise_and_has_no_say(scribe: Scribe) -> None:
+def test_the_blank_store_keeps_its_promise_and_has_no_electorate(scribe: Scribe) -> None:
     replace_with_blank(scribe.path, "Why not.", Mark(LINEAGE, 1, 77, 8, 9), 1)
     durable = read_back(scribe.path)
     assert (durable.uuid, durable.node_id, durable.blank, durable.promised) == (LINEAGE, 1, True, 77)
     assert durable.snapshot.entries == () and durable.snapshot.electorate == {}
 
 
-def test_a_node_in_no_cluster_has_nobody_to_fill_it_and_is_left_alone(tmp_path: Path) -> None:
+def test_a_standalone_nodes_store_is_not_quarantined(tmp_path: Path) -> None:
     path = tmp_path / "store.db"
     store.create(path, LINEAGE, 0, 1)
     disk, _ = open_store(path)
@@ -155,7 +155,7 @@ def test_a_store_of_a_later_version_is_not_damaged(scribe: Scribe) -> None:
     assert quarantine.listed(scribe.path) == ()
 
 
-def test_a_power_cut_between_setting_aside_and_beginning_again_loses_nothing(
+def test_a_crash_between_quarantine_and_replacement_loses_nothing(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     with monkeypatch.context() as cut:
@@ -163,8 +163,8 @@ def test_a_power_cut_between_setting_aside_and_beginning_again_loses_nothing(
         with pytest.raises(KeyboardInterrupt):
             replace_with_blank(scribe.path, "Row 7 is wrong.", OURS, 1)
     assert not scribe.path.exists()
-    marks.delete(scribe.path)  # not even that is needed
-    durable = woken(scribe.path)
+    marks.delete(scribe.path)  # the recovery does not need the mark
+    durable = reopened(scribe.path)
     assert durable.blank and names(durable) == ["charlie-1", "charlie-2"]
 
 
@@ -172,7 +172,7 @@ def cut_power(*_: object) -> None:
     raise KeyboardInterrupt
 
 
-# --- what is saved ----------------------------------------------------------------------------------------------------
+# --- salvage ----------------------------------------------------------------------------------------------------------
 
 
 def test_changes_not_known_to_be_committed_go_to_the_journal_unless_the_cluster_has_them(scribe: Scribe) -> None:
@@ -197,7 +197,7 @@ def test_changes_not_known_to_be_committed_go_to_the_journal_unless_the_cluster_
     again.disk.close()
 
 
-def test_the_conflict_journal_moves_along(scribe: Scribe) -> None:
+def test_the_conflict_journal_is_salvaged(scribe: Scribe) -> None:
     again = Scribe(scribe.path, make=False)
     dropped = tuple(again.machine.log.suffix)
     again.persist(InstallRecord(9, again.machine.log.commit.index, None, (), dropped))
@@ -214,7 +214,7 @@ def test_the_conflict_journal_moves_along(scribe: Scribe) -> None:
 @pytest.mark.parametrize(
     "statement", ["DELETE FROM header", "DROP TABLE conflicts", "UPDATE tree SET checksum = x'00'"]
 )
-def test_one_damaged_table_does_not_keep_the_rest_from_being_saved(scribe: Scribe, statement: str) -> None:
+def test_one_damaged_table_does_not_prevent_salvaging_the_others(scribe: Scribe, statement: str) -> None:
     with closing(sqlite3.connect(scribe.path)) as connection:
         connection.execute(statement)
         connection.commit()
@@ -224,7 +224,7 @@ def test_one_damaged_table_does_not_keep_the_rest_from_being_saved(scribe: Scrib
 
 
 @pytest.mark.parametrize("content", [b"", b"\0" * 8192, b"SQLite format 3\0" + b"\xff" * 8000])
-def test_where_nothing_can_be_read_nothing_is_saved_and_nothing_fails(tmp_path: Path, content: bytes) -> None:
+def test_salvaging_an_unreadable_store_returns_nothing(tmp_path: Path, content: bytes) -> None:
     (tmp_path / "store.db").write_bytes(content)
     assert salvage(tmp_path / "store.db").entries == ()
     replace_with_blank(tmp_path / "store.db", "Rubbish.", OURS, 1)
@@ -241,7 +241,7 @@ def flipped(content: bytes, dice: random.Random) -> bytes:
 
 @pytest.mark.parametrize("which", ["store.db", "store.db-wal", "store.mark"])
 def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which: str) -> None:
-    """Every flip is harmless, or the store is begun again blank and what is saved of it is what was written."""
+    """Each flip is harmless, or causes a blank store whose salvaged entries are intact."""
     again = Scribe(scribe.path, make=False)  # as a killed process leaves it: the newest part is in the log
     again.append(Write("dora", b"newest"))
     again.settle()
@@ -252,7 +252,7 @@ def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which
         written = set(read_log(connection, 0))
     again.disk.close()
     dice, found, folder = random.Random(which), 0, tmp_path / "flipped"
-    if which == "store.db-wal":  # the rest of it is room
+    if which == "store.db-wal":  # the rest is preallocated
         original[which] = original[which][: 32 + 40 * (24 + 4096)]
     for _ in range(FLIPS):
         shutil.rmtree(folder, ignore_errors=True)
@@ -260,7 +260,7 @@ def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which
         for name in names_:
             (folder / name).write_bytes(flipped(original[name], dice) if name == which else original[name])
         try:
-            durable = woken(folder / "store.db")
+            durable = reopened(folder / "store.db")
         except (StoreTooNew, Unavailable):
             found += 1  # refused, and left as it is
             continue
@@ -271,4 +271,4 @@ def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which
         else:
             assert durable == expected
     print(f"{which}: {found} of {FLIPS} flips found, the rest without effect")
-    assert found or which == "store.mark"  # which accuses nobody when it cannot be read
+    assert found or which == "store.mark"  # a corrupt mark is ignored

@@ -1,4 +1,4 @@
-"""What is found wrong with a file before it is saved is what its reader passes over, and nothing else."""
+"""The syntax check reports exactly the lines that the file's parser skips."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from cluster.store.syntax import check
     ],
     ids=["mark", "utf-16", "by hand"],
 )
-def test_options_that_can_be_read_are_not_found_fault_with(data: bytes) -> None:
+def test_valid_options_have_no_errors(data: bytes) -> None:
     assert check("datacenter.cfg", data) == ()
 
 
-def test_a_line_of_options_that_is_passed_over_is_named() -> None:
+def test_a_skipped_line_is_reported() -> None:
     found = check("datacenter.cfg", b"keyboard: de\nkeyboard de\nKEYBOARD: fr\n: x\n")
     assert [(one.line, one.sentence.split(",")[0]) for one in found] == [
         (2, "Expected a key and a value"), (3, "keyboard is already defined in line 1."),

@@ -1,4 +1,4 @@
-"""The writing thread: one flush for whatever waits, in order; a failure is told once and never tried again."""
+"""The writer thread: group commit, deferred results, checkpoints and failures."""
 
 from __future__ import annotations
 
@@ -18,11 +18,11 @@ from cluster.store import write_ahead_log, writer
 from tests.store.scribe import Scribe, read_back
 
 
-def test_many_records_share_a_transaction_and_are_told_in_order(scribe: Scribe) -> None:
+def test_records_share_a_transaction_and_are_reported_in_order(scribe: Scribe) -> None:
     for number in range(600):
         scribe.append(Write("motd", b"%d" % number))
     scribe.settle()
-    assert scribe.ear.told == sorted(scribe.ear.told) and scribe.ear.told[-1] == 600
+    assert scribe.loop.tickets == sorted(scribe.loop.tickets) and scribe.loop.tickets[-1] == 600
     assert scribe.disk.counters().transactions < 300
     assert [entry.point.index for entry in scribe.disk.load().suffix] == list(range(1, 601))
 
@@ -36,7 +36,7 @@ def test_an_append_writes_one_row(scribe: Scribe) -> None:
     assert scribe.disk.counters().rows == before + 1
 
 
-def test_looking_for_what_may_be_forgotten_touches_nothing_when_there_is_nothing(scribe: Scribe) -> None:
+def test_a_needless_trim_writes_nothing(scribe: Scribe) -> None:
     scribe.append(Write("motd", b"first"))
     scribe.settle()
     counters = scribe.disk.counters()
@@ -47,14 +47,14 @@ def test_looking_for_what_may_be_forgotten_touches_nothing_when_there_is_nothing
     assert counters.transactions <= before + 1
 
 
-def test_what_is_to_be_kept_is_written_by_itself_after_a_while(scribe: Scribe) -> None:
+def test_applied_results_are_saved_after_a_delay(scribe: Scribe) -> None:
     scribe.write("motd", b"hello")
     assert scribe.disk.load().suffix
-    scribe.await_true(lambda: not scribe.disk.load().suffix)
+    scribe.wait_until(lambda: not scribe.disk.load().suffix)
     assert scribe.disk.load().snapshot == scribe.machine.snapshot()
 
 
-def test_what_is_to_be_kept_is_written_when_enough_has_come_together(
+def test_applied_results_are_saved_when_enough_have_accumulated(
     scribe: Scribe, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
@@ -62,17 +62,15 @@ def test_what_is_to_be_kept_is_written_when_enough_has_come_together(
         scribe.append(Write("motd", b"%d" % number))
     scribe.settle()
     scribe.commit()
-    scribe.await_true(lambda: not scribe.disk.load().suffix)
+    scribe.wait_until(lambda: not scribe.disk.load().suffix)
 
 
-def test_what_is_to_be_kept_is_written_at_once_for_whoever_asks(
-    scribe: Scribe, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_write_out_saves_applied_results_immediately(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
     written: list[bool] = []
     scribe.write("motd", b"hello")
     scribe.disk.write_out(lambda: written.append(not scribe.disk.load().suffix))
-    scribe.ear.wait(lambda: written == [True])
+    scribe.loop.wait(lambda: written == [True])
     scribe.disk._writer._fail("The disk has had enough.", errno.EIO)  # type: ignore[union-attr]
     scribe.disk.write_out(lambda: written.append(False))
     assert written == [True, False]
@@ -92,28 +90,24 @@ def test_closing_writes_everything(tmp_path: Path) -> None:
 
 def test_after_a_failure_nothing_more_is_written(scribe: Scribe) -> None:
     scribe.write("motd", b"x")
-    told = list(scribe.ear.told)
+    told = list(scribe.loop.tickets)
     scribe.disk._writer._fail("The disk has had enough.", errno.EIO)  # type: ignore[union-attr]
     scribe.append(Write("motd", b"y"))
-    scribe.ear.wait(lambda: bool(scribe.ear.failures))
+    scribe.loop.wait(lambda: bool(scribe.loop.failures))
     scribe.disk.close()
-    assert scribe.ear.told == told and scribe.ear.failures == ["The disk has had enough."]
+    assert scribe.loop.tickets == told and scribe.loop.failures == ["The disk has had enough."]
     assert len(read_back(scribe.path).suffix) <= 1
 
 
-def test_a_disk_that_cannot_keep_up_is_told_instead_of_filling_the_memory(
-    scribe: Scribe, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_an_excessive_backlog_fails_the_disk(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(writer, "BACKLOG_BYTES_MAX", 1 << 20)
     for number in range(200):
         scribe.append(Write(f"file-{number}", bytes(100_000)))
-    scribe.ear.wait(lambda: bool(scribe.ear.failures))
-    assert scribe.ear.failures[0].startswith("The disk is too slow: ") and len(scribe.ear.failures) == 1
+    scribe.loop.wait(lambda: bool(scribe.loop.failures))
+    assert scribe.loop.failures[0].startswith("The disk is too slow: ") and len(scribe.loop.failures) == 1
 
 
-def test_the_log_is_emptied_when_it_is_long_and_nobody_waits_for_that(
-    scribe: Scribe, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_a_full_wal_is_checkpointed_without_delaying_a_write(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
     tidied, may_tidy = threading.Event(), threading.Event()
 
     def when_allowed(
@@ -127,15 +121,15 @@ def test_the_log_is_emptied_when_it_is_long_and_nobody_waits_for_that(
     monkeypatch.setattr(write_ahead_log.WriteAheadLog, "checkpoint_if_full", when_allowed)
     for number in range(6):
         scribe.append(Write(f"file-{number}", bytes(1 << 20)))
-    scribe.ear.wait(lambda: bool(scribe.ear.told))  # before the log may be emptied
+    scribe.loop.wait(lambda: bool(scribe.loop.tickets))  # before the checkpoint may run
     assert not tidied.is_set()
     may_tidy.set()
-    scribe.ear.wait(lambda: scribe.ear.told[-1:] == [scribe.ticket])
+    scribe.loop.wait(lambda: scribe.loop.tickets[-1:] == [scribe.ticket])
     assert tidied.wait(20)
     grown = scribe.path.with_name("store.db-wal").stat().st_size
     for _ in range(20):
         scribe.append(Write("motd", bytes(1 << 20)))
-        scribe.ear.wait(lambda: scribe.ear.told[-1:] == [scribe.ticket])
+        scribe.loop.wait(lambda: scribe.loop.tickets[-1:] == [scribe.ticket])
     assert scribe.path.with_name("store.db-wal").stat().st_size < grown + 2 * write_ahead_log.LOG_FILE_BYTES
 
 
@@ -151,16 +145,16 @@ def small_disk(path: Path, size: str) -> Iterator[Path]:
         subprocess.run(["umount", "-l", str(path)], check=True, timeout=10)
 
 
-def test_a_full_disk_is_told_once_and_what_was_reported_is_still_there(tmp_path: Path) -> None:
+def test_a_full_disk_is_reported_once_and_flushed_entries_survive(tmp_path: Path) -> None:
     with small_disk(tmp_path / "small", "600k") as folder:
         scribe = Scribe(folder / "store.db")
         for number in range(100):
             scribe.append(Write(f"file-{number}", os.urandom(20_000)))
-            scribe.ear.wait(lambda: bool(scribe.ear.failures) or scribe.ear.told[-1:] == [scribe.ticket])
-            if scribe.ear.failures:
+            scribe.loop.wait(lambda: bool(scribe.loop.failures) or scribe.loop.tickets[-1:] == [scribe.ticket])
+            if scribe.loop.failures:
                 break
-        assert scribe.ear.failures == ["Writing the store failed: database or disk is full."]
-        reported = scribe.ear.told[-1]
+        assert scribe.loop.failures == ["Writing the store failed: database or disk is full."]
+        reported = scribe.loop.tickets[-1]
         scribe.disk.close()
         subprocess.run(["mount", "-o", "remount,size=8m", str(folder)], check=True, timeout=10)
         disk = store.open_disk(scribe.path)
@@ -168,7 +162,7 @@ def test_a_full_disk_is_told_once_and_what_was_reported_is_still_there(tmp_path:
         disk.close()
 
 
-def test_a_store_that_became_read_only_is_told(tmp_path: Path) -> None:
+def test_a_read_only_disk_is_reported(tmp_path: Path) -> None:
     with small_disk(tmp_path / "small", "8m") as folder:
         scribe = Scribe(folder / "store.db")
         scribe.write("motd", b"x")
@@ -189,5 +183,5 @@ def test_the_store_takes_no_more_memory_than_its_log_budget(scribe: Scribe, monk
         scribe.append(Write("motd", bytes(1000) + b"%d" % number))
     scribe.settle()
     scribe.commit()
-    scribe.await_true(lambda: scribe.rows("log") < 60)
+    scribe.wait_until(lambda: scribe.rows("log") < 60)
     assert scribe.disk.verify() == ()

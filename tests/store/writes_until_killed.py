@@ -1,8 +1,5 @@
-"""A process that writes to a store for as long as it lives, and says on its output what is on disk.
-
-`python -m tests.store.writes_until_killed PATH`: a line with an index means that every log entry up to it was reported
-as persisted.
-"""
+"""Writes to a store until it is killed, printing each flushed index: `python -m tests.store.writes_until_killed
+PATH`."""
 
 from __future__ import annotations
 
@@ -20,7 +17,7 @@ def main(path: Path) -> None:
     scribe.disk._writer._on_persisted = lambda ticket: os.write(1, b"%d\n" % (first + ticket))  # type: ignore[union-attr]
     first = scribe.machine.log.last.index
     number = 0
-    while not scribe.ear.failures:
+    while not scribe.loop.failures:
         for _ in range(1 + number % 9):
             number += 1
             scribe.append(Write(f"file-{number % 50}", os.urandom(300 * (number % 13))))

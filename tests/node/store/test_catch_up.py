@@ -34,7 +34,7 @@ async def test_a_certificate_that_was_changed_since_the_announcement_is_known_fr
     assert len(source.requests) == 1, "nothing is sent to a stranger"
 
 
-async def test_a_node_with_a_long_uncommitted_log_asks_within_what_the_source_takes() -> None:
+async def test_the_request_for_a_long_uncommitted_log_fits_the_size_limit() -> None:
     have = tuple(Point(1 << 40, index, b"x" * 32) for index in range(100_000))
     with tls_server(give) as source:
         contact = contact_of(source.address, source.port, source.fingerprint)

@@ -1,4 +1,4 @@
-"""Nodes that do not have the same tree at the same revision find out which of them is wrong."""
+"""Nodes whose trees differ at one revision determine the faulty one by majority."""
 
 from __future__ import annotations
 
@@ -34,7 +34,7 @@ def commit(one: StateMachine, *operations: AnyOperation) -> tuple[Committed, ...
     return tuple(each for effect in effects if isinstance(effect, SaveApplied) for each in effect.committed)
 
 
-def test_a_digest_kept_up_is_that_of_the_whole_tree() -> None:
+def test_the_incremental_digest_equals_the_full_one() -> None:
     one, kept = machine(), Digests()
     kept.reset(one.tree, 0)
     steps: list[tuple[AnyOperation, ...]] = [
@@ -55,17 +55,15 @@ def test_a_digest_kept_up_is_that_of_the_whole_tree() -> None:
 
 @dataclass
 class Node:
-    """One node's comparison, at the table with the others."""
-
     node_id: int
-    table: Table
+    cluster: Cluster
     reached: int = 7
     verdicts: list[tuple[str, bool]] = field(default_factory=list)
 
     def __post_init__(self) -> None:
         self.comparison = Comparison(
-            lambda: self.node_id, lambda: self.reached, lambda: VOTES, self.say, self.table.later,
-            lambda sentence, alone: self.verdicts.append((sentence, alone)),
+            lambda: self.node_id, lambda: self.reached, lambda: VOTES, self.send, self.cluster.call_later,
+            lambda reason, outvoted: self.verdicts.append((reason, outvoted)),
         )  # fmt: skip
 
     def has(self, *contents: bytes) -> None:
@@ -73,17 +71,17 @@ class Node:
         commit(one, *(Write(f"file-{number}", content) for number, content in enumerate(contents)))
         self.comparison.digests.reset(one.tree, 5)
 
-    def say(self, message: Compared) -> None:
-        for node in self.table.nodes:
+    def send(self, message: Compared) -> None:
+        for node in self.cluster.nodes:
             node.comparison.on_digest(self.node_id, message)
 
 
 @dataclass
-class Table:
+class Cluster:
     nodes: list[Node] = field(default_factory=list)
     timers: list[tuple[float, Callable[[], None]]] = field(default_factory=list)
 
-    def later(self, delay_s: float, call: Callable[[], None]) -> None:
+    def call_later(self, delay_s: float, call: Callable[[], None]) -> None:
         self.timers.append((delay_s, call))
 
     def pass_time(self) -> None:
@@ -93,72 +91,72 @@ class Table:
 
 
 @pytest.fixture
-def table() -> Table:
-    made = Table()
+def cluster() -> Cluster:
+    made = Cluster()
     made.nodes = [Node(node_id, made) for node_id in VOTES]
     return made
 
 
-def verdicts(table: Table) -> list[list[bool]]:
-    table.nodes[0].comparison.start_round()
-    table.pass_time()
-    return [[alone for _, alone in node.verdicts] for node in table.nodes]
+def verdicts(cluster: Cluster) -> list[list[bool]]:
+    cluster.nodes[0].comparison.start_round()
+    cluster.pass_time()
+    return [[outvoted for _, outvoted in node.verdicts] for node in cluster.nodes]
 
 
-def test_nodes_that_agree_hear_nothing(table: Table) -> None:
-    for node in table.nodes:
+def test_equal_trees_report_no_mismatch(cluster: Cluster) -> None:
+    for node in cluster.nodes:
         node.has(b"same")
-    assert verdicts(table) == [[], [], []]
+    assert verdicts(cluster) == [[], [], []]
 
 
 @pytest.mark.parametrize("wrong", [0, 1, 2])
-def test_the_one_that_differs_from_a_majority_is_told(table: Table, wrong: int) -> None:
-    for number, node in enumerate(table.nodes):
+def test_a_node_that_differs_from_the_majority_is_outvoted(cluster: Cluster, wrong: int) -> None:
+    for number, node in enumerate(cluster.nodes):
         node.has(b"forged" if number == wrong else b"same")
-    assert verdicts(table) == [[True] if number == wrong else [] for number in range(3)]
+    assert verdicts(cluster) == [[True] if number == wrong else [] for number in range(3)]
 
 
 @pytest.mark.parametrize("wrong", [1, 2])
-def test_who_came_too_late_to_hear_one_asks_again_instead_of_stopping(table: Table, wrong: int) -> None:
-    for number, node in enumerate(table.nodes):
+def test_a_node_that_missed_a_digest_retries_instead_of_stopping(cluster: Cluster, wrong: int) -> None:
+    for number, node in enumerate(cluster.nodes):
         node.has(b"forged" if number == wrong else b"same")
-    late = table.nodes.pop()
-    table.nodes[0].comparison.start_round()
-    table.nodes.append(late)
-    assert list(map(set, verdicts(table))) == [{True} if number == wrong else set() for number in range(3)]
+    late = cluster.nodes.pop()
+    cluster.nodes[0].comparison.start_round()
+    cluster.nodes.append(late)
+    assert list(map(set, verdicts(cluster))) == [{True} if number == wrong else set() for number in range(3)]
 
 
-def test_where_no_majority_agrees_all_stop(table: Table) -> None:
-    for number, node in enumerate(table.nodes):
+def test_where_no_majority_agrees_all_stop(cluster: Cluster) -> None:
+    for number, node in enumerate(cluster.nodes):
         node.has(b"%d" % number)
-    assert verdicts(table) == [[False], [False], [False]]
+    assert verdicts(cluster) == [[False], [False], [False]]
 
 
-def test_two_of_three_that_differ_know_no_majority(table: Table) -> None:
-    table.nodes.pop()
-    for number, node in enumerate(table.nodes):
+def test_two_of_three_that_differ_have_no_majority(cluster: Cluster) -> None:
+    cluster.nodes.pop()
+    for number, node in enumerate(cluster.nodes):
         node.has(b"%d" % number)
-    assert verdicts(table) == [[False], [False]]
+    assert verdicts(cluster) == [[False], [False]]
 
 
-def test_who_has_not_come_so_far_or_cannot_say_is_not_judged(table: Table) -> None:
-    for number, node in enumerate(table.nodes):
+def test_a_lagging_or_read_only_node_is_not_compared(cluster: Cluster) -> None:
+    for number, node in enumerate(cluster.nodes):
         node.has(b"%d" % number)
-    table.nodes[1].reached, table.nodes[2].reached = 6, -1
-    assert verdicts(table) == [[], [], []]
+    cluster.nodes[1].reached, cluster.nodes[2].reached = 6, -1
+    assert verdicts(cluster) == [[], [], []]
 
 
-def test_a_forged_counter_is_a_difference(table: Table) -> None:
-    for node in table.nodes:
+def test_a_forged_counter_is_a_difference(cluster: Cluster) -> None:
+    for node in cluster.nodes:
         node.has(b"same")
     one = machine()
     commit(one, Write("file-0", b"same"))
     one.tree.version += 1000
-    table.nodes[2].comparison.digests.reset(one.tree, 5)
-    assert verdicts(table) == [[], [], [True]]
+    cluster.nodes[2].comparison.digests.reset(one.tree, 5)
+    assert verdicts(cluster) == [[], [], [True]]
 
 
-def test_what_is_asked_without_end_is_bounded(table: Table) -> None:
+def test_the_number_of_rounds_is_bounded(cluster: Cluster) -> None:
     for index in range(1000):
-        table.nodes[0].comparison.on_digest(2, Compared(index, b"x"))
-    assert len(table.nodes[0].comparison._rounds) <= comparison.ROUNDS_MAX
+        cluster.nodes[0].comparison.on_digest(2, Compared(index, b"x"))
+    assert len(cluster.nodes[0].comparison._rounds) <= comparison.ROUNDS_MAX

@@ -1,7 +1,4 @@
-"""A store that is not what its node left on disk is set aside, told of, and filled again by the others.
-
-Real daemons on the loopback engine; about a minute and a half on two cores.
-"""
+"""A damaged store is quarantined, reported and resynchronized. Real daemons on the loopback engine."""
 
 from __future__ import annotations
 
@@ -33,7 +30,7 @@ def three(made_trio: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator
 
 @pytest.fixture
 def nodes(three: list[Node]) -> Iterator[list[Node]]:
-    """Every test leaves them whole; what was set aside in another one is none of its business."""
+    """Each test starts with healthy nodes and an empty quarantine."""
     wait_until(lambda: one_store(three), SOON_S, "the three are whole")
     for node in three:
         shutil.rmtree(quarantine.folder_of(path_of(node)), ignore_errors=True)
@@ -54,11 +51,11 @@ def empty(path: Path) -> None:
     path.write_bytes(b"")
 
 
-def write_over(path: Path) -> None:
+def overwrite(path: Path) -> None:
     path.write_bytes(b"This is a letter to Bob. " * 2000)
 
 
-def spoil_a_page(path: Path) -> None:
+def corrupt_page(path: Path) -> None:
     with path.open("r+b") as file:
         file.seek(4096)
         file.write(b"\xff" * 4096)
@@ -80,24 +77,24 @@ def remove(path: Path) -> None:
     path.unlink()
 
 
-HARMS = (shorten, empty, write_over, spoil_a_page, edit_a_row, delete_a_row, remove)
+HARMS = (shorten, empty, overwrite, corrupt_page, edit_a_row, delete_a_row, remove)
 
 
-def test_a_store_harmed_while_its_node_was_down_is_set_aside_and_filled_by_the_others(nodes: list[Node]) -> None:
+def test_a_store_damaged_offline_is_quarantined_and_resynchronized(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
-    for number, harm in enumerate(HARMS, 1):
-        write(alpha, "datacenter.cfg", f"keyboard: before {harm.__name__}\n")
+    for number, damage in enumerate(HARMS, 1):
+        write(alpha, "datacenter.cfg", f"keyboard: before {damage.__name__}\n")
         wait_until(lambda: one_store(nodes), SOON_S, "all have it")
         gamma.stop()
-        harm(path_of(gamma))
-        write(alpha, "datacenter.cfg", f"keyboard: after {harm.__name__}\n")
+        damage(path_of(gamma))
+        write(alpha, "datacenter.cfg", f"keyboard: after {damage.__name__}\n")
         gamma.start()
-        wait_until(lambda: one_store(nodes), SOON_S, f"one store again after {harm.__name__}")
-        assert read(gamma, "datacenter.cfg") == f"keyboard: after {harm.__name__}\n"
-        aside = quarantine.listed(path_of(gamma))
-        assert len(aside) == min(number, quarantine.KEPT_MAX) and aside[0].reason, harm.__name__
+        wait_until(lambda: one_store(nodes), SOON_S, f"one store again after {damage.__name__}")
+        assert read(gamma, "datacenter.cfg") == f"keyboard: after {damage.__name__}\n"
+        quarantined = quarantine.listed(path_of(gamma))
+        assert len(quarantined) == min(number, quarantine.KEPT_MAX) and quarantined[0].reason, damage.__name__
         found = {one["code"]: one for one in gamma.client.call(CheckNode())}
-        assert found["quarantine"]["severity"] == "warning" and aside[0].reason in found["quarantine"]["sentence"]
+        assert found["quarantine"]["severity"] == "warning" and quarantined[0].reason in found["quarantine"]["sentence"]
 
 
 def test_an_older_copy_of_its_own_store_changes_nothing_in_the_cluster(nodes: list[Node], tmp_path: Path) -> None:
@@ -115,10 +112,10 @@ def test_an_older_copy_of_its_own_store_changes_nothing_in_the_cluster(nodes: li
     assert "older copy" in quarantine.listed(path_of(gamma))[0].reason
 
 
-def test_a_node_killed_and_robbed_of_its_write_ahead_log_does_not_vouch_for_what_it_lost(nodes: list[Node]) -> None:
+def test_a_lost_write_ahead_log_is_detected_after_a_crash(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
     gamma.stop()
-    gamma.start()  # one just filled is all in that log; without it the store is blank, and vouches for nothing
+    gamma.start()  # a newly synchronized store is entirely in the WAL
     write(alpha, "datacenter.cfg", "keyboard: in the log\n")
     wait_until(lambda: one_store(nodes), SOON_S, "all have it")
     assert gamma.process is not None
@@ -141,7 +138,7 @@ def test_another_nodes_store_is_not_taken_for_its_own(nodes: list[Node]) -> None
     assert "another node or cluster" in quarantine.listed(path_of(gamma))[0].reason
 
 
-def test_a_store_removed_while_it_is_open_is_noticed_and_filled_again(nodes: list[Node]) -> None:
+def test_a_store_deleted_while_open_is_resynchronized(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
     write(alpha, "datacenter.cfg", "keyboard: before\n")
     wait_until(lambda: one_store(nodes), SOON_S, "all have it")
@@ -154,7 +151,7 @@ def test_a_store_removed_while_it_is_open_is_noticed_and_filled_again(nodes: lis
 
 
 def forge_a_file(path: Path) -> None:
-    """With every checksum as it should be."""
+    """All checksums remain valid."""
     with closing(schema.connect(path)) as connection:
         header = schema.read_header(connection)
         durable = load(path)[0]
@@ -174,34 +171,34 @@ def forge_a_file(path: Path) -> None:
 
 
 def raise_the_counter(path: Path) -> None:
-    """What makes a node of pmxcfs the leader, and its database everybody's."""
+    """In pmxcfs, this would make the node's database win."""
     with closing(schema.connect(path)) as connection:
         header = schema.read_header(connection)
         header.version += 1000
         schema.write_header(connection, header)
 
 
-def test_a_store_tampered_with_by_somebody_who_knows_the_checksums_convinces_nobody(nodes: list[Node]) -> None:
+def test_a_forged_store_with_valid_checksums_is_outvoted(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
-    for number, harm in enumerate((forge_a_file, raise_the_counter), 1):
+    for number, damage in enumerate((forge_a_file, raise_the_counter), 1):
         write(alpha, "datacenter.cfg", f"keyboard: true {number}\n")
         wait_until(lambda: one_store(nodes), SOON_S, "all have it")
         gamma.stop()
-        harm(path_of(gamma))
+        damage(path_of(gamma))
         gamma.start()
-        wait_until(lambda: bool(quarantine.listed(path_of(gamma))), SOON_S, f"{harm.__name__} is noticed")
+        wait_until(lambda: bool(quarantine.listed(path_of(gamma))), SOON_S, f"{damage.__name__} is noticed")
         wait_until(lambda: one_store(nodes), SOON_S, "one store again")
         assert {read(node, "datacenter.cfg") for node in nodes} == {f"keyboard: true {number}\n"}
         assert "differ from the majority's" in quarantine.listed(path_of(gamma))[0].reason
         shutil.rmtree(quarantine.folder_of(path_of(gamma)))
 
 
-def test_a_scrub_finds_what_the_disk_changed_under_a_running_node_which_is_filled_again(nodes: list[Node]) -> None:
+def test_a_scrub_detects_corruption_and_the_node_resynchronizes(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
     write(alpha, "datacenter.cfg", "keyboard: unmistakable\n")
     wait_until(lambda: one_store(nodes), SOON_S, "all have it")
     assert gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"] == []
-    spoil_a_word(gamma, b"unmistakable")
+    corrupt_word(gamma, b"unmistakable")
     found = gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"]
     assert len(found) == 1
     wait_until(lambda: bool(quarantine.listed(path_of(gamma))) and one_store(nodes), SOON_S, "one store again")
@@ -210,7 +207,7 @@ def test_a_scrub_finds_what_the_disk_changed_under_a_running_node_which_is_fille
     assert gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"] == []
 
 
-def spoil_a_word(node: Node, word: bytes) -> None:
+def corrupt_word(node: Node, word: bytes) -> None:
     """In the store's file or in its write-ahead log, wherever it is."""
     for name in ("store.db", "store.db-wal"):
         path = node.state / name

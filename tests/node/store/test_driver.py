@@ -1,4 +1,4 @@
-"""A driver whose node is out of the store's group comes back into it, however often the engine refuses."""
+"""A driver that has left the group retries until it has rejoined."""
 
 from __future__ import annotations
 
@@ -15,8 +15,8 @@ from cluster.replica.replica import Replica
 from cluster.store.memory import MemoryDisk
 
 
-class Refusing:
-    """Stands for an engine that is busy: it takes no message, and lets nobody join at the first tries."""
+class BusyEngine:
+    """Rejects every message, and the first attempts to join."""
 
     def __init__(self, refusals: int) -> None:
         self.refusals, self.calls, self.joined = refusals, list[str](), asyncio.Event()
@@ -35,11 +35,11 @@ class Refusing:
         self.joined.set()
 
 
-async def test_a_node_that_left_the_group_tries_until_it_is_in_it_again(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_rejoining_is_retried_until_it_succeeds(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(module, "REJOIN_AFTER_S", 0.001)
-    disk, engine = MemoryDisk.create("lineage", 1, 1), Refusing(3)
+    disk, engine = MemoryDisk.create("lineage", 1, 1), BusyEngine(3)
     replica = Replica(disk.load(), lambda text: {}, "")
-    histories: Any = HistoryFetched  # never asked
+    histories: Any = HistoryFetched  # unused
     driver = Driver(replica, disk, engine, histories, lambda changes, whole: None, lambda: None)  # type: ignore[arg-type]
     try:
         driver._multicast(b"")

@@ -20,7 +20,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 
 @pytest.mark.parametrize("call", ["flush", "write"])
-def test_a_call_that_failed_is_never_taken_for_done_and_the_store_is_opened_anew(
+def test_a_failed_write_is_never_acknowledged_and_the_store_is_reopened(
     made_trio: Path, tmp_path: Path, call: str
 ) -> None:
     failing = Failing(compiled(tmp_path), tmp_path / "rule", call)

@@ -1,4 +1,4 @@
-"""A lock is too old when this node has seen it unchanged for more than 120 s, whatever the wall clock says."""
+"""A lock expires once this node has seen it unchanged for 120 s, regardless of the wall clock."""
 
 from __future__ import annotations
 
@@ -47,7 +47,7 @@ def test_a_lock_lives_120_seconds(watch: LockWatch, tree: Tree, clock: Clock) ->
     assert watch.has_expired(lock(tree))
 
 
-def test_looking_again_does_not_make_it_younger(watch: LockWatch, tree: Tree, clock: Clock) -> None:
+def test_observing_a_lock_does_not_reset_its_age(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     for _ in range(13):
         clock.now_s += 10
         do(tree, Mkdir(f"priv/lock/{clock.now_s}"))
@@ -55,7 +55,7 @@ def test_looking_again_does_not_make_it_younger(watch: LockWatch, tree: Tree, cl
     assert watch.has_expired(lock(tree))
 
 
-def test_a_refresh_makes_it_young(watch: LockWatch, tree: Tree, clock: Clock) -> None:
+def test_a_refresh_resets_the_age(watch: LockWatch, tree: Tree, clock: Clock) -> None:
     clock.now_s += 100
     do(tree, Touch(LOCK, NOW_MS // 1000 + 1), node_id=ALPHA.node_id)
     watch.observe(tree)

@@ -1,4 +1,4 @@
-"""Waiting for the newest state, and for a state this node has not reached yet, asked of a real daemon."""
+"""Linearizable and monotonic reads on a real daemon."""
 
 from __future__ import annotations
 
@@ -33,7 +33,7 @@ async def test_a_point_grows_with_every_change_and_is_waited_for(tmp_path: Path)
         assert (await waiting)["point"] == ahead
 
 
-async def test_a_node_that_stays_behind_says_so(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_a_read_fails_if_the_node_stays_behind(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(handlers, "CATCH_UP_S", 0.01)
     async with alone(tmp_path / "alpha") as node:
         told = await node.ask(StorePoint())
@@ -43,7 +43,7 @@ async def test_a_node_that_stays_behind_says_so(tmp_path: Path, monkeypatch: pyt
 
 
 @pytest.mark.parametrize("point", ["0badcafe-1.99999", "nonsense", "-", "x" * 64, "1-1"])
-async def test_a_point_of_another_store_binds_nobody(tmp_path: Path, point: str) -> None:
+async def test_a_point_of_another_store_is_ignored(tmp_path: Path, point: str) -> None:
     async with alone(tmp_path / "alpha") as node:
         assert (await node.ask(StorePoint(point)))["point"] != point
 
@@ -52,7 +52,7 @@ async def lose_the_engine(node: Alone) -> None:
     node.daemon.local_store.driver.feed(ViewLost("corosync has stopped."))
 
 
-async def test_without_a_majority_nobody_is_told_that_this_is_the_newest(tmp_path: Path) -> None:
+async def test_a_consistent_read_fails_without_quorum(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         await lose_the_engine(node)
         with pytest.raises(NoQuorum, match="corosync has stopped"):
@@ -61,7 +61,7 @@ async def test_without_a_majority_nobody_is_told_that_this_is_the_newest(tmp_pat
         assert (told["stale"], told["reason"]) == (True, "corosync has stopped.")
 
 
-async def test_a_reader_waits_for_a_bounded_time_and_is_forgotten(tmp_path: Path) -> None:
+async def test_a_read_is_cancelled_after_its_timeout(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         driver = node.daemon.local_store.driver
         driver.replica.phase = drivers.Phase.FETCHING  # unlike INSTALLED, a late flush does not end it
@@ -72,7 +72,7 @@ async def test_a_reader_waits_for_a_bounded_time_and_is_forgotten(tmp_path: Path
         await driver.barrier()
 
 
-async def test_a_reader_who_waits_when_the_store_changes_hands_is_told(tmp_path: Path) -> None:
+async def test_closing_the_store_fails_pending_reads(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         driver = node.daemon.local_store.driver
         driver.replica.phase = drivers.Phase.FETCHING

@@ -1,4 +1,4 @@
-"""When a failed store is opened again: after a moment that grows, and at once when a full disk has room."""
+"""A failed store is reopened with exponential backoff, or immediately when space is freed."""
 
 from __future__ import annotations
 
@@ -20,18 +20,18 @@ class FailedReplica:
         self.failed_errno = failed_errno
 
 
-class WholeDisk:
+class PresentDisk:
     def missing(self) -> str:
         return ""
 
 
-class FailedLife:
+class FailedStore:
     """A store that failed, and cannot be opened again while `works` is False."""
 
     is_open, works, damage = True, True, ""
 
     def __init__(self, folder: Path, failed_errno: int) -> None:
-        self.path, self.replica, self.disk = folder / "store.db", FailedReplica(failed_errno), WholeDisk()
+        self.path, self.replica, self.disk = folder / "store.db", FailedReplica(failed_errno), PresentDisk()
         self.tries = 0
 
     async def reopen(self) -> None:
@@ -47,27 +47,25 @@ class Clock:
         return self.now_s
 
 
-def watching(local_store: FailedLife, clock: Clock) -> Recovery:
+def watching(local_store: FailedStore, clock: Clock) -> Recovery:
     return Recovery(local_store, lambda: False, lambda trouble: None, clock)  # type: ignore[arg-type]
 
 
-async def test_room_on_a_full_disk_is_used_at_once(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    local_store, room = FailedLife(tmp_path, errno.ENOSPC), [False]
-    monkeypatch.setattr(recovery, "has_space", lambda folder: room[0])
+async def test_freed_space_triggers_an_immediate_retry(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    local_store, space = FailedStore(tmp_path, errno.ENOSPC), [False]
+    monkeypatch.setattr(recovery, "has_space", lambda folder: space[0])
     watch = watching(local_store, Clock())
     for _ in range(3):
         await watch.check()
     assert (local_store.tries, "is full" in watch.trouble) == (0, True)
-    room[0] = True
+    space[0] = True
     await watch.check()
     assert (local_store.tries, watch.trouble) == (1, "")
 
 
-async def test_a_disk_that_has_room_and_fails_all_the_same_waits_longer_each_time(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_repeated_failures_back_off(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(recovery, "has_space", lambda folder: True)
-    local_store, clock = FailedLife(tmp_path, errno.ENOSPC), Clock()
+    local_store, clock = FailedStore(tmp_path, errno.ENOSPC), Clock()
     local_store.works = False
     watch = watching(local_store, clock)
     tried_at_s = []
@@ -80,23 +78,21 @@ async def test_a_disk_that_has_room_and_fails_all_the_same_waits_longer_each_tim
     assert tried_at_s == [1.0, 3.0, 7.0, 15.0]
 
 
-async def test_room_means_nothing_to_a_disk_that_is_broken(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    local_store, room = FailedLife(tmp_path, errno.EIO), [False]
-    monkeypatch.setattr(recovery, "has_space", lambda folder: room[0])
+async def test_freed_space_does_not_affect_other_errors(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    local_store, space = FailedStore(tmp_path, errno.EIO), [False]
+    monkeypatch.setattr(recovery, "has_space", lambda folder: space[0])
     watch = watching(local_store, Clock())
     await watch.check()
-    room[0] = True
+    space[0] = True
     await watch.check()
     assert local_store.tries == 0
 
 
-async def test_what_a_look_at_the_disk_says_replaces_the_first_errors_word(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_the_probes_errno_replaces_the_first_one(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     def refused(folder: str) -> None:
         raise OSError(errno.EROFS, "Read-only file system")
 
-    local_store, clock = FailedLife(tmp_path, errno.EIO), Clock()
+    local_store, clock = FailedStore(tmp_path, errno.EIO), Clock()
     monkeypatch.setattr(recovery, "probe", refused)
     watch = watching(local_store, clock)
     await watch.check()

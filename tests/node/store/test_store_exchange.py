@@ -1,4 +1,4 @@
-"""config.db in and out, asked of a real daemon through the real command line."""
+"""Import and export of config.db, through the command line and a real daemon."""
 
 from __future__ import annotations
 
@@ -55,7 +55,7 @@ def make(path: Path, rows: Iterable[tuple[Any, ...]], table: str = TABLE) -> Pat
 
 
 def dump(path: Path) -> list[tuple[Any, ...]]:
-    """Every row, with what may be written in two ways written in one."""
+    """All rows, normalized."""
     with closing(sqlite3.connect(path)) as connection:
         connection.text_factory = bytes
         rows = connection.execute("SELECT inode, parent, version, writer, mtime, type, name, data FROM tree")
@@ -76,7 +76,7 @@ async def store(node: Alone, *words: str | Path) -> Ran:
     return await pvecm("store", *map(str, words), socket=node.daemon.options.socket)
 
 
-async def test_what_comes_in_goes_out_row_for_row(node: Alone, tmp_path: Path) -> None:
+async def test_import_and_export_preserve_every_row(node: Alone, tmp_path: Path) -> None:
     source, target = make(tmp_path / "config.db", GOOD), tmp_path / "out.db"
     assert (await store(node, "import", source)).code == 0
     # The node adds its own keys at once; without them the tables are equal.
@@ -87,7 +87,7 @@ async def test_what_comes_in_goes_out_row_for_row(node: Alone, tmp_path: Path) -
     assert all(inode > 12 for inode in exported.keys() - imported.keys())
 
 
-async def test_a_tree_with_a_past_goes_out_and_comes_into_another_node_unchanged(node: Alone, tmp_path: Path) -> None:
+async def test_an_edited_tree_is_transferred_to_another_node_unchanged(node: Alone, tmp_path: Path) -> None:
     await node.change(Mkdir("a"), Write("a/b", b"1"), Write("c", b"\0\xff"), Touch("c", 7))
     await node.change(Rename("c", "a/d"), Write("e", b""), Remove("a/b"))
     first, second = tmp_path / "first.db", tmp_path / "second.db"
@@ -99,7 +99,7 @@ async def test_a_tree_with_a_past_goes_out_and_comes_into_another_node_unchanged
     assert dump(first) == dump(second)
 
 
-async def test_the_file_is_as_its_own_daemon_makes_it(node: Alone, tmp_path: Path) -> None:
+async def test_the_export_has_the_format_of_pmxcfs(node: Alone, tmp_path: Path) -> None:
     await store(node, "export", tmp_path / "out.db")
     assert (tmp_path / "out.db").stat().st_mode & 0o777 == 0o600
     make(tmp_path / "model.db", GOOD)
@@ -143,7 +143,7 @@ WRONG = {
 
 
 @pytest.mark.parametrize("what", WRONG)
-async def test_a_wrong_one_is_refused_with_the_reason(what: str, tmp_path: Path, node: Alone) -> None:
+async def test_an_invalid_database_is_refused_with_the_reason(what: str, tmp_path: Path, node: Alone) -> None:
     rows, reason = WRONG[what]
     before = (await store(node, "verify")).out
     ran = await store(node, "import", make(tmp_path / "config.db", rows))
@@ -165,7 +165,7 @@ async def test_a_text_where_a_number_should_be_is_refused(column: int, tmp_path:
 async def test_without_a_version_the_counter_begins_where_the_entries_are(
     root: tuple[tuple[Any, ...], ...], tmp_path: Path, node: Alone
 ) -> None:
-    """Its own daemon begins at 1; here, new inodes follow the version, so it is not behind those that are there."""
+    """pmxcfs starts at 1, but new inodes are taken from the version and must not collide."""
     source = make(tmp_path / "config.db", [*root, *GOOD[1:]])
     assert (await store(node, "import", source)).code == 0
     assert (await store(node, "export", tmp_path / "out.db")).code == 0
@@ -178,7 +178,7 @@ async def test_a_root_as_a_cluster_sync_leaves_it_is_a_root(tmp_path: Path, node
     assert (await store(node, "import", source)).code == 0
 
 
-async def test_a_damaged_one_is_refused(tmp_path: Path, node: Alone) -> None:
+async def test_a_damaged_database_is_refused(tmp_path: Path, node: Alone) -> None:
     source = make(tmp_path / "config.db", [*GOOD, (20, 0, 20, 1, 1, 8, "big", bytes(100_000))])
     with source.open("r+b") as file:
         file.truncate(source.stat().st_size // 2)
@@ -187,9 +187,7 @@ async def test_a_damaged_one_is_refused(tmp_path: Path, node: Alone) -> None:
     assert (await store(node, "verify")).code == 0
 
 
-async def test_a_backup_as_proxmox_ve_makes_it_is_read_by_its_content_whatever_its_name(
-    node: Alone, tmp_path: Path
-) -> None:
+async def test_a_proxmox_ve_backup_is_recognized_by_its_content(node: Alone, tmp_path: Path) -> None:
     """`sqlite3 config.db .dump | gzip`, the text alone, and the database packed."""
     odd = [(20, 0, 12, 1, 1, 8, "it's; an\nodd name", b"'\n;"), (21, 0, 12, 1, 1, 8, "large", bytes(1 << 20))]
     source = make(tmp_path / "config.db", [*GOOD, *odd])
@@ -233,9 +231,7 @@ def test_a_text_that_is_not_a_whole_config_db_is_refused_with_the_reason(what: s
         unpack(tmp_path / "text", tmp_path / "made")
 
 
-def test_what_is_packed_is_bounded_in_size_and_whole_or_refused(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_oversized_or_truncated_gzip_files_are_refused(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("cluster.store.dump.UNPACKED_BYTES_MAX", 1 << 20)
     packed = {
         "database": (gzip.compress(DATABASE + bytes(2 << 20)), "larger than the store's limit"),
@@ -249,7 +245,7 @@ def test_what_is_packed_is_bounded_in_size_and_whole_or_refused(
             unpack(tmp_path / "packed", tmp_path / f"{what}.db")
 
 
-async def test_what_is_no_config_db_is_refused(node: Alone, tmp_path: Path) -> None:
+async def test_other_files_are_refused(node: Alone, tmp_path: Path) -> None:
     (tmp_path / "text").write_text("not a database at all, but long enough to be looked at" * 40)
     assert "not a database" in (await store(node, "import", tmp_path / "text")).err
     make(tmp_path / "other.db", [], "CREATE TABLE tree (a, b, c, d, e, f, g, h)")
@@ -257,9 +253,7 @@ async def test_what_is_no_config_db_is_refused(node: Alone, tmp_path: Path) -> N
     assert "File not found" in (await store(node, "import", tmp_path / "none")).err
 
 
-async def test_a_store_with_more_than_a_new_nodes_is_replaced_only_by_force_and_kept(
-    node: Alone, tmp_path: Path
-) -> None:
+async def test_an_existing_configuration_needs_force_and_is_backed_up(node: Alone, tmp_path: Path) -> None:
     await node.write("mine.cfg", "mine\n")
     source = make(tmp_path / "config.db", GOOD)
     refused = await store(node, "import", source)
@@ -271,7 +265,7 @@ async def test_a_store_with_more_than_a_new_nodes_is_replaced_only_by_force_and_
     assert kept.is_file() and kept.parent == tmp_path / "alpha/backup"
 
 
-async def test_a_legacy_byte_is_told_with_its_line_and_locks_nobody_out(node: Alone, tmp_path: Path) -> None:
+async def test_invalid_utf_8_is_reported_with_its_line_and_blocks_no_login(node: Alone, tmp_path: Path) -> None:
     users = b"user:root@pam:1:0::::::\nuser:alice@pve:1:0:M\xfcller:::::\nuser:j\xfcrgen@pve:1:0::::::\n"
     hashed, said = CHEAP.hash("correct horse").encode(), b64encode(b'{"keys":"v2-%s","config":{}}' % SECRET.encode())
     rows = [
@@ -290,7 +284,7 @@ async def test_a_legacy_byte_is_told_with_its_line_and_locks_nobody_out(node: Al
     assert (await node.ask(UserShow("root@pam", "alice@pve")))["firstname"] == "Müller"
 
 
-async def test_a_clusters_configuration_is_set_aside(node: Alone, tmp_path: Path) -> None:
+async def test_an_imported_corosync_conf_is_renamed(node: Alone, tmp_path: Path) -> None:
     source = make(tmp_path / "config.db", [*GOOD, (10, 0, 10, 1, 1, 8, "corosync.conf", b"totem {\n}\n")])
     done = await store(node, "import", source)
     assert "corosync.conf.imported" in done.out
@@ -298,7 +292,7 @@ async def test_a_clusters_configuration_is_set_aside(node: Alone, tmp_path: Path
     assert not node.daemon.local_store.clustered and node.daemon.local_store.replica.writable
 
 
-async def test_one_in_use_is_copied_with_what_its_log_holds(node: Alone, tmp_path: Path) -> None:
+async def test_an_open_database_is_imported_with_its_wal(node: Alone, tmp_path: Path) -> None:
     source = make(tmp_path / "config.db", [ROOT])
     with closing(sqlite3.connect(source)) as other:
         other.execute("PRAGMA journal_mode = WAL")
@@ -308,7 +302,7 @@ async def test_one_in_use_is_copied_with_what_its_log_holds(node: Alone, tmp_pat
     assert "512" in (await store(node, "read", "nodes/alpha/qemu-server/100.conf")).out
 
 
-async def test_nothing_that_is_there_is_overwritten(node: Alone, tmp_path: Path) -> None:
+async def test_an_export_never_overwrites_a_file(node: Alone, tmp_path: Path) -> None:
     (tmp_path / "there").write_text("precious")
     assert (await store(node, "export", tmp_path / "there")).code != 0
     assert (tmp_path / "there").read_text() == "precious"

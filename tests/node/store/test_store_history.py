@@ -1,4 +1,4 @@
-"""The time machine, asked of a real daemon: who changed what and when, what was there, and bringing it back."""
+"""The store's history, restores and conflict journal, on a real daemon."""
 
 from __future__ import annotations
 
@@ -65,7 +65,7 @@ async def changes(node: Alone, path: str = "", **more: Any) -> list[dict[str, An
     return found
 
 
-async def test_a_change_is_told_with_who_when_where_how_and_what(node: Alone) -> None:
+async def test_a_change_records_its_user_time_node_entry_point_and_paths(node: Alone) -> None:
     began_s = time.time()
     revision = await node.write("datacenter.cfg", "keyboard: de\n", door="page")
     newest = (await changes(node, "datacenter.cfg"))[0]
@@ -75,7 +75,7 @@ async def test_a_change_is_told_with_who_when_where_how_and_what(node: Alone) ->
     assert began_s - 1 <= newest["time_s"] <= time.time() + 1
 
 
-async def test_an_acknowledged_change_is_in_the_history_at_once_however_long_the_disk_gathers(
+async def test_an_acknowledged_change_is_in_the_history_immediately(
     node: Alone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(writer, "SAVE_AFTER_S", 3600.0)
@@ -98,7 +98,7 @@ async def test_a_history_that_lacks_an_acknowledged_change_is_refused_rather_tha
     assert named((await changes(node))[0]["revision"]) == revision
 
 
-async def test_a_local_user_is_told_by_number(node: Alone) -> None:
+async def test_a_local_user_is_recorded_by_uid(node: Alone) -> None:
     await node.change(Write("a.cfg", b"x"), user="uid 1000")
     newest = (await changes(node))[0]
     assert (newest["user"], newest["door"]) == ("uid 1000", "mount")
@@ -127,8 +127,8 @@ async def test_a_file_is_followed_through_renames_and_touches(node: Alone) -> No
     assert await content(node, "dir", written) == "dir"
 
 
-async def test_what_was_there_before_the_log_begins_is_kept_when_it_is_overwritten(node: Alone) -> None:
-    """As after founding a cluster: the log begins anew, and the first edit must not lose what it replaced."""
+async def test_overwritten_content_that_predates_the_log_is_retained(node: Alone) -> None:
+    """Creating a cluster starts a new log, and the first edit must not lose the earlier content."""
     await node.write("a.cfg", "old\n")
     await node.write("b.cfg", "stays\n")
     await node.change(Mkdir("folder"), Write("folder/c", b"gone"))
@@ -144,7 +144,7 @@ async def test_what_was_there_before_the_log_begins_is_kept_when_it_is_overwritt
     assert await content(node, "made.cfg", at) == "absent"
 
 
-async def test_what_is_too_old_to_be_held_is_plainly_said(node: Alone) -> None:
+async def test_a_revision_older_than_the_history_is_reported(node: Alone) -> None:
     first = await node.write("a.cfg", "one\n")
     second = await node.write("a.cfg", "two\n")
     await node.write("a.cfg", "three\n")
@@ -186,14 +186,14 @@ async def test_a_file_is_restored_as_a_new_change(node: Alone) -> None:
     assert await node.ask(StoreRestore("a.cfg", first)) == {"revision": None, "paths": []}
 
 
-async def test_a_removed_file_comes_back_with_its_folder(node: Alone) -> None:
+async def test_a_removed_file_is_restored_with_its_directory(node: Alone) -> None:
     there = await node.change(Mkdir("x/y", parents=True), Write("x/y/z", b"data"))
     await node.change(Remove("x/y/z"), Remove("x/y"), Remove("x"))
     await node.ask(StoreRestore("x/y/z", there))
     assert (await node.ask(StoreRead("x/y/z")))["data"] == b"data"
 
 
-async def test_a_restore_does_not_undo_what_its_asker_has_not_seen(node: Alone) -> None:
+async def test_a_restore_does_not_undo_a_concurrent_change(node: Alone) -> None:
     first = await node.write("a.cfg", "one\n")
     await node.write("a.cfg", "two\n")
     with pytest.raises(StoreRefusal, match="changed by someone else"):
@@ -235,7 +235,7 @@ async def test_a_path_is_not_taken_for_another_that_contains_it(node: Alone) -> 
     assert len(await changes(node, "x")) == 1
 
 
-# --- who may ----------------------------------------------------------------------------------------------------------
+# --- permissions ------------------------------------------------------------------------------------------------------
 
 
 async def test_a_user_without_the_privilege_reads_nothing_of_the_store(node: Alone) -> None:
@@ -255,7 +255,7 @@ async def test_a_user_without_the_privilege_reads_nothing_of_the_store(node: Alo
         await node.ask(StoreRead("datacenter.cfg", user=alice))
 
 
-async def test_private_things_are_for_root_alone(node: Alone) -> None:
+async def test_private_files_are_for_root_only(node: Alone) -> None:
     mallory = "mallory@pve"
     await node.ask(UserAdd("root@pam", mallory))
     await node.ask(AclChange("root@pam", "/", ["PVEAuditor"], users=[mallory]))
@@ -291,9 +291,7 @@ async def test_only_root_changes_anything(node: Alone) -> None:
     assert await node.ask(StoreConflicts()) == []
 
 
-async def test_what_the_cluster_did_not_keep_is_told_with_who_made_it(
-    node: Alone, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_discarded_changes_are_listed_with_their_author(node: Alone, monkeypatch: pytest.MonkeyPatch) -> None:
     command = Command("r", 7, 1_700_000_000_000, "uid 33", "mount", (Expect("a", ""), Write("a", b"lost"), Remove("b")))
     journal = (
         Conflict(1_700_000_009, chained(Point(3, 11), 4, encode_body(command))),
@@ -312,9 +310,7 @@ async def test_what_the_cluster_did_not_keep_is_told_with_who_made_it(
     ]  # fmt: skip
 
 
-async def test_what_the_cluster_did_not_keep_is_shown_and_made_again_by_hand(
-    node: Alone, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_a_discarded_change_can_be_shown_and_reapplied(node: Alone, monkeypatch: pytest.MonkeyPatch) -> None:
     command = Command("r", 7, 1_000, "uid 33", "mount", (Expect("x/a", "0" * 40), Write("x/a", b"lost"), Remove("b")))
     entry = chained(Point(3, 11), 4, encode_body(command))
     monkeypatch.setattr(node.daemon.local_store.disk, "conflicts", lambda limit: (Conflict(1_700_000_009, entry),))
@@ -330,7 +326,7 @@ async def test_what_the_cluster_did_not_keep_is_shown_and_made_again_by_hand(
         await node.ask(StoreConflict("0" * 16))
 
 
-async def test_what_has_nothing_to_make_again_and_membership_are_left_alone(
+async def test_deletions_and_membership_changes_cannot_be_reapplied(
     node: Alone, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     only_removed = chained(Point(3, 11), 4, encode_body(Command("r", 7, 1_000, "uid 0", "mount", (Remove("b"),))))
@@ -342,18 +338,18 @@ async def test_what_has_nothing_to_make_again_and_membership_are_left_alone(
             await node.ask(StoreConflictRestore(id_of(one.entry)))
 
 
-async def test_what_happened_after_all_is_no_conflict(node: Alone, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A change that was dropped at a merge and asked for again by its proposer, under the same id."""
+async def test_a_successfully_retried_change_is_no_conflict(node: Alone, monkeypatch: pytest.MonkeyPatch) -> None:
+    """The change was discarded at a merge, and its proposer resent it with the same ID."""
     await node.write("a.cfg", "x", request_id="asked-twice")
     entry = chained(Point(3, 11), 4, encode_body(Command("asked-twice", 0, 1, "uid 0", "api", (Write("a", b"x"),))))
     monkeypatch.setattr(node.daemon.local_store.disk, "conflicts", lambda limit: (Conflict(1, entry),))
     assert await node.ask(StoreConflicts()) == []
 
 
-# --- what became of a request -----------------------------------------------------------------------------------------
+# --- request outcomes -------------------------------------------------------------------------------------------------
 
 
-async def test_what_became_of_a_request_can_be_asked_later(node: Alone) -> None:
+async def test_the_outcome_of_a_request_can_be_queried(node: Alone) -> None:
     revision = await node.write("a.cfg", "x", request_id="first-request")
     assert await node.ask(StoreOutcome("first-request")) == {
         "request_id": "first-request", "outcome": "ok", "revision": [int(part) for part in revision.split(".")],
@@ -368,7 +364,7 @@ async def test_what_became_of_a_request_can_be_asked_later(node: Alone) -> None:
     assert (unknown["outcome"], unknown["message"]) == ("unknown", "This node has no record of the change.")
 
 
-async def test_the_same_request_id_is_done_once_and_answered_alike(node: Alone) -> None:
+async def test_a_duplicate_request_is_applied_once_with_the_same_outcome(node: Alone) -> None:
     revision = await node.write("a.cfg", "x", request_id="one-request")
     await node.write("a.cfg", "z")
     assert await node.write("a.cfg", "x", request_id="one-request") == revision
@@ -391,7 +387,7 @@ async def test_a_text_is_checked_by_the_grammar_of_its_file(node: Alone) -> None
     assert (await node.ask(StoreCheck("corosync.conf", b"totem {\n")))["errors"]
 
 
-async def test_what_does_not_follow_its_grammar_is_not_saved_when_asked_to_check(node: Alone) -> None:
+async def test_a_checked_write_refuses_invalid_syntax(node: Alone) -> None:
     with pytest.raises(InvalidInput) as caught:
         await node.write("datacenter.cfg", "keyboard de\n", check=True)
     assert "text" in caught.value.fields

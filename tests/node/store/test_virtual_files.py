@@ -18,7 +18,7 @@ def test_members_of_a_node_alone_has_its_name_only() -> None:
     assert json.loads(virtual_files.members(ClusterState("alpha"), 3)) == {"nodename": "alpha", "version": 3}
 
 
-def test_members_of_a_cluster_has_each_node_and_the_address_of_those_that_said_it() -> None:
+def test_members_lists_each_node_with_its_announced_address() -> None:
     quorum = Quorum(quorate=True, expected_votes=2, total_votes=2, quorum=2)
     state = ClusterState("alpha", "facts", 3, (node("alpha", 1, True, "10.77.0.1"), node("beta", 3, None)), quorum)
     assert json.loads(virtual_files.members(state, 7)) == {
@@ -54,7 +54,7 @@ def test_the_list_of_guests_is_a_version_alone_while_there_are_none() -> None:
     }
 
 
-def test_readings_are_one_line_each_of_the_last_five_minutes_only() -> None:
+def test_rrd_has_one_line_for_each_recent_sample() -> None:
     samples = {"alpha": Sample(1000.0, {"cpu": 0.5, "uptime": 10}), "beta": Sample(600.0, {"cpu": 0.1})}
     lines = virtual_files.samples(samples, [("pve2-vm/100", "1:2:3")], 1001.0).decode().splitlines()
     assert [line.partition(":")[0] for line in lines] == ["pve2-node/alpha", "pve2-vm/100"]
@@ -62,7 +62,7 @@ def test_readings_are_one_line_each_of_the_last_five_minutes_only() -> None:
     assert lines[1] == "pve2-vm/100:1:2:3"
 
 
-def test_the_log_is_valid_whatever_was_said_and_never_more_than_fifty_entries() -> None:
+def test_the_log_is_valid_json_with_at_most_fifty_entries() -> None:
     rows = [{"uid": number, "msg": 'a "quote", a \\ and a\ttab, grüße'} for number in range(60)]
     told = json.loads(virtual_files.cluster_log(rows))
     assert told["data"] == rows[:50]

@@ -1,7 +1,4 @@
-"""A1-A19 as far as one moment shows them: a commit, an answer, a record for the disk, a message, a change of phase.
-
-Each answers with a sentence when the property does not hold here, and with nothing otherwise.
-"""
+"""The safety properties that are checked at each commit, reply, disk record, message or phase change."""
 
 from __future__ import annotations
 
@@ -22,15 +19,15 @@ if TYPE_CHECKING:
     from tests.simulation.judge import Judge
     from tests.simulation.process import Process
 
-CONTENT_MARK = "hunter2"  # in every file's content, and in nothing that is said about it
+CONTENT_MARK = "hunter2"  # in every file, and must never appear in a log or error message
 LOCK_FOLDER = "priv/lock/"
-APPEND = b"\xa6Append"  # how a message's tag looks in msgpack, behind the version and the array's head
+APPEND = b"\xa6Append"  # the msgpack tag, after the version byte and the array header
 
 
-def a1_committed_prefixes_agree(judge: Judge, process: Process, one: Committed) -> str | None:
-    known = judge.order.setdefault(one.point.index, one.point)
-    if known != one.point:
-        return f"node {process.member.node_id} commits {_at(one.point)} where another has committed {_at(known)}"
+def a1_committed_prefixes_agree(judge: Judge, process: Process, commit: Committed) -> str | None:
+    known = judge.order.setdefault(commit.point.index, commit.point)
+    if known != commit.point:
+        return f"node {process.member.node_id} commits {_at(commit.point)} where another has committed {_at(known)}"
     return None
 
 
@@ -44,7 +41,7 @@ def a2_an_epoch_is_writable_in_one_view(judge: Judge, process: Process) -> str |
 
 
 def a3_epochs_rise(judge: Judge, process: Process, record: Record) -> str | None:
-    """What is promised and installed rises, as long as a process lives and across what it knows of its past."""
+    """A process never promises or installs a lower epoch than before."""
     if isinstance(record, PromiseRecord | InstallRecord):
         if record.epoch < judge.promised.get(process.member, 0):
             return f"node {process.member.node_id} promises or installs epoch {record.epoch} after a greater one"
@@ -52,12 +49,11 @@ def a3_epochs_rise(judge: Judge, process: Process, record: Record) -> str | None
     return None
 
 
-def a3_committed_epochs_never_fall(judge: Judge, process: Process, one: Committed) -> str | None:
-    """With A1 and the hash chain: no epoch is used again with other content. Entries that nobody counted may stand in
-    a wrong place for a while (docs/decisions/replica.md); what is committed may not."""
-    before = judge.order.get(one.point.index - 1)
-    if before is not None and before.epoch > one.point.epoch:
-        return f"node {process.member.node_id} commits {_at(one.point)} after {_at(before)}"
+def a3_committed_epochs_never_fall(judge: Judge, process: Process, commit: Committed) -> str | None:
+    """With A1 and the hash chain, this proves that no epoch is reused with other committed content."""
+    before = judge.order.get(commit.point.index - 1)
+    if before is not None and before.epoch > commit.point.epoch:
+        return f"node {process.member.node_id} commits {_at(commit.point)} after {_at(before)}"
     return None
 
 
@@ -84,50 +80,54 @@ def a6_what_readers_see_is_a_committed_prefix(judge: Judge, process: Process) ->
     return f"node {process.member.node_id} shows {_at(point)} as committed, which is {known and _at(known)}"
 
 
-def a7_only_members_make_a_majority(judge: Judge, process: Process, one: Committed) -> str | None:
+def a7_only_members_make_a_majority(judge: Judge, process: Process, commit: Committed) -> str | None:
     """A voter is in the committed nodelist when it comes in; the electorate changes by one node at a time."""
-    if one.electorate is None:
+    if commit.electorate is None:
         return None
     machine = process.replica.machine
-    before = judge.electorate_before.setdefault(one.point.index, dict(judge.electorate))
-    changed = {node_id for node_id in {*before, *one.electorate} if before.get(node_id) != one.electorate.get(node_id)}
-    strangers = [node_id for node_id in changed if node_id in one.electorate and node_id not in judge.ever_configured]
+    before = judge.electorate_before.setdefault(commit.point.index, dict(judge.electorate))
+    changed = {
+        node_id for node_id in {*before, *commit.electorate} if before.get(node_id) != commit.electorate.get(node_id)
+    }
+    strangers = [
+        node_id for node_id in changed if node_id in commit.electorate and node_id not in judge.ever_configured
+    ]
     if len(changed) > 1 or strangers:
-        return f"the voters become {one.electorate} after {before}; the nodelist has {machine.configured_votes()}"
+        return f"the voters become {commit.electorate} after {before}; the nodelist has {machine.configured_votes()}"
     return None
 
 
-def a8_another_cluster_changes_nothing(judge: Judge, process: Process, one: Committed) -> str | None:
-    if one.remembered is not None and one.remembered.request_id not in judge.world.requests.asked:
-        return f"node {process.member.node_id} commits {one.remembered.request_id}, which nobody here asked for"
+def a8_another_cluster_changes_nothing(judge: Judge, process: Process, commit: Committed) -> str | None:
+    if commit.remembered is not None and commit.remembered.request_id not in judge.world.requests.submitted:
+        return f"node {process.member.node_id} commits {commit.remembered.request_id}, which nobody here asked for"
     return None
 
 
-def a9_a_request_happens_at_most_once(judge: Judge, process: Process, one: Committed) -> str | None:
-    if one.remembered is None:
+def a9_a_request_happens_at_most_once(judge: Judge, process: Process, commit: Committed) -> str | None:
+    if commit.remembered is None:
         return None
-    request_id = one.remembered.request_id
-    place = judge.happened.setdefault(request_id, one.point.index)
-    if place != one.point.index:
-        return f"{request_id} happened at {place} and again at {one.point.index}"
+    request_id = commit.remembered.request_id
+    place = judge.applied_at.setdefault(request_id, commit.point.index)
+    if place != commit.point.index:
+        return f"{request_id} happened at {place} and again at {commit.point.index}"
     if request_id in judge.never:
         return f"{request_id} happened: {judge.never[request_id]}"
     return None
 
 
-def a10_fencing_tokens_rise(judge: Judge, process: Process, one: Committed) -> str | None:
-    if one.applied is None:
+def a10_fencing_tokens_rise(judge: Judge, process: Process, commit: Committed) -> str | None:
+    if commit.applied is None:
         return None
-    for change in one.applied.paths:
+    for change in commit.applied.paths:
         if change.kind == "dir" and change.path.startswith(LOCK_FOLDER):
-            token = max(entry.inode for entry in one.applied.entries if entry.is_dir)
+            token = max(entry.inode for entry in commit.applied.entries if entry.is_dir)
             index, highest = judge.lock_tokens.get(change.path, (0, 0))
-            if one.point.index > index and token < highest + (one.remembered is not None):
+            if commit.point.index > index and token < highest + (commit.remembered is not None):
                 return f"{change.path} is taken with token {token} after {highest}"
-            if one.point.index > index:
-                judge.lock_tokens[change.path] = one.point.index, token
-                if one.remembered is not None:
-                    judge.tokens[one.remembered.request_id] = token
+            if commit.point.index > index:
+                judge.lock_tokens[change.path] = commit.point.index, token
+                if commit.remembered is not None:
+                    judge.tokens[commit.remembered.request_id] = token
     return None
 
 
@@ -146,16 +146,16 @@ def a14_queues_are_bounded(judge: Judge, process: Process) -> str | None:
     return f"node {process.member.node_id} keeps {len(proposals.pending)} changes and {backlog} bytes waiting"
 
 
-def a15_no_content_is_told(text: str) -> str | None:
-    return f"content is told: {text}" if CONTENT_MARK in text else None
+def a15_no_content_is_leaked(text: str) -> str | None:
+    return f"content is leaked: {text}" if CONTENT_MARK in text else None
 
 
-def a16_messages_come_back_from_bytes(payload: bytes) -> str | None:
+def a16_messages_survive_encoding(payload: bytes) -> str | None:
     return None if encode(decode(payload)) == payload else f"{payload!r} does not come back"
 
 
 def a16_a_later_version_is_understood(payload: bytes) -> bytes:
-    """The same message as a later version would say it, with one more field at its end."""
+    """Append a field to the message, as a later version might."""
     fields = msgspec.msgpack.decode(payload[1:])
     later = payload[:1] + msgspec.msgpack.encode([*fields, {"from": "later"}])
     if decode(later) != decode(payload):
@@ -169,14 +169,14 @@ def a19_only_a_writable_node_writes(judge: Judge, process: Process, payload: byt
     return None
 
 
-def answered_as_it_happened(judge: Judge, request_id: str, outcome: Outcome) -> str | None:
-    """Part of A9 and C6: what the client hears is what the order says."""
-    place = judge.happened.get(request_id)
+def outcome_matches_log(judge: Judge, request_id: str, outcome: Outcome) -> str | None:
+    """Part of A9 and C6: the client's outcome agrees with the committed log."""
+    place = judge.applied_at.get(request_id)
     if isinstance(outcome, Done) and place != outcome.revision.index:
         return f"{request_id} is answered {outcome} but happened at {place}"
     if isinstance(outcome, Refused) and place is None:
         return f"{request_id} is refused without a place in the order"
-    if isinstance(outcome, NotSent) and judge.world.requests.asked[request_id].tries == 1 and place is not None:
+    if isinstance(outcome, NotSent) and judge.world.requests.submitted[request_id].tries == 1 and place is not None:
         return f"{request_id} happened and is answered {outcome}"
     return None
 

@@ -1,4 +1,4 @@
-"""A12, A13, A17 and the histories: what needs all that ever happened, looked at once when a simulation is over."""
+"""A12, A13, A17 and the client histories, which are checked once after the run."""
 
 from __future__ import annotations
 
@@ -29,27 +29,26 @@ def a12_every_tree_is_a_tree(judge: Judge) -> str | None:
                 parent = entries.get(above.parent)
                 steps += 1
                 if parent is None or not parent.is_dir or steps > len(entries):
-                    return f"node {node_id}: {entry.name} hangs on nothing"
+                    return f"node {node_id}: {entry.name} is an orphan"
                 above = parent
     return None
 
 
 def a13_nothing_is_dropped_silently(judge: Judge) -> str | None:
-    """Every change a disk ever held is in the history, or happened in another place, or is in its journal."""
+    """Every command that reached a disk is committed, at any index, or is in that disk's conflict journal."""
     history = {point.hash for point in judge.order.values()}
     for node_id in judge.world.votes:
         disk = judge.world.disks[node_id]
         assert isinstance(disk, WatchedDisk)
         journal = {conflict.entry.point.hash for conflict in disk.conflicts(1 << 30)}
         for hashed, request_id in disk.ever.items():
-            if not (hashed in history or hashed in journal or request_id in judge.happened or not request_id):
+            if not (hashed in history or hashed in journal or request_id in judge.applied_at or not request_id):
                 return f"node {node_id} dropped {request_id} silently"
     return None
 
 
 def a17_the_log_makes_the_tree(judge: Judge) -> str | None:
-    """All committed entries, applied one after the other to an empty store, give what a node holds after its
-    restarts, snapshots and suffixes."""
+    """Replaying the committed log gives the tree that a node has after all its restarts and snapshots."""
     replica = next(iter(judge.world.voters()), None)
     if replica is None:
         return None
@@ -58,7 +57,7 @@ def a17_the_log_makes_the_tree(judge: Judge) -> str | None:
     for index in range(1, replica.machine.log.commit.index + 1):
         body = judge.bodies.get(judge.order[index].hash) if index in judge.order else None
         if body is None:
-            return None  # only in a store that was there before this simulation began to look
+            return None  # the entry predates the simulation
         command = body_of(Entry(judge.order[index], body))
         if isinstance(command, Command) and command.request_id not in remembered:
             remembered.add(command.request_id)
@@ -75,7 +74,7 @@ def both_checkers_agree(judge: Judge) -> str | None:
     """C1, C4, C5, C6 and C10 as clients saw them, by revisions and by black box."""
     verdict = judge_history(judge.world.clients.calls)
     judge.history = verdict
-    judge.sightings["calls judged"] += len(judge.world.clients.calls)
+    judge.coverage["calls judged"] += len(judge.world.clients.calls)
     return None if verdict.well else str(verdict)
 
 

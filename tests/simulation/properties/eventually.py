@@ -1,4 +1,4 @@
-"""E1-E5: what must have come true once things are healed."""
+"""E1-E5: the liveness properties, checked after all faults are healed."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ if TYPE_CHECKING:
 
 
 def e1_a_healed_majority_takes_writes(judge: Judge) -> str | None:
-    """Asked when a majority was healed, the others still away: done within a minute."""
+    """The probe is submitted while the other nodes are still down."""
     return None if judge.world.was_probed() else "a healed majority did not take a write within a minute"
 
 
@@ -39,14 +39,14 @@ def e2_all_nodes_are_identical(judge: Judge) -> str | None:
 
 
 def e3_every_outcome_is_known(judge: Judge) -> str | None:
-    """Whoever asks again under the same request id hears in the end; and what was answered is in the history."""
-    asked = judge.world.requests.asked.values()
-    unsettled = [one.request_id for one in asked if one.outcome is None]
+    """Every request eventually has an outcome, and every acknowledged one is in the log."""
+    request = judge.world.requests.submitted.values()
+    unsettled = [one.request_id for one in request if one.outcome is None]
     if unsettled:
         return f"never answered: {unsettled}"
-    for one in asked:
-        place = judge.happened.get(one.request_id)
-        if isinstance(one.outcome, Done | Refused) and (place is None or place > judge.reached()):
+    for one in request:
+        place = judge.applied_at.get(one.request_id)
+        if isinstance(one.outcome, Done | Refused) and (place is None or place > judge.commit_index()):
             return f"{one.request_id} was answered and is lost"
     return None
 
@@ -56,16 +56,15 @@ def e4_every_reader_is_answered(judge: Judge) -> str | None:
     return f"readers still wait: {waiting}" if waiting else None
 
 
-def e5_who_was_behind_has_caught_up(judge: Judge) -> str | None:
-    """Those who were left away while the others went on writing have all of it."""
-    for node_id in judge.world.left_away:
+def e5_returning_nodes_catch_up(judge: Judge) -> str | None:
+    for node_id in judge.world.still_down:
         process = judge.world.processes.get(node_id)
-        if process is not None and process.replica.machine.log.commit.index != judge.reached():
-            return f"node {node_id} is still at {process.replica.machine.log.commit.index} of {judge.reached()}"
+        if process is not None and process.replica.machine.log.commit.index != judge.commit_index():
+            return f"node {node_id} is still at {process.replica.machine.log.commit.index} of {judge.commit_index()}"
     return None
 
 
 EVENTUALLY = (
     e1_a_healed_majority_takes_writes, e2_all_nodes_are_identical, e3_every_outcome_is_known,
-    e4_every_reader_is_answered, e5_who_was_behind_has_caught_up,
+    e4_every_reader_is_answered, e5_returning_nodes_catch_up,
 )  # fmt: skip

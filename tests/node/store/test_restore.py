@@ -1,4 +1,4 @@
-"""A store that was kept while its node was in a cluster, and is put back."""
+"""Restoring the backup that a node made before it joined a cluster."""
 
 from pathlib import Path
 
@@ -7,7 +7,7 @@ from cluster.replica.operations import Remove
 from tests.node.alone import alone
 
 
-async def test_a_store_kept_before_its_node_had_a_certificate_is_put_back_all_the_same(tmp_path: Path) -> None:
+async def test_a_backup_without_a_certificate_can_be_restored(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         host, local_store = node.daemon.host, node.daemon.local_store
         await node.change(*(Remove(path) for path in certificate_paths("alpha")))
@@ -17,7 +17,7 @@ async def test_a_store_kept_before_its_node_had_a_certificate_is_put_back_all_th
         assert local_store.tree.find("datacenter.cfg") is None
 
 
-async def test_a_store_that_was_put_back_is_whole_when_that_is_said(tmp_path: Path) -> None:
+async def test_the_store_is_complete_when_the_restore_returns(tmp_path: Path) -> None:
     async with alone(tmp_path / "alpha") as node:
         host, local_store = node.daemon.host, node.daemon.local_store
         await node.write("datacenter.cfg", "keyboard: de\n")

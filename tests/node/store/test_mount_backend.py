@@ -1,4 +1,4 @@
-"""What the mount's door counts for `.members` and `.version`."""
+"""The counters in `.members` and `.version`."""
 
 from __future__ import annotations
 
@@ -17,8 +17,8 @@ from cluster.replica.tree import Tree
 from tests.cast import ALPHA, BETA
 
 
-class Shown:
-    """A door and the state that is shown."""
+class Harness:
+    """A mount backend and its cluster state."""
 
     def __init__(self) -> None:
         self.state: ClusterState | None = None
@@ -34,7 +34,7 @@ class Shown:
             print,
         )
 
-    def show(self, **of_beta: Any) -> None:
+    def publish(self, **of_beta: Any) -> None:
         alpha = NodeState("alpha", ALPHA.node_id, 1, online=True)
         beta = NodeState("beta", BETA.node_id, 1, **of_beta)
         self.state = ClusterState("alpha", "facts", 1, (alpha, beta))
@@ -45,25 +45,25 @@ class Shown:
 
 
 @pytest.fixture
-def shown() -> Shown:
-    return Shown()
+def harness() -> Harness:
+    return Harness()
 
 
-def test_members_counts_what_it_tells_and_nothing_else(shown: Shown) -> None:
-    shown.show(online=False)
-    before = shown.read(".members")["version"]
-    shown.show(online=False, since_s=5.0)
-    assert shown.read(".members")["version"] == before
+def test_the_members_version_changes_only_with_its_content(harness: Harness) -> None:
+    harness.publish(online=False)
+    before = harness.read(".members")["version"]
+    harness.publish(online=False, since_s=5.0)
+    assert harness.read(".members")["version"] == before
     for count, told in enumerate(({"online": True}, {"online": True, "address": "10.0.0.2"}, {"online": False}), 1):
-        shown.show(**told)
-        assert shown.read(".members")["version"] == before + count
-        assert shown.read(".version")["clinfo"] == before + count
+        harness.publish(**told)
+        assert harness.read(".members")["version"] == before + count
+        assert harness.read(".version")["clinfo"] == before + count
 
 
-def test_version_names_the_keys_of_nodes_that_said_something(shown: Shown) -> None:
-    assert shown.read(".version")["kvstore"] == {}
-    shown.keys.set("tasklist", b"[]")
-    shown.keys.set("tasklist", b"[1]")
-    assert shown.read(".version")["kvstore"] == {"alpha": {"tasklist": 1}}
-    shown.show(online=True)
-    assert shown.read(".version")["kvstore"] == {"alpha": {"tasklist": 1}}
+def test_version_lists_only_nodes_with_status_keys(harness: Harness) -> None:
+    assert harness.read(".version")["kvstore"] == {}
+    harness.keys.set("tasklist", b"[]")
+    harness.keys.set("tasklist", b"[1]")
+    assert harness.read(".version")["kvstore"] == {"alpha": {"tasklist": 1}}
+    harness.publish(online=True)
+    assert harness.read(".version")["kvstore"] == {"alpha": {"tasklist": 1}}

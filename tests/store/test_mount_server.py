@@ -1,4 +1,4 @@
-"""The thread that answers the kernel, with a test in the kernel's place: a socket that keeps packets apart."""
+"""The request thread, with a packet socket in place of the FUSE device."""
 
 from __future__ import annotations
 
@@ -22,16 +22,16 @@ from cluster.store.mount.operations import StoreFileSystem
 from cluster.store.mount.server import RequestServer
 from cluster.store.mount.view import View
 
-PATIENCE_S = 10.0
+TIMEOUT_S = 10.0
 
 
 class FakeBackend:
-    """Takes every change and does nothing, once `let` is set."""
+    """Proposals block until `unblocked` is set, and change nothing."""
 
     node_name = "alpha"
 
     def __init__(self) -> None:
-        self.let = asyncio.Event()
+        self.unblocked = asyncio.Event()
 
     def tree(self) -> Tree:
         raise AssertionError("the mount's thread asked for the store's own tree")
@@ -40,7 +40,7 @@ class FakeBackend:
         return True
 
     async def propose(self, operations: Sequence[AnyOperation], uid: int) -> None:
-        await self.let.wait()
+        await self.unblocked.wait()
 
     async def unlock(self, path: str, uid: int) -> bool:
         return False
@@ -53,28 +53,28 @@ class FakeBackend:
 
 
 class Kernel:
-    """Asks and reads answers."""
+    """Sends requests and receives replies."""
 
-    def __init__(self, line: socket.socket) -> None:
-        self.line = line
+    def __init__(self, device: socket.socket) -> None:
+        self.device = device
         self._unique = 0
 
     def send(self, opcode: int, node: int = 1, body: bytes = b"") -> int:
         self._unique += 2
         header = p.IN_HEADER.pack(p.IN_HEADER.size + len(body), opcode, self._unique, node, 0, 0, 1, 0, 0)
-        self.line.send(header + body)
+        self.device.send(header + body)
         return self._unique
 
-    def hear(self) -> tuple[int, int, bytes]:
-        """Whose answer, its error, and what it says."""
-        answer = self.line.recv(1 << 21)
+    def receive(self) -> tuple[int, int, bytes]:
+        """The reply's unique ID, errno and body."""
+        answer = self.device.recv(1 << 21)
         length, failure, unique = p.OUT_HEADER.unpack_from(answer)
         assert length == len(answer)
         return unique, -failure, answer[p.OUT_HEADER.size :]
 
-    def ask(self, opcode: int, node: int = 1, body: bytes = b"") -> tuple[int, bytes]:
+    def call(self, opcode: int, node: int = 1, body: bytes = b"") -> tuple[int, bytes]:
         unique = self.send(opcode, node, body)
-        whose, failure, said = self.hear()
+        whose, failure, said = self.receive()
         assert whose == unique
         return failure, said
 
@@ -88,7 +88,7 @@ async def served() -> AsyncIterator[tuple[Kernel, RequestServer, FakeBackend, in
     view.replace(tree)
     view.writable = True
     theirs, ours = socket.socketpair(socket.AF_UNIX, socket.SOCK_SEQPACKET)
-    theirs.settimeout(PATIENCE_S)
+    theirs.settimeout(TIMEOUT_S)
     theirs.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, 1 << 22)
     channel = Channel(ours.detach())
     invalidator = Invalidator(channel)
@@ -107,72 +107,71 @@ async def served() -> AsyncIterator[tuple[Kernel, RequestServer, FakeBackend, in
         theirs.close()
 
 
-def run(scene: Callable[[Kernel, RequestServer, FakeBackend, int], object]) -> None:
+def run(scenario: Callable[[Kernel, RequestServer, FakeBackend, int], object]) -> None:
     async def play() -> None:
         async with served() as (kernel, server, backend, file):
-            done = scene(kernel, server, backend, file)
+            done = scenario(kernel, server, backend, file)
             if asyncio.iscoroutine(done):
                 await done
 
     asyncio.run(play())
 
 
-def test_reading_needs_nothing_of_the_event_loop() -> None:
-    def scene(
+def test_reads_do_not_need_the_event_loop() -> None:
+    def scenario(
         kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int
     ) -> None:  # the loop waits for this to end
-        failure, said = kernel.ask(p.OPEN, file, p.OPEN_IN.pack(0, 0))
+        failure, said = kernel.call(p.OPEN, file, p.OPEN_IN.pack(0, 0))
         assert (failure, p.OPEN_OUT.unpack(said)) == (0, (0, p.KEEP_CACHE | p.NO_FLUSH, 0))
-        assert kernel.ask(p.READ, file, p.READ_IN.pack(0, 3, 100) + bytes(20)) == (0, b"tent")
-        assert kernel.ask(p.RELEASE, file, p.HANDLE_IN.pack(0) + bytes(16)) == (0, b"")
-        assert kernel.ask(p.LOOKUP, 1, b"folder\0")[0] == 0
-        assert kernel.ask(p.GETATTR, file, p.GETATTR_IN.pack(0, 0, 0))[0] == 0
-        assert b"folder" in kernel.ask(p.READDIRPLUS, 1, p.READ_IN.pack(0, 0, 8192) + bytes(20))[1]
+        assert kernel.call(p.READ, file, p.READ_IN.pack(0, 3, 100) + bytes(20)) == (0, b"tent")
+        assert kernel.call(p.RELEASE, file, p.HANDLE_IN.pack(0) + bytes(16)) == (0, b"")
+        assert kernel.call(p.LOOKUP, 1, b"folder\0")[0] == 0
+        assert kernel.call(p.GETATTR, file, p.GETATTR_IN.pack(0, 0, 0))[0] == 0
+        assert b"folder" in kernel.call(p.READDIRPLUS, 1, p.READ_IN.pack(0, 0, 8192) + bytes(20))[1]
 
-    run(scene)
+    run(scenario)
 
 
 @pytest.mark.parametrize("opcode", [number for number in (*range(60), 4096, 1 << 31) if number not in CALLS])
-def test_what_is_not_known_is_not_implemented(opcode: int) -> None:
-    def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
-        assert kernel.ask(opcode, file, bytes(64)) == (errno.ENOSYS, b"")
+def test_an_unknown_opcode_fails_with_enosys(opcode: int) -> None:
+    def scenario(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
+        assert kernel.call(opcode, file, bytes(64)) == (errno.ENOSYS, b"")
 
-    run(scene)
+    run(scenario)
 
 
-def test_odd_requests_get_an_error_and_the_next_is_answered() -> None:
-    """Cut short, with random bodies and numbers of nothing: each is answered once, but those the kernel wants no
-    answer to."""
+def test_malformed_requests_fail_without_stopping_the_server() -> None:
+    """Each truncated or random request gets exactly one reply, unless its opcode takes none."""
     chance = random.Random(20)
     silent = (p.FORGET, p.BATCH_FORGET)
 
-    async def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
-        backend.let.set()
+    async def scenario(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
+        backend.unblocked.set()
         for _ in range(1500):
             opcode = chance.choice([one for one in CALLS if one not in silent] + [0, 27, 99])
             body = chance.randbytes(chance.choice([0, 1, 7, 8, 16, 40, 41, 88, 120, 300]))
             node = chance.choice([0, 1, 2, file, 1 << 61, (1 << 62) + 3, (1 << 62) + 99, chance.getrandbits(64)])
-            failure, said = await asyncio.to_thread(kernel.ask, opcode, node, body)
+            failure, said = await asyncio.to_thread(kernel.call, opcode, node, body)
             assert 0 <= failure < 200 and (not said or not failure)
         for opcode in silent:
             kernel.send(opcode, file, chance.randbytes(8))
         node = 1
-        for name in (b"folder\0", b"file\0"):  # what was forgotten is looked up again
-            failure, said = await asyncio.to_thread(kernel.ask, p.LOOKUP, node, name)
+        for name in (b"folder\0", b"file\0"):  # look up the forgotten nodes again
+            failure, said = await asyncio.to_thread(kernel.call, p.LOOKUP, node, name)
             node = p.ENTRY_OUT.unpack_from(said)[0]
-        failure, said = await asyncio.to_thread(kernel.ask, p.READ, node, p.READ_IN.pack(0, 0, 100) + bytes(20))
+        failure, said = await asyncio.to_thread(kernel.call, p.READ, node, p.READ_IN.pack(0, 0, 100) + bytes(20))
         assert (failure, said[:7]) == (0, b"content")
 
-    run(scene)
+    run(scenario)
 
 
-def test_who_waits_for_the_cluster_when_the_mount_ends_is_told_that_nobody_knows() -> None:
-    async def scene(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
+def test_deferred_requests_fail_with_eio_at_unmount() -> None:
+    async def scenario(kernel: Kernel, server: RequestServer, backend: FakeBackend, file: int) -> None:
         waits = kernel.send(p.MKDIR, 1, p.MKDIR_IN.pack(0, 0) + b"new\0")
-        # Taken in order: when this one is answered, the one before has gone to the loop.
-        assert (await asyncio.to_thread(kernel.ask, p.GETATTR, file, p.GETATTR_IN.pack(0, 0, 0)))[0] == 0
+        # Requests are handled in order, so this reply proves that the previous one was deferred.
+        assert (await asyncio.to_thread(kernel.call, p.GETATTR, file, p.GETATTR_IN.pack(0, 0, 0)))[0] == 0
         server.cancel_deferred()
-        assert await asyncio.to_thread(kernel.hear) == (waits, errno.EIO, b"")
-        assert await asyncio.to_thread(kernel.ask, p.MKDIR, 1, p.MKDIR_IN.pack(0, 0) + b"new\0") == (errno.EIO, b"")
+        assert await asyncio.to_thread(kernel.receive) == (waits, errno.EIO, b"")
+        assert await asyncio.to_thread(kernel.call, p.MKDIR, 1, p.MKDIR_IN.pack(0, 0) + b"new\0") == (errno.EIO, b"")
 
-    run(scene)
+    run(scenario)

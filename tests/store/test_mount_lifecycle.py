@@ -1,4 +1,4 @@
-"""A daemon that dies leaves nobody hanging and no stale mount; one that may not mount says so and works without."""
+"""A dead daemon leaves no blocked client and no stale mount. A daemon that cannot mount runs without the mount."""
 
 from __future__ import annotations
 
@@ -20,7 +20,7 @@ from cluster.control.blocking import BlockingClient
 from cluster.control.status_requests import ClusterLog, Status
 from cluster.control.store_requests import StoreList, StoreRead, StoreWrite
 from cluster.errors import QuireError, StoreRefusal
-from tests.store.mounted import ROOT, Mounted, bring_down, mounted, start
+from tests.store.mounted import ROOT, Mounted, force_unmount, mounted, start
 
 GONE = (errno.ENOTCONN, errno.ECONNABORTED, errno.ESTALE)
 READY_S = 40.0
@@ -47,7 +47,7 @@ def mount(tmp_path: Path) -> Iterator[Mounted]:
         yield mount
 
 
-def test_who_waits_for_a_daemon_that_is_killed_is_told(mount: Mounted) -> None:
+def test_pending_calls_fail_when_the_daemon_is_killed(mount: Mounted) -> None:
     (mount.path / "file").write_bytes(b"content")
     told: list[int] = []
 
@@ -57,11 +57,11 @@ def test_who_waits_for_a_daemon_that_is_killed_is_told(mount: Mounted) -> None:
         except OSError as error:
             told.append(error.errno or 0)
 
-    mount.ask("hold", True)
+    mount.command("hold", True)
     with contextlib.suppress(OSError), open(mount.path / "file", "rb") as reader:  # its own close is refused, too
         writer = threading.Thread(target=write)
         writer.start()
-        until(lambda: mount.ask("requests").get("flush", 0) > 0, "nothing is flushed")
+        until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
         mount.server.kill()
         writer.join(10)
         assert not writer.is_alive() and told and told[0] in GONE
@@ -71,13 +71,12 @@ def test_who_waits_for_a_daemon_that_is_killed_is_told(mount: Mounted) -> None:
             assert refused.value.errno in GONE
 
 
-def test_a_change_under_way_in_a_folder_holds_up_neither_other_notices_nor_the_end_of_a_killed_daemon(
+def test_a_pending_mkdir_blocks_neither_invalidations_nor_the_daemons_exit(
     mount: Mounted,
 ) -> None:
-    """Who makes something keeps the folder locked in the kernel until answered; a notice of a name in it waits for
-    that lock, and a daemon that waits there cannot be killed."""
+    """mkdir holds the directory's lock until its reply. A daemon that waits for that lock cannot be killed."""
     (mount.path / "folder").mkdir()
-    for name in ("folder/file", "other"):  # close() returns after the notices, so none is under way at the mkdir
+    for name in ("folder/file", "other"):  # close() returns after its invalidations, so none is pending
         (mount.path / name).write_bytes(b"old")
     assert (mount.path / "folder/file").read_bytes() == (mount.path / "other").read_bytes() == b"old"
     failed: list[int] = []
@@ -88,11 +87,11 @@ def test_a_change_under_way_in_a_folder_holds_up_neither_other_notices_nor_the_e
         except OSError as error:
             failed.append(error.errno or 0)
 
-    mount.ask("hold", True)
+    mount.command("hold", True)
     maker = threading.Thread(target=make)
     maker.start()
-    until(lambda: mount.ask("waiting") > 0, "nothing is made")
-    mount.ask("remove", "folder/file")
+    until(lambda: mount.command("waiting") > 0, "nothing is made")
+    mount.command("remove", "folder/file")
     mount.put("other", b"new")
     until(lambda: (mount.path / "other").read_bytes() == b"new", "a notice waits for another")
     mount.server.kill()
@@ -113,10 +112,10 @@ def test_the_next_daemon_mounts_in_the_place_of_a_killed_one(mount: Mounted) -> 
         second.communicate(timeout=15)
         assert not is_mounted(mount.path)
     finally:
-        bring_down(second, mount.path, 0)
+        force_unmount(second, mount.path, 0)
 
 
-def test_a_daemon_that_does_not_answer_is_replaced_within_seconds(mount: Mounted) -> None:
+def test_a_hung_daemon_is_replaced_within_seconds(mount: Mounted) -> None:
     mount.server.send_signal(signal.SIGSTOP)
     second = start(mount.path)
     try:
@@ -125,7 +124,7 @@ def test_a_daemon_that_does_not_answer_is_replaced_within_seconds(mount: Mounted
         mount.server.kill()
         second.communicate(timeout=15)
     finally:
-        bring_down(second, mount.path, 0)
+        force_unmount(second, mount.path, 0)
 
 
 def test_a_mount_in_use_is_left_alone(mount: Mounted) -> None:
@@ -135,30 +134,30 @@ def test_a_mount_in_use_is_left_alone(mount: Mounted) -> None:
     assert (mount.path / "file").read_bytes() == b"x"
 
 
-def test_a_writer_that_is_killed_disturbs_nobody(mount: Mounted) -> None:
-    mount.ask("hold", True)
+def test_a_killed_writer_does_not_affect_others(mount: Mounted) -> None:
+    mount.command("hold", True)
     writer = subprocess.Popen([sys.executable, "-c", f"open({str(mount.path / 'new')!r}, 'w').write('x')"])
-    until(lambda: mount.ask("requests").get("flush", 0) > 0, "nothing is flushed")
+    until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
     writer.kill()
-    mount.ask("hold", False)
-    writer.wait(10)  # the kernel keeps a process until its last flush is answered, which a node does within a bound
+    mount.command("hold", False)
+    writer.wait(10)  # the process cannot exit before its last flush has a reply
     until(lambda: mount.content("new") == b"x", "what was proposed is not done")
     (mount.path / "other").write_bytes(b"y")
 
 
-def test_lazily_unmounted_the_daemon_ends_in_order(mount: Mounted) -> None:
+def test_the_daemon_exits_cleanly_after_a_lazy_unmount(mount: Mounted) -> None:
     subprocess.run(["umount", "-l", str(mount.path)], check=True, timeout=10)
     mount.server.communicate(timeout=15)
     assert mount.server.returncode == 0
 
 
-def test_what_the_mount_covers_is_known_and_can_be_brought_in(tmp_path: Path) -> None:
+def test_covered_files_are_listed_and_can_be_imported(tmp_path: Path) -> None:
     folder, beside = tmp_path / "etc" / "pve", tmp_path / "mnt"
     folder.mkdir(parents=True)
     (folder / "storage.cfg").write_text("dir: local\n")
     with mounted(folder) as mount:
         assert "storage.cfg" not in os.listdir(folder)
-        assert mount.ask("hidden") == ["storage.cfg"]
+        assert mount.command("hidden") == ["storage.cfg"]
         beside.mkdir()
         mount.run("mount", "--bind", str(folder.parent), str(beside), cwd=tmp_path)
         try:
@@ -166,7 +165,7 @@ def test_what_the_mount_covers_is_known_and_can_be_brought_in(tmp_path: Path) ->
             (beside / "pve/storage.cfg").unlink()
         finally:
             mount.run("umount", str(beside), cwd=tmp_path)
-        assert mount.ask("hidden") == []
+        assert mount.command("hidden") == []
         assert mount.content("storage.cfg") == b"dir: local\n"
 
 
@@ -286,7 +285,7 @@ def test_a_lock_taken_by_mkdir_guards_writes_that_show_its_token(node: Node) -> 
 
 
 @pytest.mark.slow
-def test_a_node_that_may_not_mount_says_so_and_works_without(tmp_path: Path) -> None:
+def test_a_node_that_cannot_mount_logs_it_and_continues(tmp_path: Path) -> None:
     node = Node(tmp_path, Path("/proc/impossible/pve"))
     try:
         node.start()

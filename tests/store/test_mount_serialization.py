@@ -1,4 +1,4 @@
-"""Which changes the kernel sends one after the other, whatever the store could do: those are never in one flush."""
+"""The kernel serializes some changes, which therefore never share a flush."""
 
 from __future__ import annotations
 
@@ -28,13 +28,15 @@ def mount(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Mounted]:
 
 
 @pytest.mark.parametrize(("act", "at_once"), [("rename", 2), ("make", 2), ("remove", 2), ("overwrite", 3)])
-def test_names_of_one_folder_change_in_turns_and_contents_do_not(mount: Mounted, act: str, at_once: int) -> None:
+def test_name_changes_in_one_directory_are_serialized_and_writes_are_not(
+    mount: Mounted, act: str, at_once: int
+) -> None:
     files = [mount.path / f"{act}-{folder}" / name for folder, name in (("one", "a"), ("one", "b"), ("other", "c"))]
     for file in files:
         file.parent.mkdir(exist_ok=True)
         file.write_bytes(b"content")
     mount.changes()
-    mount.ask("hold", True)
+    mount.command("hold", True)
     try:
         threads = [threading.Thread(target=ACTS[act], args=(file,), daemon=True) for file in files]
         threads[0].start()
@@ -43,16 +45,16 @@ def test_names_of_one_folder_change_in_turns_and_contents_do_not(mount: Mounted,
             thread.start()
         await_waiting(mount, at_once)
     finally:
-        mount.ask("hold", False)
+        mount.command("hold", False)
     for thread in threads:
         thread.join(PATIENCE_S)
     assert len(mount.changes()) == 3
 
 
 def await_waiting(mount: Mounted, count: int) -> None:
-    """Until so many changes have come to the store, and not one more."""
+    """Wait until exactly this many proposals are pending."""
     until_s = time.monotonic() + PATIENCE_S
-    while (waiting := mount.ask("waiting")) < count:
+    while (waiting := mount.command("waiting")) < count:
         assert time.monotonic() < until_s, f"{waiting} changes wait, not {count}"
         time.sleep(0.01)
     assert waiting == count
