@@ -87,8 +87,8 @@ class Writer:
         self._deferred = _Deferred()
         self._synchronous = "FULL"  # as `connect` sets it
         self.counters = Counters()
-        self._thread = threading.Thread(target=self._run, name="store-writer", daemon=True)
-        self._thread.start()
+        self._worker = threading.Thread(target=self._run, name="store-writer", daemon=True)
+        self._worker.start()
 
     # --- on the event loop --------------------------------------------------------------------------------------------
 
@@ -127,8 +127,8 @@ class Writer:
             self._enqueue_timer.cancel()
         self._closing.set()
         self._queue.put(_Stop())
-        self._thread.join(CLOSE_TIMEOUT_S)
-        if self._thread.is_alive():
+        self._worker.join(CLOSE_TIMEOUT_S)
+        if self._worker.is_alive():
             log.error("The store's disk did not finish writing within %.0f s.", CLOSE_TIMEOUT_S)
 
     def _enqueue_applied(self) -> None:
