@@ -84,10 +84,10 @@ class TreeIndex:
         for part in path.split("/"):
             if not part or part == ".":
                 continue
-            inode_or_none = self.children.get(inode, {}).get(part)
-            if inode_or_none is None:
+            names = self.children.get(inode)
+            if names is None or part not in names:
                 return None
-            inode = inode_or_none
+            inode = names[part]
         return self.entries[inode]
 
     def read(self, path: str) -> bytes | None:

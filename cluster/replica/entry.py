@@ -68,4 +68,4 @@ def parts_of(path: str) -> list[str]:
 
 
 def clean(path: str) -> str:
-    return "/".join(part for part in path.split("/") if part)
+    return "/".join(filter(None, path.split("/")))

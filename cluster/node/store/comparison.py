@@ -15,7 +15,7 @@ from cluster.node.status.messages import Compared
 from cluster.replica import electorate as votes
 from cluster.replica.effects import Committed
 from cluster.replica.entries import TreeIndex
-from cluster.store.schema import ZERO_CHECKSUM, digest, tree_checksum, xor
+from cluster.store.schema import CHECKSUM_BYTES, digest, tree_checksum
 
 DIGESTS_MAX = 4096
 ROUNDS_MAX = 16
@@ -29,15 +29,15 @@ class Digests:
     """The digest of the tree after each of the latest changes."""
 
     def __init__(self) -> None:
-        self._sums: dict[int, bytes] = {}  # by inode
-        self._total = ZERO_CHECKSUM
+        self._sums: dict[int, int] = {}  # by inode
+        self._total = 0
         self._after: deque[tuple[int, bytes]] = deque(maxlen=DIGESTS_MAX)  # log index, digest
 
     def reset(self, tree: TreeIndex, index: int) -> None:
-        self._sums = {entry.inode: tree_checksum(entry) for entry in tree.entries.values() if entry.inode}
-        self._total = ZERO_CHECKSUM
+        self._sums = {entry.inode: int.from_bytes(tree_checksum(entry)) for entry in tree.walk()}
+        self._total = 0
         for each in self._sums.values():
-            self._total = xor(self._total, each)
+            self._total ^= each
         self._after.clear()
         self._after.append((index, self._digest(tree.version)))
 
@@ -45,10 +45,10 @@ class Digests:
         if change.applied is None:
             return
         for inode in change.applied.removed:
-            self._total = xor(self._total, self._sums.pop(inode, ZERO_CHECKSUM))
+            self._total ^= self._sums.pop(inode, 0)
         for entry in change.applied.entries:
-            checksum = tree_checksum(entry)
-            self._total = xor(xor(self._total, self._sums.get(entry.inode, ZERO_CHECKSUM)), checksum)
+            checksum = int.from_bytes(tree_checksum(entry))
+            self._total ^= self._sums.get(entry.inode, 0) ^ checksum
             self._sums[entry.inode] = checksum
         self._after.append((change.point.index, self._digest(change.version)))
 
@@ -57,7 +57,7 @@ class Digests:
         return next((found for after, found in reversed(self._after) if after <= index), None)
 
     def _digest(self, version: int) -> bytes:
-        return digest(self._total, version.to_bytes(8, "big"))
+        return digest(self._total.to_bytes(CHECKSUM_BYTES), version.to_bytes(8, "big"))
 
 
 class Comparison:
