@@ -1,4 +1,4 @@
-"""Values for table columns of the shape "drawn" that several pages share."""
+"""Values for table columns of the format "template" that several pages share."""
 
 from __future__ import annotations
 

@@ -1,7 +1,7 @@
 """Renders a page: whole, with the shell around it, or only its content when htmx asks for that.
 
 One template serves both. A view decides what is in it and calls `show`; what surrounds it (the tree, the tasks, who is
-signed in) is put together here from the same picture that live updates start from.
+signed in) is put together here from the same snapshot that live updates start from.
 """
 
 from __future__ import annotations
@@ -24,7 +24,7 @@ from datacenter import gateway
 from datacenter.access import cookie, masking
 from datacenter.api.call import Call
 from datacenter.api.permission import AUDIT, Permission, in_words, permitted
-from datacenter.live.picture import Picture, picture_of
+from datacenter.live.snapshot import Snapshot, parse_status
 from datacenter.membership import words
 from datacenter.membership.read_only import read_only
 from datacenter.sections import datacenter_menu
@@ -32,35 +32,33 @@ from datacenter.session import renewal
 from datacenter.session.page import View
 from datacenter.shell import tree
 from datacenter.storage.filling import fullest
-from datacenter.web.bodies import HOLDS_NO_SECRET
+from datacenter.web.compression import HOLDS_NO_SECRET
 
 TASKS_SHOWN = 25
 
 
-async def load_picture() -> Picture:
+async def load_snapshot() -> Snapshot:
     """All a page needs to know of the cluster. Raises what the daemon raises."""
-    return picture_of(await gateway.call(Status()))
+    return parse_status(await gateway.call(Status()))
 
 
-def shown(picture: Picture) -> dict[str, Any]:
-    """What every template about the cluster may use; live fragments are rendered with the same.
-
-    What takes looking at every node and link is only reckoned once a template asks for it."""
-    cluster, now_s = picture.cluster, time.time()
+def cluster_context(snapshot: Snapshot) -> dict[str, Any]:
+    """The context that pages and live fragments share. Values that scan every node and link are computed lazily."""
+    cluster, now_s = snapshot.cluster, time.time()
     return {
-        "picture": picture,
+        "snapshot": snapshot,
         "cluster": cluster,
         "local": cluster.node(cluster.local_node),
         "health": SimpleLazyObject(lambda: health(cluster, now_s)),
         "read_only": SimpleLazyObject(lambda: read_only(cluster)),
         "filling": SimpleLazyObject(lambda: fullest(cluster.nodes)),
         "link_numbers": words.link_numbers(cluster),
-        "tasks": picture.tasks[:TASKS_SHOWN],
+        "tasks": snapshot.tasks[:TASKS_SHOWN],
     }
 
 
-def own_tasks(picture: Picture, user: str) -> list[TaskState]:
-    return [task for task in picture.tasks if task.user == user][:TASKS_SHOWN]
+def own_tasks(snapshot: Snapshot, user: str) -> list[TaskState]:
+    return [task for task in snapshot.tasks if task.user == user][:TASKS_SHOWN]
 
 
 def needs(permission: Permission) -> Callable[[View], View]:
@@ -75,7 +73,7 @@ def needs(permission: Permission) -> Callable[[View], View]:
             words = in_words(needed)
             if request.method != "GET" or request.headers.get("HX-Target") == "dialog-slot":
                 raise Forbidden(gettext("Permission denied. This requires {words}.").format(words=words))
-            return await show(request, "access/no_rights.html", await load_picture(), status=403, needed=words)
+            return await show(request, "access/no_rights.html", await load_snapshot(), status=403, needed=words)
 
         return guarded
 
@@ -83,7 +81,7 @@ def needs(permission: Permission) -> Callable[[View], View]:
 
 
 async def show(
-    request: Any, template: str, picture: Picture, status: int = 200, *, holds_no_secret: bool = False, **context: Any
+    request: Any, template: str, snapshot: Snapshot, status: int = 200, *, holds_no_secret: bool = False, **context: Any
 ) -> HttpResponse:
     """A page, for a signed-in user. A whole page also renews the ticket, and carries its anti-forgery token, covered.
 
@@ -93,15 +91,15 @@ async def show(
     menu = context.pop("section_menu", None) or await datacenter_menu(request)
     own = {"user": request.quire_user, "may_look": may_look}
     own |= {"section_menu": menu, "current_section": menu.current(context.pop("section_url", request.path))}
-    context = {**shown(picture), **own, **context}
+    context = {**cluster_context(snapshot), **own, **context}
     if not may_look:
-        context["tasks"] = own_tasks(picture, request.quire_user.username)
+        context["tasks"] = own_tasks(snapshot, request.quire_user.username)
     if _only_content(request):
         response = render(request, template, {**context, "frame": "content_only.html"}, status=status)
         return _as_it_travels(response, holds_no_secret)
     fresh = await renewal.from_ticket(request.quire_user)
     whole = {**context, "frame": "shell.html", "csrf": masking.covered(fresh.csrf)}
-    whole["branches"] = tree.branches(tree.node_items(picture.cluster)) if may_look else []
+    whole["branches"] = tree.branches(tree.node_items(snapshot.cluster)) if may_look else []
     response = render(request, template, whole, status=status)
     await cookie.put(response, fresh.ticket)
     return _as_it_travels(response, holds_no_secret)

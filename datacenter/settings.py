@@ -94,17 +94,16 @@ FILE_UPLOAD_HANDLERS = ["django.core.files.uploadhandler.MemoryFileUploadHandler
 STATIC_URL = "/static/"
 STATIC_DIR = FILES_DIR / "static"
 
-# One process: changes travel in memory. Daemon and site as two services: through Redis, with the Pub/Sub layer,
-# whose subscriptions outlive a restart of Redis.
-if QUIRE_REDIS_URL:
-    CHANNEL_LAYERS = {
-        "default": {
-            "BACKEND": "channels_redis.pubsub.RedisPubSubChannelLayer",
-            "CONFIG": {"hosts": [QUIRE_REDIS_URL], "prefix": environment.text("QUIRE_REDIS_PREFIX", "quire")},
-        }
-    }
-else:
-    CHANNEL_LAYERS = {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer", "CONFIG": {"capacity": 256}}}
+
+def channel_layers(redis_url: str) -> dict[str, object]:
+    """Redis uses the Pub/Sub layer, whose subscriptions survive a restart of the server."""
+    if not redis_url:
+        return {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer", "CONFIG": {"capacity": 256}}}
+    config = {"hosts": [redis_url], "prefix": environment.text("QUIRE_REDIS_PREFIX", "quire")}
+    return {"default": {"BACKEND": "channels_redis.pubsub.RedisPubSubChannelLayer", "CONFIG": config}}
+
+
+CHANNEL_LAYERS = channel_layers(QUIRE_REDIS_URL)
 
 LOGGING = {
     "version": 1,

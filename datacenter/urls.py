@@ -5,8 +5,8 @@ from __future__ import annotations
 from django.urls import include, path
 
 from datacenter.account import views as account
-from datacenter.acme import sheets as acme
-from datacenter.alerts import views as alerts
+from datacenter.acme import tables as acme
+from datacenter.alerts import tables as alerts
 from datacenter.api import browser as api
 from datacenter.api.permission import AUDIT, ROOT
 from datacenter.availability import views as availability
@@ -16,9 +16,9 @@ from datacenter.consoles import views as consoles
 from datacenter.events import views as events
 from datacenter.firewall import views as firewall
 from datacenter.language.views import choose as choose_language
-from datacenter.live.views import why_not
+from datacenter.live.views import upgrade_required
 from datacenter.log import views as log
-from datacenter.mappings import sheets as mappings
+from datacenter.mappings import tables as mappings
 from datacenter.membership import (
     checks,
     expected,
@@ -32,20 +32,19 @@ from datacenter.membership import (
 )
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
-from datacenter.options import views as options
+from datacenter.options import tables as options
 from datacenter.permissions import views as permissions
-from datacenter.replication import sheets as replication
+from datacenter.replication import tables as replication
 from datacenter.session import openid
 from datacenter.session import views as session
 from datacenter.session.page import moved_to
-from datacenter.sheet_urls import sheet_urls
 from datacenter.tasks import views as tasks
 from datacenter.updates import views as updates
 from datacenter.what_if import views as ahead
 
 urlpatterns = [
     path("", consoles.home, name="home"),
-    path("live", why_not),
+    path("live", upgrade_required),
     path("datacenter/what-if", ahead.what_if_page, name="what-if"),
     path("", include("datacenter.summary.urls")),
     path("datacenter/cluster", membership.cluster_page, name="cluster"),
@@ -83,15 +82,15 @@ urlpatterns = [
     path("datacenter/config/conflicts/<str:conflict_id>/again", journal.make_again, name="config-make-again"),
     path("datacenter/config/restore", configs.restore, name="config-restore"),
     path("datacenter/permissions/rights", permissions.rights_page, name="rights"),
-    *sheet_urls(permissions.ROOM),
-    *sheet_urls(options.ROOM, AUDIT),
+    *permissions.PAGE.urls(),
+    *options.PAGE.urls(AUDIT),
     path("datacenter/acme/terms", acme.terms, name="acme-terms"),
-    *sheet_urls(acme.ROOM, ROOT),
-    *sheet_urls(mappings.ROOM),
+    *acme.PAGE.urls(ROOT),
+    *mappings.PAGE.urls(),
     path("datacenter/updates", updates.updates_page, name="updates"),
     path("datacenter/updates/nodes", updates.nodes, name="update-nodes"),
     path("datacenter/updates/plan", updates.plan, name="update-plan"),
-    path("datacenter/updates/<str:act>", updates.dialog),
+    path("datacenter/updates/<str:action>", updates.dialog),
     path("shells/<str:name>", consoles.shell, name="node-console"),
     path("datacenter/tasks", tasks.tasks_page, name="tasks"),
     path("datacenter/log", log.log_page, name="log"),
@@ -100,12 +99,12 @@ urlpatterns = [
     path("", include("datacenter.machines.urls")),
     path("", include("datacenter.guest_forms.urls")),
     path("", include("datacenter.backups.urls")),
-    *sheet_urls(replication.ROOM),
-    *sheet_urls(availability.ROOM, AUDIT),
+    *replication.PAGE.urls(),
+    *availability.PAGE.urls(AUDIT),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
-    *sheet_urls(firewall.ROOM, AUDIT, dialog=firewall.act),
+    *firewall.PAGE.urls(AUDIT, dialog=firewall.action),
     path("", include("datacenter.storage.urls")),
-    *sheet_urls(alerts.ROOM, AUDIT),
+    *alerts.PAGE.urls(AUDIT),
     path("datacenter/events", events.events_page, name="events"),
     path("datacenter/events/shown", events.shown, name="events-shown"),
     path("datacenter/events/file.<str:form>", events.export, name="events-file"),
@@ -113,7 +112,7 @@ urlpatterns = [
     path("datacenter/api/try", api.try_out, name="api-try"),
     path("account", account.account_page, name="account"),
     path("account/<str:name>", account.account_page, name="account-sheet"),
-    path("account/<str:name>/<str:act>", account.act),
+    path("account/<str:name>/<str:action>", account.action),
     path("", include("datacenter.nodes.urls")),
     path("", include("datacenter.shell.urls")),
     path("datacenter/log/newest", log.recent, name="cluster-log"),

@@ -14,7 +14,7 @@ from cluster.errors import InvalidInput
 from cluster.message import Message, listed
 from cluster.model import Change
 from cluster.node.status import messages as status
-from datacenter.live.picture import read_change
+from datacenter.live.snapshot import parse_change
 from datacenter.web.forward import Forwarder
 
 TEXT = Message("{nodes} are offline: {reason}", nodes=listed(["a", "b", "{c}"]), reason=Message("timeout"))
@@ -86,7 +86,7 @@ def test_a_message_survives_the_status_group() -> None:
 def test_a_message_survives_the_channel_layer() -> None:
     forwarder = Forwarder(layer=None)
     forwarder.offer(Change(1, "task", {"steps": (TEXT,)}, 0.0))
-    change = read_change(msgpack.unpackb(msgpack.packb(forwarder._waiting[0])))
+    change = parse_change(msgpack.unpackb(msgpack.packb(forwarder._pending[0])))
     assert tree(change.value["steps"][0]) == tree(TEXT)
 
 

@@ -20,7 +20,7 @@ from datacenter.api import internal_call
 from datacenter.api.matrix import roles
 from datacenter.api.openapi import FORM, document
 from datacenter.api.table import ENDPOINTS
-from datacenter.pages import load_picture, show
+from datacenter.pages import load_snapshot, show
 from datacenter.session.page import page
 
 METHODS = ("get", "post", "put", "delete")
@@ -36,7 +36,7 @@ async def api_page(request: Any) -> HttpResponse:
         raise NotFound("This API path does not exist.")
     shown = [_operation(method, chosen, operations[method]) for method in METHODS if method in operations]
     context = {"chosen": chosen, "branch": _branch(chosen), "operations": shown}
-    return await show(request, "api/browser.html", await load_picture(), holds_no_secret=True, **context)
+    return await show(request, "api/browser.html", await load_snapshot(), holds_no_secret=True, **context)
 
 
 @require_GET

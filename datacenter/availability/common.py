@@ -8,10 +8,11 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Guard
+from datacenter.sheets.fields import Field
+from datacenter.sheets.privileges import Privileges
 
-WHY = _("Requires Sys.Console on /.")
+GUARD = Guard(lambda privs, row: privs.holds("Sys.Console"), _("Requires Sys.Console on /."))
 
 
 async def overview(request: Any) -> Any:
@@ -20,14 +21,9 @@ async def overview(request: Any) -> Any:
     return request.availability
 
 
-async def notes(request: Any, _own: Own) -> list[str]:
+async def notes(request: Any, _privs: Privileges) -> list[str]:
     return list(await internal_call.ask(request, "GET", f"{PATH}/notes"))
 
 
-def change(name: str, label: str, title: str, call: str, fields: tuple[Field, ...] = (), **more: Any) -> Act:
-    method, path = call.split()
-    return Act(name, label, title, method, PATH + path, fields, **{"may": _may, "why": WHY, **more})
-
-
-def _may(own: Own, _row: Values) -> bool:
-    return own.holds("Sys.Console")
+def change(name: str, label: str, call: ApiCall, fields: tuple[Field, ...] = (), **more: Any) -> Action:
+    return Action(name, label, call.below(PATH), fields, **{"guard": GUARD, **more})

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.sheets.sheet import Field
+from datacenter.sheets.fields import ADVANCED, INLINE, Field
 
 AGENTS = ("fence_ipmilan", "fence_redfish", "fence_idrac", "fence_ilo5", "fence_apc_snmp", "fence_virsh")
 COMMON = ("ip", "ipport", "username", "plug")  # options that nearly all fence agents have
@@ -14,12 +14,12 @@ FIELDS = (
     Field(
         "agent",
         _("Fence agent"),
-        suggests=tuple((agent, agent) for agent in AGENTS),
+        suggestions=tuple((agent, agent) for agent in AGENTS),
         hint=_("From the Debian package fence-agents."),
         required=True,
     ),
-    Field("ip", _("Address"), beside=True),
-    Field("ipport", _("Port"), "number", placeholder=_("default"), beside=True),
+    Field("ip", _("Address"), layout=INLINE),
+    Field("ipport", _("Port"), "number", placeholder=_("default"), layout=INLINE),
     Field("username", _("User name")),
     Field(
         "password",
@@ -33,9 +33,9 @@ FIELDS = (
     Field(
         "options",
         _("Other agent options"),
-        "area",
+        "textarea",
         hint=_("One per line, as in the agent's manual. Example: lanplus=1"),
-        advanced=True,
+        layout=ADVANCED,
     ),
 )
 

@@ -1,4 +1,4 @@
-"""The sheets of protected guests: how they stand, whether each really is protected, and the lamp above them."""
+"""The tables of protected guests: how they stand, whether each really is protected, and the lamp above them."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from datacenter.api.ha import PATH
 from datacenter.availability.common import change, notes, overview
 from datacenter.cells import guest_cell, status_cell
 from datacenter.firewall.places import guest_of
-from datacenter.sheets.sheet import Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import ApiCall, Button, Dialog
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, Choices, Field, Values
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 # Proxmox VE's word: ours, and its level.
 STATES = {
@@ -39,9 +41,9 @@ SETTINGS = (
         hint=_("Guest IDs, each with an optional TCP port to wait for. Example: 101:5432, 102"),
     ),
     Field("comment", _("Comment")),
-    Field("max_restart", _("Max. restarts"), "number", value=1, advanced=True, beside=True),
-    Field("max_relocate", _("Max. relocations"), "number", value=1, advanced=True, beside=True),
-    Field("failback", _("Fail back to preferred node"), "check", value=1, advanced=True),
+    Field("max_restart", _("Max. restarts"), "number", value=1, layout=ADVANCED_INLINE),
+    Field("max_relocate", _("Max. relocations"), "number", value=1, layout=ADVANCED_INLINE),
+    Field("failback", _("Fail back to preferred node"), "check", value=1, layout=ADVANCED),
 )
 
 
@@ -105,97 +107,91 @@ async def _as_it_is(request: Any, _row: Values) -> Values:
 
 _LEAD = _("If the node fails or loses quorum, the guest is restarted on another node.")
 ADD = change(
-    "add", _("Add guest"), _("Enable HA"), "POST /resources",
-    (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), lead=_LEAD, submit=_("Enable HA"), icon="plus",
+    "add", _("Add guest"), ApiCall("POST", "/resources"),
+    (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), title=_("Enable HA"),
+    dialog=Dialog(intro=_LEAD, submit=_("Enable HA")), button=Button("plus"),
 )  # fmt: skip
 OF_ROW = (
     change(
         "retry",
         _("Retry"),
-        _("Retry"),
-        "POST /resources/{sid}/retry",
+        ApiCall("POST", "/resources/{sid}/retry"),
         keys=("sid",),
-        lead=_("Clears the error and starts the guest on its current node."),
+        dialog=Dialog(intro=_("Clears the error and starts the guest on its current node.")),
         applies=lambda row: row.get("now") == "error",
     ),
     change(
         "edit",
         _("Edit"),
-        _("Edit HA settings"),
-        "PUT /resources/{sid}",
+        ApiCall("PUT", "/resources/{sid}"),
         SETTINGS,
+        title=_("Edit HA settings"),
         keys=("sid",),
         applies=lambda row: "now" in row,
     ),
     change(
         "remove",
         _("Disable HA"),
-        _("Disable HA"),
-        "DELETE /resources/{sid}",
+        ApiCall("DELETE", "/resources/{sid}"),
         keys=("sid",),
         dangerous=True,
-        lead=_("The guest keeps its current state and no longer fails over."),
+        dialog=Dialog(intro=_("The guest keeps its current state and no longer fails over.")),
         applies=lambda row: "now" in row,
     ),
 )
-_COLUMNS = (Column("standing", _("Status"), "drawn"), Column("fate", _("On node failure"), "drawn"))
-GUESTS = Sheet(
-    "guests", _("Guests"), "shield",
-    (Column("guest", _("Guest"), "drawn"), Column("node", _("Node"), "name"), *_COLUMNS,
+_COLUMNS = (Column("standing", _("Status"), "template"), Column("fate", _("On node failure"), "template"))
+GUESTS = TableView(
+    "guests", _("Guests"),
+    (Column("guest", _("Guest"), "template"), Column("node", _("Node"), "name"), *_COLUMNS,
      Column("comment", _("Comment"))),
-    _rows, (_("No HA guests"), _("Add a guest to restart it on another node when its node fails.")),
-    (ADD,), OF_ROW, _choices, notes=notes, noted=_("Some settings are ignored:"),
+    _rows, EmptyState("shield", _("No HA guests"), _("Add a guest to restart it on another node when its node fails.")),
+    actions=(ADD,), row_actions=OF_ROW, choices=_choices, notes=Notes(notes, _("Some settings are ignored:")),
 )  # fmt: skip
-OF_GUEST = Sheet(
+OF_GUEST = TableView(
     "availability",
     _("High Availability"),
-    "shield",
-    (_COLUMNS[0], Column("wanted", _("Requested state"), "words"), _COLUMNS[1]),
+    (_COLUMNS[0], Column("wanted", _("Requested state"), "label"), _COLUMNS[1]),
     _own_row,
-    ("", ""),
-    (),
-    (
+    EmptyState(),
+    row_actions=(
         replace(
             ADD,
             label=_("Enable HA"),
             fields=SETTINGS,
             keys=("sid",),
-            fill=_as_it_is,
+            dialog=replace(ADD.dialog, load=_as_it_is),
             applies=lambda row: "now" not in row,
         ),
         *OF_ROW,
     ),
 )
-LAMPS = Sheet(
+LAMPS = TableView(
     "lamps",
     _("Status"),
-    "shield",
     (
-        Column("armed", _("Fencing"), "drawn"),
-        Column("lamp", _("Failover capacity"), "drawn"),
+        Column("armed", _("Fencing"), "template"),
+        Column("lamp", _("Failover capacity"), "template"),
         Column("master", _("HA master"), "name"),
     ),
     _lamps,
-    ("", ""),
-    (),
-    (
+    EmptyState(),
+    row_actions=(
         change(
             "disarm",
             _("Disarm HA"),
-            _("Disarm HA"),
-            "POST /status/disarm-ha",
-            fixed={"resource-mode": "freeze"},
+            ApiCall("POST", "/status/disarm-ha", fixed={"resource-mode": "freeze"}),
             applies=lambda row: not row["disarm"],
             dangerous=True,
-            lead=_("Suspends fencing and failover, for example during network maintenance. Guests keep running."),
+            dialog=Dialog(
+                intro=_("Suspends fencing and failover, for example during network maintenance. Guests keep running.")
+            ),
         ),
         change(
             "arm",
             _("Arm HA"),
-            _("Arm HA"),
-            "POST /status/arm-ha",
+            ApiCall("POST", "/status/arm-ha"),
             applies=lambda row: bool(row["disarm"]),
-            lead=_("Resumes fencing and failover."),
+            dialog=Dialog(intro=_("Resumes fencing and failover.")),
         ),
     ),
 )

@@ -1,4 +1,4 @@
-"""The sheets of nodes: how each is known to be dead and how long that takes, silent ones, and fence devices."""
+"""The tables of nodes: how each is known to be dead and how long that takes, silent ones, and fence devices."""
 
 from __future__ import annotations
 
@@ -12,7 +12,9 @@ from datacenter.api.ha import PATH
 from datacenter.availability import fence_devices
 from datacenter.availability.common import change, overview
 from datacenter.cells import status_cell
-from datacenter.sheets.sheet import Column, Field, Sheet
+from datacenter.sheets.actions import ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 STATES = {
     "online": (_("Online"), "good"), "maintenance": (_("Maintenance mode"), "warning"), "fence": (_("Fencing"), "bad"),
@@ -20,7 +22,7 @@ STATES = {
 }  # fmt: skip
 SWITCH_S, START_S, WIDTH = 2, 2, 300  # what a fence device and a start usually take; of the time line's drawing
 
-ROOTS: dict[str, Any] = {"may": lambda own, row: own.is_root, "why": _("Requires root@pam.")}
+ROOT_ONLY = Guard(lambda privs, row: privs.is_root, _("Requires root@pam."))
 
 
 def _time_line(node: dict[str, Any], known_s: float) -> dict[str, Any]:
@@ -66,103 +68,97 @@ async def _silent(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-NODES = Sheet(
+NODES = TableView(
     "nodes",
     _("Nodes"),
-    "node",
     (
         Column("name", _("Node"), "name"),
-        Column("state", _("Status"), "drawn"),
-        Column("line", _("Failover time"), "drawn"),
+        Column("state", _("Status"), "template"),
+        Column("line", _("Failover time"), "template"),
         Column("agent", _("Fence device")),
     ),
     _rows,
-    ("", ""),
-    (),
-    (
+    EmptyState(),
+    row_actions=(
         change(
             "empty",
             _("Enter maintenance mode"),
-            _("Enter maintenance mode"),
-            "POST /nodes/{name}/maintenance",
+            ApiCall("POST", "/nodes/{name}/maintenance"),
             keys=("name",),
-            lead=_(
-                "HA guests migrate to other nodes and return when maintenance mode ends. The mode persists across"
-                " reboots."
+            dialog=Dialog(
+                intro=_(
+                    "HA guests migrate to other nodes and return when maintenance mode ends. The mode persists across"
+                    " reboots."
+                )
             ),
             applies=lambda row: not row["maintenance"],
         ),
         change(
             "fill",
             _("Exit maintenance mode"),
-            _("Exit maintenance mode"),
-            "DELETE /nodes/{name}/maintenance",
+            ApiCall("DELETE", "/nodes/{name}/maintenance"),
             keys=("name",),
             applies=lambda row: row["maintenance"],
         ),
         change(
             "device",
             _("Fence device"),
-            _("Fence device"),
-            "PUT /fence-devices/{name}",
+            ApiCall("PUT", "/fence-devices/{name}", convert=fence_devices.parameters),
             fence_devices.FIELDS,
             keys=("name",),
-            given=fence_devices.parameters,
-            prominent=True,
-            lead=_(
-                "If this node fails, another node uses this device to power it off. It is not powered on again"
-                " automatically."
+            button=Button(prominent=True),
+            dialog=Dialog(
+                intro=_(
+                    "If this node fails, another node uses this device to power it off. It is not powered on again"
+                    " automatically."
+                )
             ),
-            **ROOTS,
+            guard=ROOT_ONLY,
         ),
         change(
             "try",
             _("Test fence device"),
-            _("Test fence device"),
-            "POST /fence-devices/{name}/status",
+            ApiCall("POST", "/fence-devices/{name}/status"),
             keys=("name",),
-            lead=_("Queries the node's power state without changing it."),
+            dialog=Dialog(intro=_("Queries the node's power state without changing it.")),
             applies=lambda row: bool(row["agent"]),
-            shows=lambda answer: "availability/_tried.html",
-            into="find .form-errors",
+            on_success=ShowResult("availability/_tried.html", "find .form-errors"),
         ),
         change(
             "forget",
             _("Remove fence device"),
-            _("Remove fence device"),
-            "DELETE /fence-devices/{name}",
+            ApiCall("DELETE", "/fence-devices/{name}"),
             keys=("name",),
             applies=lambda row: bool(row["agent"]),
             dangerous=True,
-            **ROOTS,
+            guard=ROOT_ONLY,
         ),
     ),
 )
-SILENT = Sheet(
+SILENT = TableView(
     "silent",
     _("Unresponsive nodes"),
-    "warning",
     (
         Column("name", _("Node"), "name"),
-        Column("since", _("Since"), "moment"),
+        Column("since", _("Since"), "datetime"),
         Column("guests", _("Guests"), "tags"),
-        Column("next", _("Failover"), "drawn"),
+        Column("next", _("Failover"), "template"),
     ),
     _silent,
-    ("", ""),
-    (),
-    (
+    EmptyState(),
+    row_actions=(
         change(
             "off",
             _("Confirm node is powered off"),
-            _("Confirm node is powered off"),
-            "POST /nodes/{name}/is-off",
+            ApiCall("POST", "/nodes/{name}/is-off"),
             (Field("confirm", _("Enter the node name to confirm"), required=True),),
             keys=("name",),
             dangerous=True,
-            lead=_(
-                "Continue only if you have verified that the node is powered off. If it is still running, its"
-                " guests will run twice and corrupt their disks."
+            dialog=Dialog(
+                intro=_(
+                    "Continue only if you have verified that the node is powered off. If it is still running, its"
+                    " guests will run twice and corrupt their disks."
+                )
             ),
         ),
     ),

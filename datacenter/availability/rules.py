@@ -15,18 +15,20 @@ from datacenter.api.ha import PATH
 from datacenter.availability.common import change, overview
 from datacenter.cells import status_cell
 from datacenter.firewall.places import guest_of
-from datacenter.pages import load_picture
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.fields import Choices, Field, Layout, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 PRIORITY = "priority-"  # followed by a node's name
 
 AFFINITIES = (("negative", _("Anti-affinity (keep separate)")), ("positive", _("Affinity (keep together)")))
 NAME = Field("rule", _("Name"), required=True)
-GUESTS = Field("resources", _("Guests"), "several", choices="guests")
+GUESTS = Field("resources", _("Guests"), "multiple", choices="guests")
 _COMMON = (Field("comment", _("Comment")), Field("disable", _("Disabled"), "check"))
 NODE_FIELDS = (
     GUESTS,
-    Field("nodes", _("Nodes"), "several", choices="nodes"),
+    Field("nodes", _("Nodes"), "multiple", choices="nodes"),
     Field("strict", _("Strict: run only on these nodes"), "check"),
     *_COMMON,
 )
@@ -54,15 +56,15 @@ async def _choices(request: Any) -> dict[str, Choices]:
     return {"guests": tuple((each["sid"], f"{each['sid'][3:]} {each['name']}") for each in services)}
 
 
-async def _with_nodes(request: Any, act: Act, keys: Values) -> Act:
+async def _with_nodes(request: Any, action: Action, keys: Values) -> Action:
     """Adds a priority field for each node, including former nodes that the rule still names."""
-    rule = await internal_call.ask(request, "GET", act.path, {"rule": keys["rule"]}) if act.keys else {}
+    rule = await internal_call.ask(request, "GET", action.call.path, {"rule": keys["rule"]}) if action.keys else {}
     priorities = dict(entry.partition(":")[::2] for entry in rule.get("nodes", "").split(",") if entry)
-    witnesses = {each.name for each in (await load_picture()).cluster.nodes if each.is_witness}
+    witnesses = {each.name for each in (await load_snapshot()).cluster.nodes if each.is_witness}
     nodes = sorted({each["node"] for each in (await overview(request))["nodes"]} - witnesses | set(priorities))
     values = {**rule, "nodes": ",".join(priorities)}
     fields = [Field("name", _("Name"), "info", value=rule["rule"])] if rule else []
-    for field in act.fields:
+    for field in action.fields:
         choices = tuple(zip(nodes, nodes, strict=True)) if field.name == "nodes" else field.choices
         fields.append(replace(field, value=values.get(field.name, ""), choices=choices))
     fields += (
@@ -72,13 +74,13 @@ async def _with_nodes(request: Any, act: Act, keys: Values) -> Act:
             "number",
             value=priorities.get(node, ""),
             placeholder="0",
-            group=_("Node priorities (higher is preferred)"),
-            advanced=not any(priorities.values()),
-            beside=True,
+            layout=Layout(
+                inline=True, advanced=not any(priorities.values()), group=_("Node priorities (higher is preferred)")
+            ),
         )
         for node in nodes
     )
-    return replace(act, fields=tuple(fields))
+    return replace(action, fields=tuple(fields))
 
 
 def _node_parameters(values: dict[str, Any]) -> dict[str, Any]:
@@ -98,65 +100,68 @@ def _node_parameters(values: dict[str, Any]) -> dict[str, Any]:
     return others | {"nodes": ",".join(f"{node}:{text}" if text else node for node, text in priorities.items())}
 
 
-_NODES: dict[str, Any] = {"prepare": _with_nodes, "given": _node_parameters}
-_ADD: dict[str, Any] = {"menu": _("Add rule"), "submit": _("Add")}
-RULES = Sheet(
+_ADD: dict[str, Any] = {"button": Button(menu=_("Add rule")), "dialog": Dialog(submit=_("Add"))}
+RULES = TableView(
     "rules",
     _("Rules"),
-    "shield",
     columns=(
         Column("rule", _("Name"), "name"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "label"),
         Column("resources", _("Guests"), "tags"),
         Column("nodes", _("Nodes"), "tags"),
-        Column("status", _("Status"), "drawn"),
+        Column("status", _("Status"), "template"),
         Column("comment", _("Comment")),
     ),
     rows=_rows,
-    empty=(_("No rules"), _("Rules keep HA guests on certain nodes, together or separate.")),
-    acts=(
+    empty=EmptyState("shield", _("No rules"), _("Rules keep HA guests on certain nodes, together or separate.")),
+    actions=(
         change(
             "add-nodes",
             _("Node affinity"),
-            _("Add node affinity rule"),
-            "POST /rules",
+            ApiCall("POST", "/rules", fixed={"type": "node-affinity"}, convert=_node_parameters),
             (NAME, *NODE_FIELDS),
-            fixed={"type": "node-affinity"},
-            **_NODES,
+            title=_("Add node affinity rule"),
+            prepare=_with_nodes,
             **_ADD,
         ),
         change(
             "add-guests",
             _("Guest affinity"),
-            _("Add guest affinity rule"),
-            "POST /rules",
+            ApiCall("POST", "/rules", fixed={"type": "resource-affinity"}),
             (NAME, *GUEST_FIELDS),
-            fixed={"type": "resource-affinity"},
+            title=_("Add guest affinity rule"),
             **_ADD,
         ),
     ),
-    of_row=(
+    row_actions=(
         change(
             "nodes",
             _("Edit"),
-            _("Edit node affinity rule"),
-            "PUT /rules/{rule}",
+            ApiCall("PUT", "/rules/{rule}", convert=_node_parameters),
             NODE_FIELDS,
+            title=_("Edit node affinity rule"),
             keys=("rule",),
             applies=lambda row: "nodes" in row,
-            **_NODES,
+            prepare=_with_nodes,
         ),
         change(
             "guests",
             _("Edit"),
-            _("Edit guest affinity rule"),
-            "PUT /rules/{rule}",
+            ApiCall("PUT", "/rules/{rule}"),
             GUEST_FIELDS,
+            title=_("Edit guest affinity rule"),
             keys=("rule",),
             applies=lambda row: "nodes" not in row,
         ),
-        change("remove", _("Remove"), _("Remove rule"), "DELETE /rules/{rule}", keys=("rule",), dangerous=True),
+        change(
+            "remove",
+            _("Remove"),
+            ApiCall("DELETE", "/rules/{rule}"),
+            title=_("Remove rule"),
+            keys=("rule",),
+            dangerous=True,
+        ),
     ),
     choices=_choices,
 )
-OF_GUEST = replace(RULES, name="ha-rules", acts=(), empty=("", ""))
+OF_GUEST = replace(RULES, name="ha-rules", actions=(), empty=EmptyState())

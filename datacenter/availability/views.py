@@ -10,8 +10,10 @@ from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.api.ha import PATH
 from datacenter.availability import guests, nodes, rules
-from datacenter.sheets.sheet import Act, Column, Sheet, Values
-from datacenter.sheets.tab import Room
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.fields import Values
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 HOW = {"recover": _("Failover"), "migrate": _("Migration"), "relocate": _("Relocation")}
 
@@ -45,38 +47,35 @@ def _placements(moves: list[Values]) -> list[tuple[str, ...]]:
     return [(move["sid"], move["how"], move["source"], move["target"]) for move in moves]
 
 
-DECISIONS = Sheet(
+DECISIONS = TableView(
     "decisions",
     _("History"),
-    "log",
     (
-        Column("time", _("Time"), "moment"),
+        Column("time", _("Time"), "datetime"),
         Column("sid", _("Guest"), "name"),
-        Column("how", _("Action"), "words"),
+        Column("how", _("Action"), "label"),
         Column("source", _("Source node"), "name"),
         Column("target", _("Target node"), "name"),
         Column("why", _("Reason"), "message"),
     ),
     _decisions,
-    (_("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")),
-    (),
-    (
-        Act(
+    EmptyState(
+        "log", _("No failovers or migrations"), _("Each HA placement decision is recorded here with its inputs.")
+    ),
+    row_actions=(
+        Action(
             "replay",
             _("Details"),
-            _("HA decision"),
-            "GET",
-            f"{PATH}/decisions/{{serial}}",
+            ApiCall("GET", f"{PATH}/decisions/{{serial}}"),
+            title=_("HA decision"),
             keys=("serial",),
-            fill=_replayed,
-            template="availability/_replay.html",
+            dialog=Dialog(load=_replayed, template="availability/_replay.html"),
         ),
     ),
 )
-ROOM = Room(
+PAGE = TablePage(
     "availability",
     _("High Availability"),
-    "availability-sheet",
-    {each.name: each for each in (guests.GUESTS, rules.RULES, nodes.NODES, DECISIONS)},
+    (guests.GUESTS, rules.RULES, nodes.NODES, DECISIONS),
     above={"guests": (guests.LAMPS, nodes.SILENT), "nodes": (nodes.SILENT,)},
 )

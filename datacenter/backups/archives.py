@@ -22,11 +22,12 @@ from datacenter.backups import guests
 from datacenter.backups.fields import storage_choices, storages
 from datacenter.cells import guest_cell
 from datacenter.guest_forms.pools import POOL, pool_choices
-from datacenter.pages import load_picture
-from datacenter.sheets.forms import mark_of
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
-from datacenter.sheets.views import offered
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.context import bind_action, etag_of
+from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 CONTENT = "/nodes/{node}/storage/{storage}/content"
 KEYS = ("node", "volume")
@@ -48,7 +49,7 @@ async def _found(request: Any) -> tuple[list[dict[str, Any]], list[str]]:
 
 async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]], list[str]]:
     every, turn = await storages(request, "backup"), asyncio.Semaphore(NODES_AT_ONCE)
-    if (cluster := (await load_picture()).cluster).engine == "simulated":  # the other nodes are only pretended
+    if (cluster := (await load_snapshot()).cluster).engine == "simulated":  # the other nodes are only pretended
         every = [each for each in every if each["node"] == cluster.local_node]
     if "volume" in request.GET:  # a dialog about one
         wanted = (request.GET.get("node"), request.GET["volume"].partition(":")[0])
@@ -72,7 +73,7 @@ async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]],
     return sorted(rows, key=lambda row: (-row["ctime"], row["volid"], row["nodes"])), sorted(notes)
 
 
-def _row(told: Values, guest: Values | None, own: Own) -> dict[str, Any]:
+def _row(told: Values, guest: Values | None, privs: Privileges) -> dict[str, Any]:
     node = guest["node"] if guest and guest["node"] in told["nodes"] else told["nodes"][0]
     proof = guest.get("proof") if guest else None
     row = {
@@ -82,7 +83,7 @@ def _row(told: Values, guest: Values | None, own: Own) -> dict[str, Any]:
         "is_there": guest is not None, "is_here": guest is not None and guest["node"] == node,
         "place": told["storage"] if len(told["nodes"]) > 1 else f"{told['storage']} ({node})",
     }  # fmt: skip
-    restore, *menu = (_button(act, own, row) for act in ACTS if act.applies(row))
+    restore, *menu = (_button(action, privs, row) for action in ACTIONS if action.applies(row))
     return row | {
         "guest": guest_cell(row["vmid"], guest["name"], "backup", row["type"])
         if guest
@@ -93,10 +94,10 @@ def _row(told: Values, guest: Values | None, own: Own) -> dict[str, Any]:
             "protected": row["protected"],
             "proven": bool(proof and proof["volid"] == row["volume"]),
         },
-        "acts": {
-            "template": "backups/_acts.html",
+        "actions": {
+            "template": "backups/_actions.html",
             "address": reverse("backup-sheet", args=["archives"]),
-            "id": "backup-" + mark_of([node, told["volid"]]),
+            "id": "backup-" + etag_of([node, told["volid"]]),
             "name": row["label"],
             "buttons": [restore],
             "menu": menu,
@@ -104,32 +105,34 @@ def _row(told: Values, guest: Values | None, own: Own) -> dict[str, Any]:
     }
 
 
-def _button(act: Act, own: Own, row: Values) -> dict[str, Any]:
+def _button(action: Action, privs: Privileges, row: Values) -> dict[str, Any]:
     """Plain values only: rows are hashed to detect changes."""
-    return offered(act, own, row) | {"act": {"name": act.name, "label": act.label, "dangerous": act.dangerous}}
+    bound, guard = bind_action(action, privs, row), {"reason": action.guard.reason}
+    plain = {"name": action.name, "label": action.label, "dangerous": action.dangerous, "guard": guard}
+    return {"action": plain, "allowed": bound.allowed, "query": bound.query}
 
 
 async def rows(request: Any) -> list[dict[str, Any]]:
     """Of too many, the newest of each guest comes first."""
-    found, own = (await _found(request))[0], await Own.of(request)
+    found, privs = (await _found(request))[0], await Privileges.of(request)
     there = {each["vmid"]: each for each in await guests.standings(request, request.resolver_match.kwargs.get("vmid"))}
     if "volume" in request.GET:
         found = [each for each in found if each["volid"] == request.GET["volume"]]
     newest = {each.get("vmid"): each["volid"] for each in reversed(found)}
     shown = sorted(found, key=lambda each: newest[each.get("vmid")] != each["volid"])[: max(ROWS_MAX, len(newest))]
     shown.sort(key=lambda each: -each["ctime"])
-    return [_row(each, there.get(each.get("vmid")), own) for each in shown]
+    return [_row(each, there.get(each.get("vmid")), privs) for each in shown]
 
 
-async def notes(request: Any, _own: Own) -> list[str]:
+async def notes(request: Any, _privs: Privileges) -> list[str]:
     found, silent = await _found(request)
     more = Message("Older backups are hidden. Open a guest's Backup section to see all of its backups.")
     return [*silent, *([more] if len(found) > ROWS_MAX and "vmid" not in request.resolver_match.kwargs else [])]
 
 
-def _may(own: Own, row: Values) -> bool:
+def _may(privs: Privileges, row: Values) -> bool:
     storage = f"/storage/{row['volume'].partition(':')[0]}"
-    return own.holds("Datastore.Allocate", storage) or own.holds("VM.Backup", f"/vms/{row['vmid']}")
+    return privs.holds("Datastore.Allocate", storage) or privs.holds("VM.Backup", f"/vms/{row['vmid']}")
 
 
 def _on_storage(typed: dict[str, Any]) -> dict[str, Any]:
@@ -169,6 +172,7 @@ async def _disks(request: Any, row: Values) -> Values:
     }
 
 
+GUARD = Guard(_may, guests.DENIED)
 _TARGET = Field("storage", _("Storage"), "choice", choices="targets", optional=True)
 _RESTORE = (
     Field("where", _("Restore as"), "choice", choices="places"),
@@ -176,52 +180,68 @@ _RESTORE = (
     _TARGET,
     Field("start", _("Start after restore"), "check"),
     Field(
-        "vmid", _("New guest ID"), "number", placeholder=_("auto"), optional=True, advanced=True, when=("where", "new")
+        "vmid",
+        _("New guest ID"),
+        "number",
+        placeholder=_("auto"),
+        optional=True,
+        layout=ADVANCED,
+        when=("where", "new"),
     ),
 )
-_LIVE = Field("live-restore", _("Live restore"), "check", advanced=True)
-ACTS = (
-    Act(
-        "restore", _("Restore"), _("Restore VM"), "POST", "/nodes/{node}/qemu", (*_RESTORE, _LIVE), KEYS,
-        given=lambda typed: _restored("archive", typed), fill=_targets, may=_may, why=guests.WHY,
+_LIVE = Field("live-restore", _("Live restore"), "check", layout=ADVANCED)
+ACTIONS = (
+    Action(
+        "restore", _("Restore"),
+        ApiCall("POST", "/nodes/{node}/qemu", convert=lambda typed: _restored("archive", typed)), (*_RESTORE, _LIVE),
+        KEYS, title=_("Restore VM"), dialog=Dialog(load=_targets), guard=GUARD,
         applies=lambda row: row["type"] == "qemu",
     ),
-    Act(
-        "restore-container", _("Restore"), _("Restore container"), "POST", "/nodes/{node}/lxc", _RESTORE, KEYS,
-        fixed={"restore": "1"}, given=lambda typed: _restored("ostemplate", typed), fill=_targets, may=_may,
-        why=guests.WHY, applies=lambda row: row["type"] != "qemu",
+    Action(
+        "restore-container", _("Restore"),
+        ApiCall("POST", "/nodes/{node}/lxc", fixed={"restore": "1"},
+                convert=lambda typed: _restored("ostemplate", typed)), _RESTORE, KEYS, title=_("Restore container"),
+        dialog=Dialog(load=_targets), guard=GUARD,
+        applies=lambda row: row["type"] != "qemu",
     ),
-    Act(
-        "disk", _("Restore disk"), _("Restore disk"), "POST", "/nodes/{node}/qemu/{vmid}/restore-disk",
+    Action(
+        "disk", _("Restore disk"),
+        ApiCall("POST", "/nodes/{node}/qemu/{vmid}/restore-disk",
+                convert=lambda typed: _as("archive", _of_guest(typed))),
         (
             Field("disk", _("Disk"), "choice", choices="disks"), _TARGET,
             Field("replace", _("Replace the current disk (the VM must be stopped)"), "check"),
         ),
-        KEYS, lead=_("No data is overwritten. The disk that is not attached appears under Hardware as unused."),
-        given=lambda typed: _as("archive", _of_guest(typed)), fill=_disks, may=_may, why=guests.WHY,
+        KEYS,
+        dialog=Dialog(
+            intro=_("No data is overwritten. The disk that is not attached appears under Hardware as unused."),
+            load=_disks,
+        ),
+        guard=GUARD,
         applies=lambda row: row["type"] == "qemu" and row["is_here"],
     ),
-    Act(
-        "files", _("File restore"), _("File restore"), "GET", "/nodes/{node}/storage/{storage}/file-restore/list", (),
-        KEYS, template="backups/_files.html", may=_may, why=guests.WHY,
+    Action(
+        "files", _("File restore"),
+        ApiCall("GET", "/nodes/{node}/storage/{storage}/file-restore/list"), keys=KEYS,
+        dialog=Dialog(template="backups/_files.html"), guard=GUARD,
     ),
-    Act(
-        "edit", _("Edit"), _("Edit backup"), "PUT", f"{CONTENT}/{{volume}}",
-        (Field("notes", _("Notes"), "area"), Field("protected", _("Protect from deletion and pruning"), "check")), KEYS,
-        given=_on_storage, may=_may, why=guests.WHY,
+    Action(
+        "edit", _("Edit"), ApiCall("PUT", f"{CONTENT}/{{volume}}", convert=_on_storage),
+        (Field("notes", _("Notes"), "textarea"), Field("protected", _("Protect from deletion and pruning"), "check")),
+        KEYS, title=_("Edit backup"), guard=GUARD,
     ),
-    Act(
-        "remove", _("Delete"), _("Delete backup"), "DELETE", f"{CONTENT}/{{volume}}", (), KEYS, dangerous=True,
-        lead=_("This cannot be undone."), given=_on_storage, may=_may, why=guests.WHY,
+    Action(
+        "remove", _("Delete"), ApiCall("DELETE", f"{CONTENT}/{{volume}}", convert=_on_storage), keys=KEYS,
+        title=_("Delete backup"), dangerous=True, dialog=Dialog(intro=_("This cannot be undone.")), guard=GUARD,
         applies=lambda row: not row["protected"],
     ),
 )  # fmt: skip
 COLUMNS = (
-    Column("ctime", _("Date"), "moment"), Column("place", _("Storage")), Column("size", _("Size"), "size"),
-    Column("marks", _("Notes"), "drawn"), Column("acts", _("Actions"), "drawn"),
+    Column("ctime", _("Date"), "datetime"), Column("place", _("Storage")), Column("size", _("Size"), "size"),
+    Column("marks", _("Notes"), "template"), Column("actions", _("Actions"), "template"),
 )  # fmt: skip
-ARCHIVES = Sheet(
-    "archives", _("Backups"), "backup", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
-    (_("No backups"), _("Backups on all storages appear here, including those of deleted guests.")),
-    notes=notes, noted=_("This list is incomplete:"),
+ARCHIVES = TableView(
+    "archives", _("Backups"), (Column("guest", _("Guest"), "template"), *COLUMNS), rows,
+    EmptyState("backup", _("No backups"), _("Backups on all storages appear here, including those of deleted guests.")),
+    notes=Notes(notes, _("This list is incomplete:")),
 )  # fmt: skip

@@ -12,7 +12,7 @@ from django.utils.translation import gettext_noop as _
 from cluster import codec
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
-from datacenter.sheets.sheet import Choices, Field, Values
+from datacenter.sheets.fields import ADVANCED, INLINE, Choices, Field, Layout, Values
 
 GIB = 1 << 30
 KEEP = {
@@ -24,26 +24,34 @@ KEEP = {
     "keep-yearly": _("Keep yearly"),
 }
 KEEP_FIELDS = tuple(
-    Field(name, label, "number", beside=True, parameter=f"prune-backups.{name}") for name, label in KEEP.items()
+    Field(name, label, "number", layout=INLINE, parameter=f"prune-backups.{name}") for name, label in KEEP.items()
 )
 AS_THE_NODE = ("", _("Node default"))
 MODE = Field(
-    "mode", _("Mode"), "choice", optional=True, advanced=True, value="snapshot",
+    "mode", _("Mode"), "choice", optional=True, layout=ADVANCED, value="snapshot",
     choices=(
         ("snapshot", _("Snapshot (no downtime)")), ("suspend", _("Suspend")), ("stop", _("Stop and restart")),
         AS_THE_NODE,
     ),
 )  # fmt: skip
 COMPRESS = Field(
-    "compress", _("Compression"), "choice", optional=True, advanced=True, value="zstd",
+    "compress", _("Compression"), "choice", optional=True, layout=ADVANCED, value="zstd",
     choices=(("zstd", "zstd"), ("gzip", "gzip"), ("lzo", "lzo"), ("0", _("None")), AS_THE_NODE),
 )  # fmt: skip
 
 
 def retention_fields(*, advanced: bool = False) -> tuple[Field, ...]:
     """The counts, and the checkbox that overrides them."""
-    counts = (replace(field, advanced=advanced, group=_("Backup retention")) for field in KEEP_FIELDS)
-    return (*counts, Field("keep-all", _("Keep all backups"), "check", advanced=advanced, group=_("Backup retention")))
+    counts = (
+        replace(field, layout=replace(field.layout, advanced=advanced, group=_("Backup retention")))
+        for field in KEEP_FIELDS
+    )
+    return (
+        *counts,
+        Field(
+            "keep-all", _("Keep all backups"), "check", layout=Layout(advanced=advanced, group=_("Backup retention"))
+        ),
+    )
 
 
 def retention_values(setting: str) -> dict[str, str]:

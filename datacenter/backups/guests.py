@@ -17,13 +17,15 @@ from datacenter.api import internal_call
 from datacenter.backups import jobs
 from datacenter.backups.fields import COMPRESS, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.cells import guest_cell
-from datacenter.machines.dialogs import KEYS, may
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.machines.dialogs import KEYS, on_guest
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 COVERAGE, EXCUSE_PATH = "/cluster/backup-info/coverage", "/cluster/backup-info/excuses/{vmid}"
 DRILL_PATH, PRUNE_PATH = "/nodes/{node}/vzdump/drill", "/nodes/{node}/storage/{storage}/prunebackups"
-WHY = _("Requires VM.Backup on the guest.")
+DENIED = _("Requires VM.Backup on the guest.")
 # The worst first, each with its level.
 STANDINGS = {
     "failed": (_("Backup failed"), "bad"), "drill-failed": (_("Restore test failed"), "bad"),
@@ -74,13 +76,13 @@ async def standings(request: Any, vmid: int | None = None) -> list[dict[str, Any
 
 async def rows(request: Any) -> list[dict[str, Any]]:
     """On a guest's own page that one."""
-    found, own = await standings(request, request.resolver_match.kwargs.get("vmid")), await Own.of(request)
+    found, privs = await standings(request, request.resolver_match.kwargs.get("vmid")), await Privileges.of(request)
     return [
         each | {
             "guest": guest_cell(each["vmid"], each["name"], "backup", each["type"]),
             "age": {"template": "backups/_age.html", "good": each.get("good")},
             "seen": {
-                "template": "backups/_seen.html", "drill": each.get("drill") if _may_see(own, each) else None,
+                "template": "backups/_seen.html", "drill": each.get("drill") if _may_see(privs, each) else None,
                 **{key: each[key] for key in ("vmid", "node", "type", "label")},
             },
         }
@@ -88,8 +90,8 @@ async def rows(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-def _may_see(own: Own, row: Values) -> bool:
-    return may("VM.Backup")(own, row) or may("VM.Console")(own, row)
+def _may_see(privs: Privileges, row: Values) -> bool:
+    return any(on_guest(each).allows(privs, row) for each in ("VM.Backup", "VM.Console"))
 
 
 async def _with_storages(request: Any, guest: Values) -> Values:
@@ -111,66 +113,66 @@ async def _with_picture(request: Any, guest: Values) -> Values:
 
 
 _VMID, _STORAGE = Field("vmid", "", "hidden"), Field("storage", _("Storage"), "choice", choices="targets")
-BACK_UP = Act(
-    "back-up", _("Back up now"), _("Back up now"), "POST", "/nodes/{node}/vzdump",
+BACK_UP = Action(
+    "back-up", _("Back up now"), ApiCall("POST", "/nodes/{node}/vzdump"),
     (
         _STORAGE, Field("notes-template", _("Notes"), optional=True),
         Field("protected", _("Protect from deletion and pruning"), "check"), _VMID, MODE, COMPRESS,
-        Field("remove", _("Prune older backups by the storage's retention"), "check", advanced=True),
+        Field("remove", _("Prune older backups by the storage's retention"), "check", layout=ADVANCED),
     ),
-    fill=_with_storages, may=may("VM.Backup"), why=WHY, icon="backup",
+    dialog=Dialog(load=_with_storages), guard=on_guest("VM.Backup", DENIED), button=Button("backup"),
 )  # fmt: skip
-DRILL_NOW = Act(
+DRILL_NOW = Action(
     "drill",
     _("Test restore"),
-    _("Test restore"),
-    "POST",
-    DRILL_PATH,
-    (),
-    KEYS,
-    may=may("VM.Backup"),
-    why=WHY,
-    lead=_(
-        "Restores the latest backup to a temporary guest, boots it without a network and deletes it. The original"
-        " guest is not affected."
+    ApiCall("POST", DRILL_PATH),
+    keys=KEYS,
+    guard=on_guest("VM.Backup", DENIED),
+    dialog=Dialog(
+        intro=_(
+            "Restores the latest backup to a temporary guest, boots it without a network and deletes it. The original"
+            " guest is not affected."
+        )
     ),
     applies=lambda row: "good" in row,
 )
-PRUNE = Act(
-    "prune", _("Prune"), _("Prune backups"), "DELETE", PRUNE_PATH, (_STORAGE, *KEEP_FIELDS), KEYS,
-    lead=_("Leave all fields empty to use the storage's retention."), dangerous=True,
-    given=with_retention, fill=_with_storages, plan="backup-pruning", may=may("VM.Backup"), why=WHY,
+PRUNE = Action(
+    "prune", _("Prune"), ApiCall("DELETE", PRUNE_PATH, convert=with_retention),
+    (_STORAGE, *KEEP_FIELDS), KEYS, title=_("Prune backups"),
+    dialog=Dialog(intro=_("Leave all fields empty to use the storage's retention."), load=_with_storages,
+                  preview="backup-pruning"), dangerous=True,
+    guard=on_guest("VM.Backup", DENIED),
     applies=lambda row: "good" in row,
 )  # fmt: skip
-EXCUSE = Act(
+EXCUSE = Action(
     "excuse",
     _("Exclude"),
-    _("Exclude from backups"),
-    "PUT",
-    EXCUSE_PATH,
+    ApiCall("PUT", EXCUSE_PATH),
     (Field("reason", _("Reason"), required=True),),
     ("vmid",),
-    lead=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."),
-    submit=_("Exclude"),
-    may=jobs.may,
-    why=jobs.WHY,
+    title=_("Exclude from backups"),
+    dialog=Dialog(
+        intro=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."),
+        submit=_("Exclude"),
+    ),
+    guard=jobs.GUARD,
     applies=lambda row: "excuse" not in row,
 )
-INCLUDE = Act(
-    "include", _("Include"), _("Include in backups"), "DELETE", EXCUSE_PATH, (), ("vmid",),
-    may=jobs.may, why=jobs.WHY, applies=lambda row: "excuse" in row,
+INCLUDE = Action(
+    "include", _("Include"), ApiCall("DELETE", EXCUSE_PATH), keys=("vmid",), title=_("Include in backups"),
+    guard=jobs.GUARD, applies=lambda row: "excuse" in row,
 )  # fmt: skip
 # Opened by its picture, not by a button of the row.
-SEE = Act(
-    "see", _("Restore test"), _("Last restore test"), "GET", DRILL_PATH, (), ("vmid",), template="backups/_drill.html",
-    fill=_with_picture, applies=lambda row: False,
+SEE = Action(
+    "see", _("Restore test"), ApiCall("GET", DRILL_PATH), keys=("vmid",), title=_("Last restore test"),
+    dialog=Dialog(load=_with_picture, template="backups/_drill.html"), applies=lambda row: False,
 )  # fmt: skip
 COLUMNS = (
-    Column("stands", _("Status"), "drawn"), Column("age", _("Backup age"), "drawn"),
-    Column("jobs", _("Jobs"), "tags"), Column("seen", _("Restore test"), "drawn"),
+    Column("stands", _("Status"), "template"), Column("age", _("Backup age"), "template"),
+    Column("jobs", _("Jobs"), "tags"), Column("seen", _("Restore test"), "template"),
 )  # fmt: skip
-GUESTS = Sheet(
-    "guests", _("Guests"), "machine", (Column("guest", _("Guest"), "drawn"), *COLUMNS), rows,
-    (_("No guests"), _("The backup status of each guest appears here.")),
-    of_row=(DRILL_NOW, EXCUSE, INCLUDE, SEE),
+GUESTS = TableView(
+    "guests", _("Guests"), (Column("guest", _("Guest"), "template"), *COLUMNS), rows,
+    EmptyState("machine", _("No guests"), _("The backup status of each guest appears here.")),
+    row_actions=(DRILL_NOW, EXCUSE, INCLUDE, SEE),
 )  # fmt: skip

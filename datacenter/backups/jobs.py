@@ -1,4 +1,4 @@
-"""The sheets of backup jobs and of the drill, and the dialog that makes and changes a job."""
+"""The tables of backup jobs and of the drill, and the dialog that makes and changes a job."""
 
 from __future__ import annotations
 
@@ -15,11 +15,13 @@ from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.backups.fields import AS_THE_NODE, COMPRESS, KEEP, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.machines import listed
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 ALL, ONE, DRILL_PATH = "/cluster/backup", "/cluster/backup/{id}", "/cluster/jobs/drill"
-WHY = _("Requires Sys.Modify on /.")
+GUARD = Guard(lambda privs, row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /."))
 NEW = {"schedule": "01:00", "which": "all", "enabled": 1, "keep-daily": 7, "keep-weekly": 4, "keep-monthly": 6}
 SCHEDULES = (
     ("01:00", _("Daily at 01:00")), ("2,22:30", _("Daily at 02:30 and 22:30")), ("*/2:00", _("Every two hours")),
@@ -39,7 +41,7 @@ WAYS = (
     ("vmid", _("Selected guests")), ("none", _("No guests")),
 )  # fmt: skip
 
-_SCHEDULE = Field("schedule", _("Schedule"), suggests="schedules", hint=_("In each node's time zone."))
+_SCHEDULE = Field("schedule", _("Schedule"), suggestions="schedules", hint=_("In each node's time zone."))
 _ENABLED = Field("enabled", _("Enabled"), "check")
 _FIELDS = (
     Field("storage", _("Storage"), "choice", choices="storages"),
@@ -48,12 +50,12 @@ _FIELDS = (
     Field(
         "tag",
         _("Tags"),
-        suggests="tags",
+        suggestions="tags",
         when=("which", "tag"),
         hint=_("Comma-separated. Selects guests with any of these tags."),
     ),
     Field("pool", _("Pool"), "choice", choices="pools", when=("which", "pool")),
-    Field("vmid", _("Guests"), "several", choices="guests", when=("which", "vmid")),
+    Field("vmid", _("Guests"), "multiple", choices="guests", when=("which", "vmid")),
     Field(
         "cluster-store",
         _("Include cluster configuration"),
@@ -62,29 +64,25 @@ _FIELDS = (
     ),
     *KEEP_FIELDS,
     Field("keep-all", _("Keep all backups"), "check"),
-    Field("node", _("Node"), "choice", choices="nodes", advanced=True),
+    Field("node", _("Node"), "choice", choices="nodes", layout=ADVANCED),
     Field(
         "exclude",
         _("Excluded guests"),
-        "several",
+        "multiple",
         choices="excludable",
-        advanced=True,
+        layout=ADVANCED,
         when=("which", "all", "tag", "pool"),
     ),
     MODE,
     COMPRESS,
-    Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", advanced=True, placeholder=_("unlimited")),
-    Field("notes-template", _("Notes template"), value="{{guestname}}", advanced=True),
-    Field("repeat-missed", _("Repeat missed runs"), "check", advanced=True),
-    Field("comment", _("Comment"), advanced=True),
-    Field("enabled", _("Enabled"), "check", advanced=True),
+    Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", layout=ADVANCED, placeholder=_("unlimited")),
+    Field("notes-template", _("Notes template"), value="{{guestname}}", layout=ADVANCED),
+    Field("repeat-missed", _("Repeat missed runs"), "check", layout=ADVANCED),
+    Field("comment", _("Comment"), layout=ADVANCED),
+    Field("enabled", _("Enabled"), "check", layout=ADVANCED),
 )
 _NAME = Field("id", _("Name"), placeholder=_("auto"))
 _SETTINGS = ("all", "prune-backups", *(one.name for one in _FIELDS if one.name not in ("which", "keep-all", *KEEP)))
-
-
-def may(own: Own, _row: Values) -> bool:
-    return own.holds("Sys.Modify", "/")
 
 
 def _which(job: Values) -> str:
@@ -129,7 +127,7 @@ async def _jobs(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
+async def _notes(request: Any, _privs: Privileges) -> list[str]:
     return list((await gateway.call(BackupJobs(request.quire_user.username)))["notes"])
 
 
@@ -157,8 +155,8 @@ async def _choices(request: Any, job: Values) -> dict[str, Choices]:
 
 
 async def _new(request: Any, _row: Values) -> Values:
-    choices, own = await _choices(request, {}), await Own.of(request)
-    return {**NEW, **choices, "storage": choices["storages"][0][0], "cluster-store": own.is_root}
+    choices, privs = await _choices(request, {}), await Privileges.of(request)
+    return {**NEW, **choices, "storage": choices["storages"][0][0], "cluster-store": privs.is_root}
 
 
 async def _filled(request: Any, job: Values) -> Values:
@@ -198,92 +196,74 @@ async def _drill_filled(request: Any, _row: Values) -> Values:
 
 
 _FORM = "backups/_job.html"
-_job_act = partial(Act, may=may, why=WHY)
-JOBS = Sheet(
+_job_action = partial(Action, guard=GUARD)
+JOBS = TableView(
     "jobs",
     _("Jobs"),
-    "clock",
     (
-        Column("named", _("Name"), "drawn"),
-        Column("when", _("Schedule"), "drawn"),
-        Column("saves", _("Selection"), "drawn"),
+        Column("named", _("Name"), "template"),
+        Column("when", _("Schedule"), "template"),
+        Column("saves", _("Selection"), "template"),
         Column("target", _("Storage")),
-        Column("keeps", _("Retention"), "drawn"),
-        Column("last", _("Last run"), "drawn"),
+        Column("keeps", _("Retention"), "template"),
+        Column("last", _("Last run"), "template"),
     ),
     _jobs,
-    (_("No backup jobs"), _("Add a job to back up guests on a schedule.")),
-    (
-        _job_act(
+    EmptyState("clock", _("No backup jobs"), _("Add a job to back up guests on a schedule.")),
+    actions=(
+        _job_action(
             "add",
             _("Add job"),
-            _("Add backup job"),
-            "POST",
-            ALL,
+            ApiCall("POST", ALL, convert=_made),
             (_NAME, *_FIELDS),
-            template=_FORM,
-            given=_made,
-            fill=_new,
-            submit=_("Add"),
-            icon="plus",
+            title=_("Add backup job"),
+            dialog=Dialog(submit=_("Add"), load=_new, template=_FORM),
+            button=Button("plus"),
         ),
     ),
-    (
-        _job_act(
+    row_actions=(
+        _job_action(
             "run",
             _("Run now"),
-            _("Run backup job"),
-            "POST",
-            f"{ONE}/run",
-            (),
-            ("id",),
-            fill=_volumes,
-            template="backups/_run.html",
-            shows=lambda answer: "backups/_begun.html",
+            ApiCall("POST", f"{ONE}/run"),
+            keys=("id",),
+            title=_("Run backup job"),
+            dialog=Dialog(load=_volumes, template="backups/_run.html"),
+            on_success=ShowResult("backups/_begun.html"),
         ),
-        _job_act(
+        _job_action(
             "edit",
             _("Edit"),
-            _("Edit backup job"),
-            "PUT",
-            ONE,
+            ApiCall("PUT", ONE, convert=_changed),
             _FIELDS,
             ("id",),
-            template=_FORM,
-            given=_changed,
-            fill=_filled,
+            title=_("Edit backup job"),
+            dialog=Dialog(load=_filled, template=_FORM),
         ),
-        _job_act(
+        _job_action(
             "remove",
             _("Remove"),
-            _("Remove backup job"),
-            "DELETE",
-            ONE,
-            (),
-            ("id",),
+            ApiCall("DELETE", ONE),
+            keys=("id",),
+            title=_("Remove backup job"),
             dangerous=True,
-            lead=_("Existing backups are kept."),
+            dialog=Dialog(intro=_("Existing backups are kept.")),
         ),
     ),
-    _suggestions,
-    notes=_notes,
-    noted=_("Some settings are ignored:"),
+    choices=_suggestions,
+    notes=Notes(_notes, _("Some settings are ignored:")),
 )
-DRILL = Sheet(
+DRILL = TableView(
     "drill",
     _("Restore test schedule"),
-    "restore",
-    (Column("when", _("Schedule"), "drawn"), Column("window", _("Time limit (minutes)"))),
+    (Column("when", _("Schedule"), "template"), Column("window", _("Time limit (minutes)"))),
     _drill,
-    ("", ""),
-    (),
-    (
-        _job_act(
+    EmptyState(),
+    row_actions=(
+        _job_action(
             "edit",
             _("Edit"),
-            _("Edit restore test schedule"),
-            "PUT",
-            DRILL_PATH,
+            ApiCall("PUT", DRILL_PATH),
             (
                 _SCHEDULE,
                 Field(
@@ -294,11 +274,14 @@ DRILL = Sheet(
                 ),
                 _ENABLED,
             ),
-            fill=_drill_filled,
-            lead=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
-            submit=_("Save"),
-            plan="backup-next-runs",
+            title=_("Edit restore test schedule"),
+            dialog=Dialog(
+                intro=_("Restores each guest's latest backup to a temporary guest and boots it without a network."),
+                submit=_("Save"),
+                load=_drill_filled,
+                preview="backup-next-runs",
+            ),
         ),
     ),
-    _suggestions,
+    choices=_suggestions,
 )

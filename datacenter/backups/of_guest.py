@@ -7,15 +7,16 @@ from dataclasses import replace
 from django.utils.translation import gettext_noop as _
 
 from datacenter.backups import archives, guests
-from datacenter.sheets.sheet import Sheet
+from datacenter.sheets.tables import EmptyState, TableView
 
-SHEETS: tuple[Sheet, ...] = (
-    Sheet(
-        "standing", _("Status"), "restore", guests.COLUMNS, guests.rows, ("", ""),
-        of_row=(guests.DRILL_NOW, guests.PRUNE, guests.EXCUSE, guests.INCLUDE),
+TABLES: tuple[TableView, ...] = (
+    TableView(
+        "standing", _("Status"), guests.COLUMNS, guests.rows,
+        row_actions=(guests.DRILL_NOW, guests.PRUNE, guests.EXCUSE, guests.INCLUDE),
     ),
     replace(
-        archives.ARCHIVES, columns=archives.COLUMNS, acts=(guests.BACK_UP,),
-        empty=(_("No backups"), _("Back up this guest now, or add a job under Datacenter → Backup.")),
+        archives.ARCHIVES, columns=archives.COLUMNS, actions=(guests.BACK_UP,),
+        empty=EmptyState("backup", _("No backups"),
+                         _("Back up this guest now, or add a job under Datacenter → Backup.")),
     ),
 )  # fmt: skip

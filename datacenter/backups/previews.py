@@ -17,7 +17,7 @@ from datacenter.backups.fields import KEEP, retention_of
 from datacenter.backups.guests import PRUNE_PATH
 from datacenter.pages import fragment
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
 
 RUNS_SHOWN, MONTHS_DRAWN, OLDER_NAMED = 3, 3, 36
 REFUSED = "machines/_no_plan.html"
@@ -62,7 +62,7 @@ async def pruning(request: Any) -> HttpResponse:
     for each in sorted(backups, key=lambda each: each["ctime"]):
         day = date.fromtimestamp(each["ctime"]).isoformat()
         row = days.setdefault(day, {"day": day, "made": 0, "kept": 0, "by": ""})
-        row.update(made=row["made"] + 1, kept=row["kept"] + (each["mark"] != "remove"))
+        row.update(made=row["made"] + 1, kept=row["kept"] + (each.etag != "remove"))
     return fragment(request, "backups/_pruning.html", **drawn(days.values()))
 
 

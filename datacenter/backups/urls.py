@@ -6,7 +6,6 @@ from django.urls import path
 
 from datacenter.api.permission import AUDIT
 from datacenter.backups import previews, views
-from datacenter.sheet_urls import sheet_urls
 
 urlpatterns = [
     path("datacenter/backup/next-runs", previews.next_runs, name="backup-next-runs"),
@@ -14,5 +13,5 @@ urlpatterns = [
     path("datacenter/backup/pruning", previews.pruning, name="backup-pruning"),
     path("datacenter/backup/files", views.files, name="backup-files"),
     path("datacenter/backup/picture", views.picture, name="backup-picture"),
-    *sheet_urls(views.ROOM, AUDIT, dialog=views.act),
+    *views.PAGE.urls(AUDIT, dialog=views.action),
 ]

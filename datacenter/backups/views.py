@@ -7,7 +7,6 @@ from dataclasses import replace
 from typing import Any
 
 from django.http import HttpResponse
-from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
@@ -20,14 +19,14 @@ from datacenter.backups import archives, guests, jobs, week
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import views
-from datacenter.sheets.tab import Room
+from datacenter.sheets.page import TablePage
 
-ROOM = Room(
-    "backup", _("Backup"), "backup-sheet",
-    {each.name: each for each in (jobs.JOBS, guests.GUESTS, archives.ARCHIVES, week.WEEK)}, about="@machines",
+PAGE = TablePage(
+    "backup", _("Backup"),
+    (jobs.JOBS, guests.GUESTS, archives.ARCHIVES, week.WEEK), reload_on="@machines",
     above={"guests": (jobs.DRILL,)},
 )  # fmt: skip
-OF_ONE_BACKUP = replace(archives.ARCHIVES, of_row=archives.ACTS)
+OF_ONE_BACKUP = replace(archives.ARCHIVES, row_actions=archives.ACTIONS)
 FILES_SHOWN = 1000
 VOLUME_WARNINGS = ("unclean", "incomplete", "damaged")  # shown once above a directory
 PROGRESS_AFTER_S = 1.0
@@ -36,12 +35,12 @@ NO_PICTURE = b'<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 4 3"/>'
 
 @require_http_methods(["GET", "POST"])
 @page
-async def act(request: Any, name: str, act: str) -> HttpResponse:
+async def action(request: Any, name: str, action: str) -> HttpResponse:
     """Guests' own pages open these too; who may is for the API to say."""
     if name != OF_ONE_BACKUP.name:
-        return await ROOM.act(request, name, act)
-    address = reverse(ROOM.address, args=[name])
-    return await views.dialog(request, OF_ONE_BACKUP, act, address, changed="sheets/_closed.html")
+        return await PAGE.dialog(request, name, action)
+    address = PAGE.url_of(name)
+    return await views.dialog(request, OF_ONE_BACKUP, action, address, closing="sheets/_closed.html")
 
 
 @require_GET

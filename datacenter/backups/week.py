@@ -10,7 +10,8 @@ from django.utils.formats import date_format
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.sheets.sheet import Column, Sheet, Values
+from datacenter.sheets.fields import Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 HOUR_S = 3600
 STEPS = 6  # of a bar's height: ten minutes each
@@ -62,13 +63,14 @@ async def _days(request: Any) -> list[dict[str, Any]]:
     return rows
 
 
-WEEK = Sheet(
-    "calendar", _("Calendar"), "clock",
+WEEK = TableView(
+    "calendar", _("Calendar"),
     (
-        Column("day", _("Day"), "drawn"), Column("hours", _("Load by hour"), "drawn"),
-        Column("peak", _("Peak hour"), "drawn"),
+        Column("day", _("Day"), "template"), Column("hours", _("Load by hour"), "template"),
+        Column("peak", _("Peak hour"), "template"),
     ),
     _days,
-    (_("No jobs scheduled this week"), _("Backup jobs, restore tests and replication jobs appear here.")),
-    lead=_("Estimated job time on the busiest node, in this node's time zone."),
+    EmptyState("clock", _("No jobs scheduled this week"),
+               _("Backup jobs, restore tests and replication jobs appear here.")),
+    intro=_("Estimated job time on the busiest node, in this node's time zone."),
 )  # fmt: skip

@@ -9,7 +9,7 @@ from datacenter.live.topics import Update, topic
 
 @topic("node-sample")
 async def node_sample(update: Update) -> list[str]:
-    node = update.picture.cluster.node(update.argument)
+    node = update.snapshot.cluster.node(update.argument)
     if node is None or not await permitted(Call.of(update.request), NODE_AUDIT.at({"node": node.name})):
         return []
     return [update.render("charts/_sample.html", sampled=node)]

@@ -41,7 +41,7 @@ from datacenter.configs.content import (
     history_of,
     typed,
 )
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 
 HISTORY_SHOWN, HISTORY_MORE = 15, 200
@@ -55,7 +55,7 @@ REQUEST_ID = re.compile(r"[0-9a-f]{32}(-[0-9]{1,20}\.[0-9]{1,20})?")
 @needs(AUDIT)
 async def config_page(request: Any) -> HttpResponse:
     context = await _context(request, _path(request.GET))
-    return await show(request, "configs/config.html", await load_picture(), **context)
+    return await show(request, "configs/config.html", await load_snapshot(), **context)
 
 
 @require_GET

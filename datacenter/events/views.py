@@ -19,7 +19,7 @@ from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.permission import AUDIT
 from datacenter.events.moments import moments
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 
 SHOWN, IN_A_FILE = 300, 4000
@@ -43,7 +43,7 @@ FIELDS = ("kind", "node", "since", "until")
 @needs(AUDIT)
 async def events_page(request: Any) -> HttpResponse:
     return await show(
-        request, "events/events.html", await load_picture(), holds_no_secret=True, **await _context(request)
+        request, "events/events.html", await load_snapshot(), holds_no_secret=True, **await _context(request)
     )
 
 

@@ -1,4 +1,4 @@
-"""The sheets of names for addresses, aliases and sets, of the data center or of a guest."""
+"""The tables of names for addresses, aliases and sets, of the data center or of a guest."""
 
 from __future__ import annotations
 
@@ -8,7 +8,9 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.firewall import rows_of
 from datacenter.firewall.places import COMMENT, change, guest_of, problem, read
-from datacenter.sheets.sheet import Choices, Column, Field, Sheet
+from datacenter.sheets.actions import ApiCall, Button
+from datacenter.sheets.fields import Choices, Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 NAME, ADDRESS = Field("name", _("Name")), Field("cidr", _("IP/CIDR"), placeholder="192.0.2.0/24")
 _COLUMNS = (Column("name", _("Name"), "name"), Column("address", _("IP/CIDR")), Column("remark", _("Comment")))
@@ -36,59 +38,66 @@ async def _choices(request: Any) -> dict[str, Choices]:
     return {"sets": tuple((name, name) for name in (await read(request))["sets"])}
 
 
-def aliases(path: str) -> Sheet:
+def aliases(path: str) -> TableView:
     one = f"{path}/aliases/{{name}}"
-    return Sheet(
-        "aliases", _("Aliases"), "shield", _COLUMNS, _aliases,
-        (_("No aliases"), _("An alias is a name for an IP address or network.")),
-        (change("add", _("Add alias"), _("Add alias"), f"POST {path}/aliases", (NAME, ADDRESS, COMMENT), icon="plus"),),
-        (
-            change("edit", _("Edit"), _("Edit alias"), f"PUT {one}", (ADDRESS, COMMENT), ("name",)),
-            change("remove", _("Remove"), _("Remove alias"), f"DELETE {one}", (), ("name",)),
+    return TableView(
+        "aliases", _("Aliases"), _COLUMNS, _aliases,
+        EmptyState("shield", _("No aliases"), _("An alias is a name for an IP address or network.")),
+        actions=(change("add", _("Add alias"), ApiCall("POST", f"{path}/aliases"),
+                        (NAME, ADDRESS, COMMENT), button=Button("plus")),),
+        row_actions=(
+            change("edit", _("Edit"), ApiCall("PUT", one), (ADDRESS, COMMENT), ("name",), title=_("Edit alias")),
+            change("remove", _("Remove"), ApiCall("DELETE", one), keys=("name",), title=_("Remove alias")),
         ),
     )  # fmt: skip
 
 
-def sets(path: str, advice: str) -> Sheet:
+def sets(path: str, advice: str) -> TableView:
     one = f"{path}/ipset/{{name}}"
     entry = (
         Field("name", _("IP set"), "choice", choices="sets"),
         ADDRESS,
         Field("nomatch", _("Exclude from the set (nomatch)"), "check"),
     )
-    return Sheet(
+    return TableView(
         "sets",
         _("IP sets"),
-        "shield",
         _COLUMNS,
         _sets,
-        (_("No IP sets"), advice),
-        (
+        EmptyState("shield", _("No IP sets"), advice),
+        actions=(
             change(
-                "create", _("Create IP set"), _("Create IP set"), f"POST {path}/ipset", (NAME, COMMENT), icon="plus"
+                "create",
+                _("Create IP set"),
+                ApiCall("POST", f"{path}/ipset"),
+                (NAME, COMMENT),
+                button=Button("plus"),
             ),
-            change("add", _("Add address"), _("Add address"), f"POST {one}", (*entry, COMMENT), icon="plus"),
+            change(
+                "add",
+                _("Add address"),
+                ApiCall("POST", one),
+                (*entry, COMMENT),
+                button=Button("plus"),
+            ),
         ),
-        (
+        row_actions=(
             change(
                 "remove",
                 _("Remove"),
-                _("Remove address"),
-                f"DELETE {one}/{{cidr}}",
-                (),
-                ("name", "cidr"),
+                ApiCall("DELETE", f"{one}/{{cidr}}"),
+                keys=("name", "cidr"),
+                title=_("Remove address"),
                 applies=lambda row: "cidr" in row,
             ),
             change(
                 "delete",
                 _("Remove"),
-                _("Remove IP set"),
-                f"DELETE {one}",
-                (),
-                ("name",),
-                fixed={"force": "1"},
+                ApiCall("DELETE", one, fixed={"force": "1"}),
+                keys=("name",),
+                title=_("Remove IP set"),
                 applies=lambda row: "cidr" not in row,
             ),
         ),
-        _choices,
+        choices=_choices,
     )

@@ -9,17 +9,17 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.firewall_requests import FirewallConfig, ReadFirewall
 from cluster.message import joined
 from datacenter import gateway
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Guard
+from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.sheets.privileges import Privileges
 
 TRIAL_S = 60
 CLUSTER, NODE, GUEST = "/cluster/firewall", "/nodes/{node}/firewall", "/nodes/{node}/qemu/{vmid}/firewall"
-WHY = _("Requires Sys.Modify, or VM.Config.Network for a guest.")
 COMMENT = Field("comment", _("Comment"))
 _DIGEST = Field("digest", "", "hidden", optional=True)
 _CAUTION = (
-    Field("trial", _("Confirmation timeout (seconds)"), "number", value=TRIAL_S, advanced=True),
-    Field("anyway", _("Apply even if it blocks my connection"), "check", advanced=True),
+    Field("trial", _("Confirmation timeout (seconds)"), "number", value=TRIAL_S, layout=ADVANCED),
+    Field("anyway", _("Apply even if it blocks my connection"), "check", layout=ADVANCED),
 )
 
 
@@ -39,25 +39,25 @@ async def read(request: Any, place: str = "") -> FirewallConfig:
     return await gateway.call(ReadFirewall(place or place_of(guest_of(request)), request.quire_user.username))
 
 
-def may(own: Own, row: Values) -> bool:
-    return own.holds("VM.Config.Network" if place_of(row).startswith("/vms/") else "Sys.Modify", place_of(row))
+def may(privs: Privileges, row: Values) -> bool:
+    return privs.holds("VM.Config.Network" if place_of(row).startswith("/vms/") else "Sys.Modify", place_of(row))
+
+
+GUARD = Guard(may, _("Requires Sys.Modify, or VM.Config.Network for a guest."))
 
 
 def change(
     name: str,
     label: str,
-    title: str,
-    call: str,
+    call: ApiCall,
     fields: tuple[Field, ...] = (),
     keys: tuple[str, ...] = (),
     **more: Any,
-) -> Act:
-    """`call` is the method and the path."""
-    method, path = call.split()
-    caution = _CAUTION[: 1 if path.startswith(GUEST) else 2]
-    return Act(
-        name, label, title, method, path, (*fields, _DIGEST, *caution), keys, dangerous=method == "DELETE", may=may,
-        why=WHY, **more,
+) -> Action:
+    caution = _CAUTION[: 1 if call.path.startswith(GUEST) else 2]
+    return Action(
+        name, label, call, (*fields, _DIGEST, *caution), keys, dangerous=call.method == "DELETE",
+        guard=GUARD, **more,
     )  # fmt: skip
 
 

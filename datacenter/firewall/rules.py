@@ -1,4 +1,4 @@
-"""The sheets of rules: the data center's, the nodes', the groups' and a guest's."""
+"""The tables of rules: the data center's, the nodes', the groups' and a guest's."""
 
 from __future__ import annotations
 
@@ -11,7 +11,9 @@ from django.utils.translation import gettext_noop as _
 from datacenter.api import internal_call
 from datacenter.api.firewall import rows_of
 from datacenter.firewall.places import CLUSTER, COMMENT, GUEST, NODE, change, guest_of, problem, read
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 ACTIONS: Choices = (("ACCEPT", _("Accept")), ("DROP", _("Drop")), ("REJECT", _("Reject")))
 WAYS: Choices = (("in", _("In")), ("out", _("Out")), ("forward", _("Forward")), ("group", _("Security group")))
@@ -20,35 +22,37 @@ LEVELS: Choices = (
     *((each, each) for each in ("debug", "info", "notice", "warning", "err", "crit", "alert", "emerg")),
 )
 ENABLED = Field("enable", _("Enabled"), "check", value="1")
-IFACE = Field("iface", _("Interface"), hint=_("For a guest, a NIC such as net0."), placeholder=_("any"), advanced=True)
+IFACE = Field(
+    "iface", _("Interface"), hint=_("For a guest, a NIC such as net0."), placeholder=_("any"), layout=ADVANCED
+)
 PROTOCOLS = ("tcp", "udp", "icmp", "ipv6-icmp", "sctp", "gre", "esp", "ah", "vrrp")
-_ADDRESS: dict[str, Any] = {"suggests": "names", "placeholder": _("any"), "beside": True}
+_ADDRESS: dict[str, Any] = {"suggestions": "names", "placeholder": _("any"), "layout": INLINE}
 _MATCH = (
-    Field("action", _("Action"), "choice", choices=ACTIONS, beside=True),
+    Field("action", _("Action"), "choice", choices=ACTIONS, layout=INLINE),
     Field("source", _("Source"), hint=_("IP address, CIDR, alias or +ipset."), **_ADDRESS),
     Field("dest", _("Destination"), **_ADDRESS),
     Field("macro", _("Macro"), "choice", _("A predefined service, in place of protocol and port."), choices="macros"),
     Field(
         "proto",
         _("Protocol"),
-        suggests=tuple(zip(PROTOCOLS, PROTOCOLS, strict=True)),
+        suggestions=tuple(zip(PROTOCOLS, PROTOCOLS, strict=True)),
         placeholder=_("any"),
-        beside=True,
+        layout=INLINE,
     ),
-    Field("dport", _("Destination port"), hint=_("Example: 80,443,8000:8080"), placeholder=_("any"), beside=True),
+    Field("dport", _("Destination port"), hint=_("Example: 80,443,8000:8080"), placeholder=_("any"), layout=INLINE),
     COMMENT,
     ENABLED,
-    Field("sport", _("Source port"), placeholder=_("any"), advanced=True, beside=True),
-    Field("icmp-type", _("ICMP type"), placeholder=_("any"), advanced=True, beside=True),
-    Field("log", _("Log level"), "choice", choices=LEVELS, advanced=True),
+    Field("sport", _("Source port"), placeholder=_("any"), layout=ADVANCED_INLINE),
+    Field("icmp-type", _("ICMP type"), placeholder=_("any"), layout=ADVANCED_INLINE),
+    Field("log", _("Log level"), "choice", choices=LEVELS, layout=ADVANCED),
 )
 _NO_RULE = {"template": "firewall/_match.html"}
 _SERVICE = ("macro", "proto", "dport", "icmp-type")
 _COLUMNS = (
     Column("pos", _("Position")),
-    Column("way", _("Direction"), "words"),
-    Column("rule", _("Action"), "drawn"),
-    Column("match", _("Service"), "drawn"),
+    Column("way", _("Direction"), "label"),
+    Column("rule", _("Action"), "template"),
+    Column("match", _("Service"), "template"),
     Column("source", _("Source")),
     Column("dest", _("Destination")),
     Column("comment", _("Comment")),
@@ -121,77 +125,75 @@ def _moved(values: dict[str, Any]) -> dict[str, Any]:
 
 
 def _fields(path: str) -> tuple[Field, ...]:
-    way = Field("type", _("Direction"), "choice", choices=WAYS[: 2 if path.startswith(GUEST) else 3], beside=True)
+    way = Field("type", _("Direction"), "choice", choices=WAYS[: 2 if path.startswith(GUEST) else 3], layout=INLINE)
     return (way, *_MATCH, *(() if "{group}" in path else (IFACE,)))
 
 
-def _adding(path: str, *first: Field) -> tuple[Act, Act]:
+def _adding(path: str, *first: Field) -> tuple[Action, Action]:
     group = (*first, Field("action", _("Security group"), "choice", choices="groups"), IFACE, COMMENT, ENABLED)
     return (
         change(
             "add",
             _("Add rule"),
-            _("Add rule"),
-            f"POST {path}",
+            ApiCall("POST", path),
             (*first, *_fields(path)),
-            fill=_with_macro,
-            submit=_("Add"),
-            icon="plus",
+            dialog=Dialog(submit=_("Add"), load=_with_macro),
+            button=Button("plus"),
         ),
         change(
             "insert",
             _("Insert security group"),
-            _("Insert security group"),
-            f"POST {path}",
+            ApiCall("POST", path, fixed={"type": "group"}),
             group,
-            fixed={"type": "group"},
         ),
     )
 
 
-def _of_rule(path: str, *keys: str) -> tuple[Act, ...]:
+def _of_rule(path: str, *keys: str) -> tuple[Action, ...]:
     one, keys = f"{path}/{{pos}}", (*keys, "pos")
     return (
-        change("edit", _("Edit"), _("Edit rule"), f"PUT {one}", _fields(path), keys, fill=_with_macro,
-               applies=lambda row: row["is_rule"] and row["type"] != "group"),
-        change("edit-group", _("Edit"), _("Edit rule"), f"PUT {one}", (COMMENT, ENABLED, IFACE), keys,
+        change("edit", _("Edit"), ApiCall("PUT", one), _fields(path), keys, title=_("Edit rule"),
+               dialog=Dialog(load=_with_macro), applies=lambda row: row["is_rule"] and row["type"] != "group"),
+        change("edit-group", _("Edit"), ApiCall("PUT", one), (COMMENT, ENABLED, IFACE), keys, title=_("Edit rule"),
                applies=lambda row: row.get("type") == "group"),
-        change("move", _("Move"), _("Move rule"), f"PUT {one}", (Field("to", _("Position"), "number"),), keys,
-               given=_moved, applies=lambda row: row["is_rule"]),
-        change("remove", _("Remove"), _("Remove rule"), f"DELETE {one}", (), keys,
+        change("move", _("Move"), ApiCall("PUT", one, convert=_moved),
+               (Field("to", _("Position"), "number"),), keys, title=_("Move rule"), applies=lambda row: row["is_rule"]),
+        change("remove", _("Remove"), ApiCall("DELETE", one), keys=keys, title=_("Remove rule"),
                applies=lambda row: row["is_rule"]),
     )  # fmt: skip
 
 
-def _sheet(path: str) -> Sheet:
-    return Sheet(
-        "rules", _("Rules"), "shield", _COLUMNS, _own, (_("No rules"), _("Only the input and output policies apply.")),
-        _adding(f"{path}/rules"), _of_rule(f"{path}/rules"), _choices,
+def _table(path: str) -> TableView:
+    return TableView(
+        "rules", _("Rules"), _COLUMNS, _own,
+        EmptyState("shield", _("No rules"), _("Only the input and output policies apply.")),
+        actions=_adding(f"{path}/rules"), row_actions=_of_rule(f"{path}/rules"), choices=_choices,
 
     )  # fmt: skip
 
 
-RULES = replace(_sheet(CLUSTER), title=_("Datacenter rules"))
-GUEST_RULES = _sheet(GUEST)
+RULES = replace(_table(CLUSTER), title=_("Datacenter rules"))
+GUEST_RULES = _table(GUEST)
 NODE_RULES = replace(
     RULES, name="nodes", title=_("Node rules"), columns=(Column("node", _("Node"), "name"), *_COLUMNS),
-    rows=_of_nodes, acts=_adding(f"{NODE}/rules", Field("node", _("Node"), "choice", choices="nodes")),
-    of_row=_of_rule(f"{NODE}/rules", "node"),
-    empty=(_("No rules"), _("Node rules are evaluated before datacenter rules.")),
+    rows=_of_nodes, actions=_adding(f"{NODE}/rules", Field("node", _("Node"), "choice", choices="nodes")),
+    row_actions=_of_rule(f"{NODE}/rules", "node"),
+    empty=EmptyState("shield", _("No rules"), _("Node rules are evaluated before datacenter rules.")),
 )  # fmt: skip
 _GROUP = f"{CLUSTER}/groups/{{group}}"
-GROUPS = Sheet(
-    "groups", _("Security groups"), "shield", (Column("group", _("Security group"), "name"), *_COLUMNS), _of_groups,
-    (_("No security groups"), _("A security group is a set of rules that nodes and guests can share.")),
-    (
-        change("create", _("Create group"), _("Create security group"), f"POST {CLUSTER}/groups",
-               (Field("group", _("Name")), COMMENT), icon="plus"),
+GROUPS = TableView(
+    "groups", _("Security groups"), (Column("group", _("Security group"), "name"), *_COLUMNS), _of_groups,
+    EmptyState("shield", _("No security groups"),
+               _("A security group is a set of rules that nodes and guests can share.")),
+    actions=(
+        change("create", _("Create group"), ApiCall("POST", f"{CLUSTER}/groups"),
+               (Field("group", _("Name")), COMMENT), title=_("Create security group"), button=Button("plus")),
         _adding(_GROUP, Field("group", _("Security group"), "choice", choices="groups"))[0],
     ),
-    (
+    row_actions=(
         *_of_rule(_GROUP, "group"),
-        change("delete", _("Remove"), _("Remove security group"), f"DELETE {_GROUP}", (), ("group",),
+        change("delete", _("Remove"), ApiCall("DELETE", _GROUP), keys=("group",), title=_("Remove security group"),
                applies=lambda row: not row["is_rule"]),
     ),
-    _choices,
+    choices=_choices,
 )  # fmt: skip

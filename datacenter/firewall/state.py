@@ -1,4 +1,4 @@
-"""The sheets that say how a firewall stands: its options, its state on each node, its trials and its log."""
+"""The tables that say how a firewall stands: its options, its state on each node, its trials and its log."""
 
 from __future__ import annotations
 
@@ -12,11 +12,13 @@ from cluster.errors import QuireError
 from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
-from datacenter.firewall.places import CLUSTER, GUEST, NODE, WHY, change, guest_of, may, place_of, read
+from datacenter.firewall.places import CLUSTER, GUARD, GUEST, NODE, change, guest_of, place_of, read
 from datacenter.firewall.rules import ACTIONS, ENABLED, LEVELS, WAYS
 from datacenter.machines import listed
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.fields import ADVANCED, Field
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 LOG_ROWS = 100
 STATES = {
@@ -31,13 +33,13 @@ _POLICIES = (
 )
 _LOGGING = (
     Field("log_level_in", _("Input log level"), "choice", choices=LEVELS),
-    Field("log_level_out", _("Output log level"), "choice", choices=LEVELS, advanced=True),
+    Field("log_level_out", _("Output log level"), "choice", choices=LEVELS, layout=ADVANCED),
 )
 _OF_GUEST = (
-    Field("macfilter", _("MAC filter"), "check", advanced=True),
-    Field("ipfilter", _("IP filter"), "check", advanced=True),
-    Field("dhcp", "DHCP", "check", advanced=True),
-    Field("radv", _("Router advertisements"), "check", advanced=True),
+    Field("macfilter", _("MAC filter"), "check", layout=ADVANCED),
+    Field("ipfilter", _("IP filter"), "check", layout=ADVANCED),
+    Field("dhcp", "DHCP", "check", layout=ADVANCED),
+    Field("radv", _("Router advertisements"), "check", layout=ADVANCED),
 )  # fmt: skip
 
 
@@ -55,7 +57,7 @@ async def _filled(request: Any, _row: Any) -> dict[str, Any]:
     return (await _options(request))[0]
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
+async def _notes(request: Any, _privs: Privileges) -> list[str]:
     return list((await read(request))["notes"])
 
 
@@ -101,68 +103,65 @@ async def _logged(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-def _options_sheet(path: str, more: tuple[Field, ...], lead: str) -> Sheet:
+def _options_table(path: str, more: tuple[Field, ...], intro: str) -> TableView:
     columns = (
         Column("enable", _("Enabled"), "flag"),
-        *(Column(each.name[7:], each.label, "words") for each in _POLICIES),
+        *(Column(each.name[7:], each.label, "label") for each in _POLICIES),
     )
     fields = (ENABLED, *_POLICIES, *more)
-    return Sheet(
+    return TableView(
         "policy",
         _("Options"),
-        "shield",
         columns,
         _options,
-        ("", ""),
-        (),
-        (
+        EmptyState(),
+        row_actions=(
             change(
                 "edit",
                 _("Edit"),
-                _("Edit firewall options"),
-                f"PUT {path}/options",
+                ApiCall("PUT", f"{path}/options"),
                 fields,
-                fill=_filled,
-                submit=_("Save"),
+                title=_("Edit firewall options"),
+                dialog=Dialog(submit=_("Save"), load=_filled),
             ),
         ),
-        lead=lead,
-        notes=_notes,
-        noted=_("Some settings are ignored:"),
+        intro=intro,
+        notes=Notes(_notes, _("Some settings are ignored:")),
     )
 
 
-POLICY = _options_sheet(
+POLICY = _options_table(
     CLUSTER,
     (),
     _("Cluster traffic is always allowed. By default, the local network can reach the web UI and SSH."),
 )
-GUEST_POLICY = _options_sheet(GUEST, (*_LOGGING, *_OF_GUEST), "")
-NODES = Sheet(
-    "state", _("Nodes"), "node",
+GUEST_POLICY = _options_table(GUEST, (*_LOGGING, *_OF_GUEST), "")
+NODES = TableView(
+    "state", _("Nodes"),
     (
-        Column("node", _("Node"), "name"), Column("state", _("Status"), "drawn"),
+        Column("node", _("Node"), "name"), Column("state", _("Status"), "template"),
         Column("enable", _("Host firewall"), "flag"), Column("local_network", _("Local network")),
         Column("why", _("Notes"), "message"),
     ),
-    _nodes, ("", ""), (),
-    (change("edit", _("Edit"), _("Edit firewall options"), f"PUT {NODE}/options", (ENABLED, *_LOGGING), ("node",)),),
+    _nodes, EmptyState(),
+    row_actions=(change("edit", _("Edit"), ApiCall("PUT", f"{NODE}/options"),
+                        (ENABLED, *_LOGGING), ("node",), title=_("Edit firewall options")),),
 )  # fmt: skip
-TRIALS = Sheet(
-    "trials", _("Pending confirmation"), "clock",
-    (Column("label", _("Firewall"), "name"), Column("until", _("Reverts at"), "moment")), _trials, ("", ""), (),
-    tuple(
-        Act(name, label, label, method, f"{CLUSTER}/trials", (), ("place",), may=may, why=WHY)
+TRIALS = TableView(
+    "trials", _("Pending confirmation"),
+    (Column("label", _("Firewall"), "name"), Column("until", _("Reverts at"), "datetime")), _trials, EmptyState(),
+    row_actions=tuple(
+        Action(name, label, ApiCall(method, f"{CLUSTER}/trials"), keys=("place",), guard=GUARD)
         for name, label, method in (("keep", _("Confirm"), "POST"), ("undo", _("Revert"), "DELETE"))
     ),
-    lead=_("Confirm the change if everything still works. Otherwise it is reverted automatically."),
+    intro=_("Confirm the change if everything still works. Otherwise it is reverted automatically."),
 )  # fmt: skip
-LOG = Sheet(
-    "log", _("Log"), "log",
+LOG = TableView(
+    "log", _("Log"),
     (
-        Column("time", _("Time"), "moment"), Column("at", _("Firewall"), "name"),
-        Column("way", _("Direction"), "words"), Column("verdict", _("Action"), "words"), Column("source", _("Source")),
+        Column("time", _("Time"), "datetime"), Column("at", _("Firewall"), "name"),
+        Column("way", _("Direction"), "label"), Column("verdict", _("Action"), "label"), Column("source", _("Source")),
         Column("dest", _("Destination")), Column("service", _("Service")),
     ),
-    _logged, (_("No logged packets"), _("Set a log level on a rule or policy to log packets.")),
+    _logged, EmptyState("log", _("No logged packets"), _("Set a log level on a rule or policy to log packets.")),
 )  # fmt: skip

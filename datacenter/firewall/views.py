@@ -17,8 +17,9 @@ from datacenter.firewall import addresses, rules, state
 from datacenter.firewall.places import CLUSTER, GUEST, NODE
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Act, Field
-from datacenter.sheets.tab import Room
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.fields import INLINE, Field
+from datacenter.sheets.page import TablePage
 
 _END = _("A node name, guest ID or IP address.")
 OUTCOMES = {
@@ -27,24 +28,24 @@ OUTCOMES = {
     "silent": _("Test result: timed out."),
     "unreachable": _("Test result: no route to host."),
 }
-REACH = Act(
-    "reach", _("Test connection"), _("Test connection"), "GET", f"{CLUSTER}/reach",
+REACH = Action(
+    "reach", _("Test connection"), ApiCall("GET", f"{CLUSTER}/reach"),
     (
         Field("from", _("Source"), hint=_END), Field("to", _("Destination"), hint=_END),
         Field("proto", _("Protocol"), "choice", choices=(("tcp", "TCP"), ("udp", "UDP"), ("ping", "Ping")),
-              beside=True),
-        Field("dport", _("Destination port"), value="22", beside=True),
+              layout=INLINE),
+        Field("dport", _("Destination port"), value="22", layout=INLINE),
     ),
-    plan="firewall-reach",
+    dialog=Dialog(preview="firewall-reach"),
 )  # fmt: skip
 SETS = addresses.sets(
     CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked.")
 )
-ROOM = Room(
-    "firewall", _("Firewall"), "firewall-sheet",
-    {each.name: each for each in (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG)},
+PAGE = TablePage(
+    "firewall", _("Firewall"),
+    (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG),
     above={
-        "rules": (state.TRIALS, replace(state.POLICY, acts=(REACH,))), "nodes": (state.TRIALS, state.NODES),
+        "rules": (state.TRIALS, replace(state.POLICY, actions=(REACH,))), "nodes": (state.TRIALS, state.NODES),
         "groups": (state.TRIALS,), "sets": (state.TRIALS, addresses.aliases(CLUSTER)),
     },
 )  # fmt: skip
@@ -57,9 +58,9 @@ OF_GUEST = (
 @require_http_methods(["GET", "POST"])
 @page
 @needs(AUDIT)
-async def act(request: Any, name: str, act: str) -> HttpResponse:
-    if (request.method, act) != ("POST", REACH.name):
-        return await ROOM.act(request, name, act)
+async def action(request: Any, name: str, action: str) -> HttpResponse:
+    if (request.method, action) != ("POST", REACH.name):
+        return await PAGE.dialog(request, name, action)
     try:
         told = await _explained(request, request.POST)
     except QuireError as error:
@@ -83,7 +84,7 @@ async def reach(request: Any) -> HttpResponse:
 
 async def _explained(request: Any, typed: Any) -> Any:
     return await internal_call.ask(
-        request, "GET", REACH.path, {each.name: typed.get(each.name, "").strip() for each in REACH.fields}
+        request, "GET", REACH.call.path, {each.name: typed.get(each.name, "").strip() for each in REACH.fields}
     )
 
 

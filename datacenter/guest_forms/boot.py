@@ -12,7 +12,7 @@ from datacenter.guest_forms.inputs import Codec, Config, Input
 from datacenter.guest_forms.vm_devices import NIC
 from datacenter.guest_forms.vm_drives import CD_DRIVE, DISK
 from datacenter.guest_forms.vm_passthrough import PCI, USB
-from datacenter.sheets.sheet import Choices
+from datacenter.sheets.fields import Choices
 
 _BOOTABLE = (DISK, CD_DRIVE, NIC, PCI, USB)
 

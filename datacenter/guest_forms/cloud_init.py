@@ -27,7 +27,7 @@ def _keys_summary(key: str, config: Config) -> Summary:
 
 
 def _snippet(part: str, label: str) -> Input:
-    return Input(f"cicustom.{part}", label, placeholder=f"local:snippets/{part}.yaml", beside=False)
+    return Input(f"cicustom.{part}", label, placeholder=f"local:snippets/{part}.yaml", inline=False)
 
 
 PASSWORD = replace(
@@ -49,7 +49,7 @@ FORMS = (
         single(
             "sshkeys",
             _("SSH public keys"),
-            kind="area",
+            kind="textarea",
             codec=Codec(lambda text, config: unquote(text), str.strip),
             hint=_("One key per line."),
             detail="",

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.guest_forms.form import Form
 from datacenter.guest_forms.inputs import OTHER, Codec, Input, choice_or_text
-from datacenter.sheets.sheet import Choices
+from datacenter.sheets.fields import Choices
 
 
 def single(path: str, label: str, icon: str = "", **more: Any) -> Form:
@@ -23,7 +23,7 @@ def ip_inputs(modes: Choices, modes6: Choices) -> tuple[Input, ...]:
     def family(name: str, suffix: str, modes: Choices, example: str) -> tuple[Input, ...]:
         labels = (("", _("None")), (OTHER, _("Static")), *modes)
         mode, address = choice_or_text(
-            Input(f".ip{suffix}", name, name.lower(), labels=labels, beside=False),
+            Input(f".ip{suffix}", name, name.lower(), labels=labels, inline=False),
             Input(f".ip{suffix}", _("Address (CIDR)"), placeholder=example, detail="{value}"),
         )
         return mode, address, Input(f".gw{suffix}", _("Gateway"), when=address.when)
@@ -45,7 +45,7 @@ TAGS = single(
     hint=_("Separate tags with spaces or commas."),
     codec=Codec(lambda text, config: ", ".join(filter(None, text.split(";")))),
 )
-NOTES = single("description", _("Notes"), kind="area", placeholder=_("None"))
+NOTES = single("description", _("Notes"), kind="textarea", placeholder=_("None"))
 START_AT_BOOT = single("onboot", _("Start at boot"))
 PROTECTION = single("protection", _("Protection"), hint=_("Prevents deleting the guest and its disks."))
 STARTUP = Form(

@@ -59,7 +59,7 @@ CORES = Form(
     (Input("cores", _("Cores"), placeholder=_("Unlimited")), common.CPU_LIMIT, common.CPU_UNITS),
     "cpu",
 )
-_PATH = Input(".mp", _("Path in container"), placeholder="/srv/data", required=True, beside=False, detail="")
+_PATH = Input(".mp", _("Path in container"), placeholder="/srv/data", required=True, inline=False, detail="")
 _MOUNT_OPTIONS = (
     Input(".mountoptions", _("Mount options"), advanced=True),
     READ_ONLY,
@@ -73,7 +73,7 @@ _ID_PASSTHROUGH = Input(
     codec=Codec(lambda text, config: str(int(text == "passthrough")), lambda on: "passthrough" * (on == "1")),
     hint=_("Files have the same owners in the container as on the host, including root."),
     advanced=True,
-    beside=False,
+    inline=False,
 )
 ROOT_DISK = Form(
     "rootfs",
@@ -96,7 +96,7 @@ BIND_MOUNT = Form(
     "bind-mount",
     _("Bind mount"),
     (
-        Input(".volume", _("Host directory"), placeholder="/mnt/data", required=True, beside=False, detail=""),
+        Input(".volume", _("Host directory"), placeholder="/mnt/data", required=True, inline=False, detail=""),
         _PATH,
         *_MOUNT_OPTIONS,
         _ID_PASSTHROUGH,
@@ -111,7 +111,7 @@ DEVICE = Form(
     "device",
     _("Device passthrough"),
     (
-        Input(".path", _("Device path"), placeholder="/dev/net/tun", required=True, beside=False),
+        Input(".path", _("Device path"), placeholder="/dev/net/tun", required=True, inline=False),
         Input(".uid", _("UID in container")),
         Input(".gid", _("GID in container")),
         Input(".mode", _("Access mode")),
@@ -195,7 +195,7 @@ OPTIONS = (
     single(
         "env",
         _("Environment"),
-        kind="area",
+        kind="textarea",
         codec=Codec(lambda text, config: text.replace("\0", "\n"), _environment),
         placeholder=_("None"),
         hint=_("One NAME=value per line."),

@@ -19,13 +19,14 @@ from datacenter.guest_forms.pools import pool_choices
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import views
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Values
+from datacenter.sheets.actions import Action
+from datacenter.sheets.fields import Choices, Values
+from datacenter.sheets.privileges import Privileges
 from datacenter.storage.library import files
 
 
-def may_create(own: Own) -> bool:
-    return own.somewhere("VM.Allocate", "/vms") or own.somewhere("VM.Allocate", "/pool")
+def may_create(privs: Privileges) -> bool:
+    return privs.holds_within("VM.Allocate", "/vms") or privs.holds_within("VM.Allocate", "/pool")
 
 
 @require_http_methods(["GET", "POST"])
@@ -33,7 +34,7 @@ def may_create(own: Own) -> bool:
 async def vm(request: Any) -> HttpResponse:
     is_pool = await lookups.storage_types(request) if request.method == "POST" else {}
     given = partial(create_vm.settings, pools={name for name in is_pool if is_pool[name]})
-    return await _dialog(request, replace(create_vm.CREATE, given=given))
+    return await _dialog(request, replace(create_vm.CREATE, call=replace(create_vm.CREATE.call, convert=given)))
 
 
 @require_http_methods(["GET", "POST"])
@@ -66,11 +67,11 @@ async def update_catalog(request: Any) -> HttpResponse:
     return fragment(request, "guest_forms/_catalog.html", choices=choices, total=len(catalog))
 
 
-async def _dialog(request: Any, act: Act) -> HttpResponse:
+async def _dialog(request: Any, action: Action) -> HttpResponse:
     """`?node=NAME` preselects a node."""
-    if not may_create(await Own.of(request)):
+    if not may_create(await Privileges.of(request)):
         raise Forbidden(gettext("Requires the privilege {privilege}.").format(privilege="VM.Allocate"))
-    return await views.standalone(request, act, _choices, {"node": request.GET.get("node", "")})
+    return await views.standalone(request, action, _choices, {"node": request.GET.get("node", "")})
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
@@ -93,30 +94,30 @@ async def _choices(request: Any) -> dict[str, Choices]:
             }.items()
         )
 
-    own = await Own.of(request)
-    for_vm = create_vm.choices(_storages(own, resources, "images"), bridges, of_content("iso"), of_content("import"))
+    privs = await Privileges.of(request)
+    for_vm = create_vm.choices(_storages(privs, resources, "images"), bridges, of_content("iso"), of_content("import"))
     return {
         "nodes": tuple((each["node"], _node_label(each)) for each in nodes),
         "appliances": tuple(
             (f"{each['node']}/{each['volume']}", each["label"]) for each in library if each["is_appliance"]
         ),
         "pools": await pool_choices(request),
-        **(for_vm if _may_download(own) else create_vm.without_downloads(for_vm)),
-        **create_container.choices(_storages(own, resources, "rootdir"), bridges, templates),
+        **(for_vm if _may_download(privs) else create_vm.without_downloads(for_vm)),
+        **create_container.choices(_storages(privs, resources, "rootdir"), bridges, templates),
     }
 
 
-def _may_download(own: Own) -> bool:
-    return own.somewhere("Sys.AccessNetwork", "/nodes") or (own.holds("Sys.Audit") and own.holds("Sys.Modify"))
+def _may_download(privs: Privileges) -> bool:
+    return privs.holds_within("Sys.AccessNetwork", "/nodes") or (privs.holds("Sys.Audit") and privs.holds("Sys.Modify"))
 
 
-def _storages(own: Own, resources: list[Values], content: str) -> Choices:
+def _storages(privs: Privileges, resources: list[Values], content: str) -> Choices:
     free: dict[str, int] = {}
     for each in resources:
         if each["type"] == "storage" and each["status"] == "available" and content in each["content"].split(","):
             free[each["storage"]] = max(free.get(each["storage"], 0), each["maxdisk"] - each["disk"])
     return lookups.storage_choices(
-        {name: free[name] for name in free if own.holds("Datastore.AllocateSpace", f"/storage/{name}")}
+        {name: free[name] for name in free if privs.holds("Datastore.AllocateSpace", f"/storage/{name}")}
     )
 
 

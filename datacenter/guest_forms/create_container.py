@@ -13,7 +13,8 @@ from cluster.errors import InvalidInput
 from datacenter.guest_forms.create_vm import GUEST_ID, NODE, START, chosen_storage
 from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.volumes import gib
-from datacenter.sheets.sheet import Act, Choices, Field, Values
+from datacenter.sheets.actions import Action, ApiCall
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Select, Values
 
 # systemd needs nesting as well. In an unprivileged container it grants no rights on the host.
 NESTING = "nesting=1,keyctl=1"
@@ -54,14 +55,12 @@ def settings(values: dict[str, Any]) -> dict[str, Any]:
     return values | config
 
 
-CREATE = Act(
+CREATE = Action(
     "container",
     _("Create"),
-    _("Create Container"),
-    "POST",
-    "/nodes/{node}/lxc",
+    ApiCall("POST", "/nodes/{node}/lxc", convert=settings),
     (
-        Field("hostname", _("Hostname"), beside=True, optional=True),
+        Field("hostname", _("Hostname"), layout=INLINE, optional=True),
         NODE,
         POOL,
         Field(
@@ -70,29 +69,33 @@ CREATE = Act(
             "choice",
             _TEMPLATE_HINT,
             choices="templates",
-            reload=(_("Update catalog"), "update-catalog"),
+            select=Select(reload=(_("Update catalog"), "update-catalog")),
         ),
-        Field("cores", _("Cores"), "number", value="1", beside=True, optional=True, placeholder=_("Unlimited")),
-        Field("memory", _("Memory (MiB)"), "number", value="512", beside=True, required=True),
-        Field("size", _("Disk size (GiB)"), value="8", beside=True, required=True, parameter="rootfs"),
-        Field("ssh-public-keys", _("SSH public key"), "area", optional=True, placeholder="ssh-ed25519 AAAA…"),
-        Field("password", _("Root password"), "password", optional=True, autocomplete="new-password", beside=True),
-        Field("bridge", _("Network"), "choice", choices="bridges", value=None, beside=True, parameter="net0"),
+        Field("cores", _("Cores"), "number", value="1", layout=INLINE, optional=True, placeholder=_("Unlimited")),
+        Field("memory", _("Memory (MiB)"), "number", value="512", layout=INLINE, required=True),
+        Field("size", _("Disk size (GiB)"), value="8", layout=INLINE, required=True, parameter="rootfs"),
+        Field("ssh-public-keys", _("SSH public key"), "textarea", optional=True, placeholder="ssh-ed25519 AAAA…"),
+        Field("password", _("Root password"), "password", optional=True, autocomplete="new-password", layout=INLINE),
+        Field("bridge", _("Network"), "choice", choices="bridges", value=None, layout=INLINE, parameter="net0"),
         START,
-        Field("storage", _("Storage"), "choice", choices="roots", advanced=True, beside=True),
+        Field("storage", _("Storage"), "choice", choices="roots", layout=ADVANCED_INLINE),
         GUEST_ID,
         Field(
             "address",
             _("IP address (CIDR)"),
             placeholder="DHCP",
-            advanced=True,
-            beside=True,
+            layout=ADVANCED_INLINE,
             parameter="net0.ip net0.ip6",
         ),
-        Field("gateway", _("Gateway"), advanced=True, beside=True, parameter="net0.gw net0.gw6"),
+        Field("gateway", _("Gateway"), layout=ADVANCED_INLINE, parameter="net0.gw net0.gw6"),
         Field(
-            "nesting", "Nesting", "check", _("Needed by Docker and by systemd's sandboxing."), value="1", advanced=True
+            "nesting",
+            "Nesting",
+            "check",
+            _("Needed by Docker and by systemd's sandboxing."),
+            value="1",
+            layout=ADVANCED,
         ),
     ),
-    given=settings,
+    title=_("Create Container"),
 )

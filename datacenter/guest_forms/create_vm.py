@@ -14,7 +14,8 @@ from datacenter.guest_forms.labels import VM_OS_TYPES
 from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.vm_devices import CPU_HINT, CPU_TYPES
 from datacenter.guest_forms.volumes import gib
-from datacenter.sheets.sheet import Act, Choices, Field, Values
+from datacenter.sheets.actions import Action, ApiCall
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Select, Values
 from datacenter.storage.library import algorithm_of
 
 # Debian's "generic" image has drivers for every kind of drive; "genericcloud" does not.
@@ -34,9 +35,9 @@ _LINUX, _WINDOWS, _OTHER = "l26", ("win11", "win10"), "other"
 _WITH_LINUX, _WITHOUT_LINUX = ("ostype", _LINUX), ("ostype", *_WINDOWS, _OTHER)
 _SMALL, _LARGE = {"memory": "2048", "size": "32"}, {"memory": "4096", "size": "64"}
 
-NODE = Field("node", _("Node"), "choice", choices="nodes", beside=True, required=True)
+NODE = Field("node", _("Node"), "choice", choices="nodes", layout=INLINE, required=True)
 START = Field("start", _("Start after creation"), "check", value="1")
-GUEST_ID = Field("vmid", "ID", "number", placeholder=_("auto"), optional=True, advanced=True, beside=True)
+GUEST_ID = Field("vmid", "ID", "number", placeholder=_("auto"), optional=True, layout=ADVANCED_INLINE)
 
 
 def choices(storages: Choices, bridges: Choices, iso_images: Choices, disk_images: Choices) -> dict[str, Choices]:
@@ -129,17 +130,17 @@ def _source_url(name: str, choice: str) -> Field:
 
 
 def _login(field: Field) -> Field:
-    return replace(field, optional=True, when=_WITH_LINUX, group=_("Login for cloud images"))
+    return replace(
+        field, optional=True, when=_WITH_LINUX, layout=replace(field.layout, group=_("Login for cloud images"))
+    )
 
 
-CREATE = Act(
+CREATE = Action(
     "create",
     _("Create"),
-    _("Create VM"),
-    "POST",
-    "/nodes/{node}/qemu",
+    ApiCall("POST", "/nodes/{node}/qemu", convert=settings),
     (
-        Field("name", _("Name"), beside=True, optional=True),
+        Field("name", _("Name"), layout=INLINE, optional=True),
         NODE,
         POOL,
         Field(
@@ -151,27 +152,33 @@ CREATE = Act(
                 *((name, f"{VM_OS_TYPES[name]} (UEFI, TPM)") for name in _WINDOWS),
                 (_OTHER, _("Other")),
             ),
-            presets={_LINUX: _SMALL, _OTHER: _SMALL, **dict.fromkeys(_WINDOWS, _LARGE)},
+            select=Select(presets={_LINUX: _SMALL, _OTHER: _SMALL, **dict.fromkeys(_WINDOWS, _LARGE)}),
         ),
         Field("system", _("Image"), "choice", choices="systems", value=CLOUD_IMAGES[0][0], when=_WITH_LINUX),
         Field("installer", _("Installation media"), "choice", choices="installers", value=None, when=_WITHOUT_LINUX),
         replace(_source_url("url", "system"), parameter="scsi0.import-from scsi0.file ide2"),
         _source_url("installer-url", "installer"),
         Field("drivers", _("VirtIO drivers"), "choice", choices="drivers", value=None, when=("ostype", *_WINDOWS)),
-        Field("cores", _("Cores"), "number", value="2", beside=True, required=True),
+        Field("cores", _("Cores"), "number", value="2", layout=INLINE, required=True),
         Field(
-            "memory", _("Memory (MiB)"), "number", value="2048", beside=True, required=True, parameter="memory.current"
+            "memory",
+            _("Memory (MiB)"),
+            "number",
+            value="2048",
+            layout=INLINE,
+            required=True,
+            parameter="memory.current",
         ),
-        Field("size", _("Disk size (GiB)"), value="32", beside=True, required=True, parameter="scsi0 sata0"),
-        _login(Field("sshkeys", _("SSH public key"), "area", placeholder="ssh-ed25519 AAAA…")),
-        _login(Field("ciuser", _("User"), placeholder=_("Default user of the image"), beside=True)),
-        _login(Field("cipassword", _("Password"), "password", autocomplete="new-password", beside=True)),
+        Field("size", _("Disk size (GiB)"), value="32", layout=INLINE, required=True, parameter="scsi0 sata0"),
+        _login(Field("sshkeys", _("SSH public key"), "textarea", placeholder="ssh-ed25519 AAAA…")),
+        _login(Field("ciuser", _("User"), placeholder=_("Default user of the image"), layout=INLINE)),
+        _login(Field("cipassword", _("Password"), "password", autocomplete="new-password", layout=INLINE)),
         START,
-        Field("storage", _("Storage"), "choice", choices="storages", advanced=True, beside=True),
-        Field("net0", _("Network"), "choice", choices="networks", advanced=True, beside=True),
-        Field("cpu", _("CPU type"), "choice", CPU_HINT, choices=CPU_TYPES, advanced=True, beside=True),
+        Field("storage", _("Storage"), "choice", choices="storages", layout=ADVANCED_INLINE),
+        Field("net0", _("Network"), "choice", choices="networks", layout=ADVANCED_INLINE),
+        Field("cpu", _("CPU type"), "choice", CPU_HINT, choices=CPU_TYPES, layout=ADVANCED_INLINE),
         GUEST_ID,
-        Field("checksum", _("Checksum"), hint=_("Verifies the downloaded image."), optional=True, advanced=True),
+        Field("checksum", _("Checksum"), hint=_("Verifies the downloaded image."), optional=True, layout=ADVANCED),
     ),
-    given=settings,
+    title=_("Create VM"),
 )

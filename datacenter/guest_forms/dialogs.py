@@ -24,21 +24,22 @@ from datacenter.guest_forms import config, lookups, volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
 from datacenter.guest_forms.inputs import DEVICE, Bound
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import ADVANCED_INLINE, INLINE, Choices, Field, Values
+from datacenter.sheets.privileges import Privileges
 
 KEYS = ("key",)
 BUSES = {"scsi": "SCSI", "virtio": "VirtIO Block", "sata": "SATA", "ide": "IDE"}
-_NUMBER = Field("number", _("Device number"), "number", placeholder=_("auto"), advanced=True, beside=True)
+_NUMBER = Field("number", _("Device number"), "number", placeholder=_("auto"), layout=ADVANCED_INLINE)
 Perform = Callable[[Any, Guest, str, Values], Awaitable[Any]]  # takes the request, the guest, the key and the input
 Run = Callable[[Any, dict[str, Any]], Awaitable[Any]]
 
 
-def editing(form: Form, parent: Form | None = None) -> Act:
+def editing(form: Form, parent: Form | None = None) -> Action:
     """`parent` is the form whose rows offer this one as a further dialog."""
     owner, label = parent or form, form.label if parent else _("Edit")
 
-    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+    async def prepare(request: Any, action: Action, keys: Values) -> Action:
         guest, key = await config.load(request), keys["key"]
         exists = key in guest.config or not form.series or (form.optional and schema.find(guest.kind, key))
         if not exists or not owner.edits(key, guest.config.get(key, "")):
@@ -52,150 +53,146 @@ def editing(form: Form, parent: Form | None = None) -> Act:
 
         title = f"{gettext(label)}: {owner.title(key)}"
         fields = tuple(each.field(choices) for each in inputs)
-        return _guarded(replace(act, title=title, fields=fields), guest, form.keys_for(key), run)
+        return _guarded(replace(action, title=title, fields=fields), guest, form.keys_for(key), run)
 
-    return Act(
+    return Action(
         f"edit-{form.name}",
         label,
-        label,
-        "PUT",
-        "",
+        ApiCall("PUT", ""),
         keys=KEYS,
         prepare=prepare,
         applies=lambda row: row["form"] == owner.name and row["exists"],
-        **_form_permission(form),
+        guard=_form_permission(form),
     )
 
 
-def adding(addition: Addition, menu: str = _("Add")) -> Act:
-    async def prepare(request: Any, act: Act, _keys: Values) -> Act:
+def adding(addition: Addition, menu: str = _("Add")) -> Action:
+    async def prepare(request: Any, action: Action, _keys: Values) -> Action:
         guest = await config.load(request)
         title = f"{gettext('Add')}: {gettext(addition.form.label)}"
-        return replace(await _new_device(request, act, addition, guest), title=title)
+        return replace(await _new_device(request, action, addition, guest), title=title)
 
-    return Act(
+    return Action(
         f"add-{addition.form.name}",
         addition.form.label if menu else _("Add"),
-        addition.form.label,
-        "PUT",
-        "",
-        lead=addition.lead,
-        submit=_("Add"),
-        icon=addition.form.icon if menu else "plus",
-        menu=menu,
+        ApiCall("PUT", ""),
+        title=addition.form.label,
+        dialog=Dialog(intro=addition.intro, submit=_("Add")),
+        button=Button(
+            addition.form.icon if menu else "plus",
+            menu=menu,
+            visible=lambda rows: not (addition.single and any(row["form"] == addition.form.name for row in rows)),
+        ),
         prepare=prepare,
-        offered=lambda rows: not (addition.single and any(row["form"] == addition.form.name for row in rows)),
-        **_form_permission(addition.form),
+        guard=_form_permission(addition.form),
     )
 
 
-def attaching(addition: Addition) -> Act:
+def attaching(addition: Addition) -> Action:
     """Adds the volume of an unused disk as a device."""
 
-    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+    async def prepare(request: Any, action: Action, keys: Values) -> Action:
         guest, key = await config.load(request), keys["key"]
         if not key.startswith("unused") or key not in guest.config:
             raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
         volume = Field("volume", _("Volume"), "info", value=guest.config[key])
         unused = replace(addition, base=lambda values: guest.config[key], fields=(volume,))
-        act = replace(await _new_device(request, act, unused, guest), title=f"{gettext('Attach')}: {key}")
-        return _guarded(act, guest, (key,), cast(Run, act.run))
+        action = replace(await _new_device(request, action, unused, guest), title=f"{gettext('Attach')}: {key}")
+        return _guarded(action, guest, (key,), cast(Run, action.run))
 
-    return Act(
+    return Action(
         "attach",
         _("Attach"),
-        _("Attach"),
-        "PUT",
-        "",
+        ApiCall("PUT", ""),
         keys=KEYS,
-        submit=_("Attach"),
+        dialog=Dialog(submit=_("Attach")),
         prepare=prepare,
         applies=lambda row: row["form"] == "unused" and row["exists"],
-        **permission("unused0"),
+        guard=permission("unused0"),
     )
 
 
-def operating(act: Act, perform: Perform, subject: str = "") -> Act:
+def operating(action: Action, perform: Perform, subject: str = "") -> Action:
     """An action on one config key."""
 
-    async def prepare(request: Any, act: Act, keys: Values) -> Act:
+    async def prepare(request: Any, action: Action, keys: Values) -> Action:
         guest, key = await config.load(request), keys["key"]
         if key not in guest.config:
             raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
-        choices = await lookups.for_guest(request, guest, _sources(act.fields))
-        fields = (*_volume_facts(guest, key), *(_with_choices(each, choices) for each in act.fields))
-        act = replace(act, title=f"{gettext(act.label)}: {gettext(subject) if subject else key}", fields=fields)
-        return _guarded(act, guest, (key,), lambda request, values: perform(request, guest, key, values))
+        choices = await lookups.for_guest(request, guest, _sources(action.fields))
+        fields = (*_volume_facts(guest, key), *(_with_choices(each, choices) for each in action.fields))
+        action = replace(
+            action, title=f"{gettext(action.label)}: {gettext(subject) if subject else key}", fields=fields
+        )
+        return _guarded(action, guest, (key,), lambda request, values: perform(request, guest, key, values))
 
-    return replace(act, keys=KEYS, submit=act.label, prepare=prepare)
+    return replace(action, keys=KEYS, dialog=replace(action.dialog, submit=action.label), prepare=prepare)
 
 
-def removing(name: str, label: str, lead: str, *forms: str, dangerous: bool = False, subject: str = "") -> Act:
+def removing(name: str, label: str, intro: str, *forms: str, dangerous: bool = False, subject: str = "") -> Action:
     async def remove(request: Any, guest: Guest, key: str, _values: Values) -> None:
         await config.save(request, guest, {key: ""})
 
-    act = Act(
+    action = Action(
         name,
         label,
-        label,
-        "PUT",
-        "",
-        lead=lead,
+        ApiCall("PUT", ""),
+        dialog=Dialog(intro=intro),
         dangerous=dangerous,
         applies=lambda row: row["form"] in forms and row["exists"] and row["is_set"],
-        may=lambda own, row: _holds(own, row, row["remove_requires"]),
-        why=_("You do not have permission to change this setting."),
+        guard=Guard(
+            lambda privs, row: _holds(privs, row, row["remove_requires"]),
+            _("You do not have permission to change this setting."),
+        ),
     )
-    return operating(act, remove, subject)
+    return operating(action, remove, subject)
 
 
-def permission(key: str, value: str = "") -> dict[str, Any]:
-    """The arguments `may` and `why` of an act that changes this setting."""
+def permission(key: str, value: str = "") -> Guard:
+    """The guard of an action that changes this setting."""
     return requiring(privileges_for(key, value))
 
 
-def requiring(groups: Sequence[Sequence[str]]) -> dict[str, Any]:
-    """The arguments `may` and `why` of an act that requires one privilege out of each group."""
+def requiring(groups: Sequence[Sequence[str]]) -> Guard:
+    """Requires one privilege out of each group."""
     privilege = ", ".join(dict.fromkeys(group[0] for group in groups))
-    return {
-        "may": lambda own, row: _holds(own, row, groups),
-        "why": lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)(),
-    }
+    reason = lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)()
+    return Guard(lambda privs, row: _holds(privs, row, groups), reason)
 
 
-def _form_permission(form: Form) -> dict[str, Any]:
+def _form_permission(form: Form) -> Guard:
     if form.root_only:
-        return {"may": lambda own, row: own.is_root, "why": _("Only root@pam can do this.")}
+        return Guard(lambda privs, row: privs.is_root, _("Only root@pam can do this."))
     return permission(form.first_key, form.example)
 
 
-def _holds(own: Own, row: Values, groups: Sequence[Sequence[str]]) -> bool:
-    return all(any(own.holds(each, f"/vms/{row['vmid']}") for each in group) for group in groups)
+def _holds(privs: Privileges, row: Values, groups: Sequence[Sequence[str]]) -> bool:
+    return all(any(privs.holds(each, f"/vms/{row['vmid']}") for each in group) for group in groups)
 
 
 async def _revert(request: Any, values: dict[str, Any]) -> None:
     await config.call(request, await config.load(request), "PUT", "config", {"revert": values["revert"]})
 
 
-REVERT = Act(
+REVERT = Action(
     "revert",
     _("Revert"),
-    _("Revert pending change"),
-    "PUT",
-    "",
+    ApiCall("PUT", ""),
+    title=_("Revert pending change"),
     keys=("revert",),
-    lead=_("The pending change is discarded and the current value is kept."),
-    submit=_("Revert"),
-    prominent=True,
+    dialog=Dialog(intro=_("The pending change is discarded and the current value is kept."), submit=_("Revert")),
+    button=Button(prominent=True),
     run=_revert,
     applies=lambda row: bool(row["revert"]),
-    may=lambda own, row: _holds(own, row, row["revert_requires"]),
-    why=_("You do not have permission to change this setting."),
+    guard=Guard(
+        lambda privs, row: _holds(privs, row, row["revert_requires"]),
+        _("You do not have permission to change this setting."),
+    ),
 )
 
 
-def _guarded(act: Act, guest: Guest, keys: Sequence[str], run: Run) -> Act:
-    """The act, refused if one of `keys` has changed since its dialog opened."""
+def _guarded(action: Action, guest: Guest, keys: Sequence[str], run: Run) -> Action:
+    """The action, refused if one of `keys` has changed since its dialog opened."""
     digest = hashlib.sha256(repr([guest.config.get(key) for key in keys]).encode()).hexdigest()[:32]
 
     async def checked(request: Any, values: dict[str, Any]) -> Any:
@@ -203,16 +200,16 @@ def _guarded(act: Act, guest: Guest, keys: Sequence[str], run: Run) -> Act:
             raise Changed(gettext("This setting was changed after you opened the dialog. Reopen it to see the change."))
         return await run(request, values)
 
-    return replace(act, fields=(*act.fields, Field("digest", "", "hidden", value=digest)), run=checked)
+    return replace(action, fields=(*action.fields, Field("digest", "", "hidden", value=digest)), run=checked)
 
 
-async def _new_device(request: Any, act: Act, addition: Addition, guest: Guest) -> Act:
+async def _new_device(request: Any, action: Action, addition: Addition, guest: Guest) -> Action:
     if any(each.name == "format" for each in addition.fields) and any(
         (is_pool := await lookups.storage_types(request)).values()
     ):
         on_files = ("storage", *(name for name in is_pool if not is_pool[name]))
-        own = (replace(each, when=on_files) if each.name == "format" else each for each in addition.fields)
-        addition = replace(addition, fields=tuple(own))
+        extra = (replace(each, when=on_files) if each.name == "format" else each for each in addition.fields)
+        addition = replace(addition, fields=tuple(extra))
     form, buses = addition.form, addition.buses
     by_bus = {bus: {each.name: each for each in form.bind(guest.kind, f"{bus}0", {})} for bus in buses}
     found: dict[str, Bound] = {name: each for inputs in by_bus.values() for name, each in inputs.items()}
@@ -237,12 +234,12 @@ async def _new_device(request: Any, act: Act, addition: Addition, guest: Guest) 
 
     fields = [*(_with_choices(each, choices) for each in addition.fields), *map(field_of, inputs)]
     if not addition.single:
-        first_advanced = next((index for index, each in enumerate(fields) if each.advanced), len(fields))
+        first_advanced = next((index for index, each in enumerate(fields) if each.layout.advanced), len(fields))
         fields.insert(first_advanced, _NUMBER)
     if len(buses) > 1:
         places = tuple((bus, f"{BUSES[bus]} ({keys[0]})") for bus, keys in free.items() if keys)
-        fields.insert(0, Field("bus", _("Bus"), "choice", choices=places, beside=True))
-    return replace(act, fields=tuple(fields), run=run)
+        fields.insert(0, Field("bus", _("Bus"), "choice", choices=places, layout=INLINE))
+    return replace(action, fields=tuple(fields), run=run)
 
 
 def _free_keys(guest: Guest, series: str) -> list[str]:

@@ -12,7 +12,7 @@ from cluster.errors import InvalidInput
 from cluster.guests import schema
 from cluster.guests.keys import Kind, series_of
 from datacenter.guest_forms.inputs import OTHER, Bound, Config, Input, bind, options_of
-from datacenter.sheets.sheet import Field, Values
+from datacenter.sheets.fields import Field, Values
 
 Options = dict[str, str]
 
@@ -124,7 +124,7 @@ class Addition:
     fields: tuple[Field, ...] = ()
     series: tuple[str, ...] = ()  # if fewer than the form's, or in another order
     initial: Mapping[str, str] = field(default_factory=dict)  # by field; {number} is the device's number
-    lead: str = ""
+    intro: str = ""
     single: bool = False  # a guest has at most one
 
     @property

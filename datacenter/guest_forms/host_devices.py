@@ -7,7 +7,7 @@ from collections.abc import Sequence
 
 from django.utils.translation import gettext
 
-from datacenter.sheets.sheet import Choices, Values
+from datacenter.sheets.fields import Choices, Values
 
 _USB_HUB = 9
 

@@ -18,7 +18,8 @@ from datacenter.guest_forms.labels import VM_OS_TYPES
 from datacenter.guest_forms.pools import POOL, pool_choices
 from datacenter.guest_forms.vm_devices import CPU_TYPES
 from datacenter.guest_forms.volumes import in_units
-from datacenter.sheets.sheet import Act, Choices, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog, OpenTask, ShowResult
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Layout, Values
 
 SKIP = "-"
 _HARDWARE = Field(
@@ -50,7 +51,7 @@ async def _check_source(request: Any, values: dict[str, Any]) -> Values:
     return {"source": values["source"], "target": values["node"]}
 
 
-async def _prepare(request: Any, act: Act, keys: Values) -> Act:
+async def _prepare(request: Any, action: Action, keys: Values) -> Action:
     metadata, node = await _metadata(request, keys["source"]), keys["target"]
     storages, bridges = await lookups.storages(request, node, "images"), await lookups.bridges(request, [node])
 
@@ -62,28 +63,34 @@ async def _prepare(request: Any, act: Act, keys: Values) -> Act:
             name: "raw" if is_pool else "qcow2" for name, is_pool in (await lookups.storage_types(request)).items()
         }
         return await internal_call.ask(
-            request, act.method, act.path, _settings(metadata, values, formats) | {"node": node}
+            request, action.call.method, action.call.path, _settings(metadata, values, formats) | {"node": node}
         )
 
     fields = (
-        Field("name", _("Name"), beside=True, optional=True),
-        Field("ostype", _("OS type"), "choice", choices=tuple(VM_OS_TYPES.items()), beside=True),
+        Field("name", _("Name"), layout=INLINE, optional=True),
+        Field("ostype", _("OS type"), "choice", choices=tuple(VM_OS_TYPES.items()), layout=INLINE),
         replace(POOL, choices=await pool_choices(request)),
         _HARDWARE,
-        Field("cores", _("Cores"), "number", beside=True, required=True),
+        Field("cores", _("Cores"), "number", layout=INLINE, required=True),
         Field(
-            "memory", _("Memory (MiB)"), "number", value="2048", beside=True, required=True, parameter="memory.current"
+            "memory",
+            _("Memory (MiB)"),
+            "number",
+            value="2048",
+            layout=INLINE,
+            required=True,
+            parameter="memory.current",
         ),
         *_disk_fields(metadata, storages),
         *_network_fields(metadata, bridges),
         replace(START, label=_("Start after import"), value="", hint=_("Shut down the original VM first.")),
         GUEST_ID,
-        Field("sockets", _("Sockets"), "number", advanced=True, beside=True, required=True),
-        Field("cpu", _("CPU type"), "choice", choices=CPU_TYPES, advanced=True, beside=True),
-        Field("unique", _("Generate new MAC addresses and IDs"), "check", advanced=True),
+        Field("sockets", _("Sockets"), "number", layout=ADVANCED_INLINE, required=True),
+        Field("cpu", _("CPU type"), "choice", choices=CPU_TYPES, layout=ADVANCED_INLINE),
+        Field("unique", _("Generate new MAC addresses and IDs"), "check", layout=ADVANCED),
     )
     title = f"{gettext('Import VM')}: {keys['source'].rpartition('/')[2]}"
-    return replace(act, title=title, fields=fields, fill=fill, run=run)
+    return replace(action, title=title, fields=fields, dialog=replace(action.dialog, load=fill), run=run)
 
 
 def _disk_fields(metadata: plan.Metadata, storages: Choices) -> Iterator[Field]:
@@ -97,7 +104,7 @@ def _disk_fields(metadata: plan.Metadata, storages: Choices) -> Iterator[Field]:
             "choice",
             file and f"{gettext('File')}: {file}",
             choices=(("", _("Same as the first disk")), *storages) if number else storages,
-            group=_("Target storage"),
+            layout=Layout(group=_("Target storage")),
             parameter=f"sata{number} scsi{number}",
         )
 
@@ -107,14 +114,15 @@ def _network_fields(metadata: plan.Metadata, bridges: Choices) -> Iterator[Field
     for key, nic in metadata["net"].items():
         network = nic.get("network", "")
         group = " · ".join(filter(None, (key, network, nic.get("macaddr"))))
-        yield Field(key, _("Network"), "choice", choices=choices, value=network, group=group, beside=True)
+        yield Field(
+            key, _("Network"), "choice", choices=choices, value=network, layout=Layout(inline=True, group=group)
+        )
         yield Field(
             f"tag-{key}",
             _("VLAN tag"),
             "number",
             placeholder=_("No VLAN"),
-            group=group,
-            beside=True,
+            layout=Layout(inline=True, group=group),
             parameter=f"{key}.tag",
             when=(key, *dict(bridges)),
         )
@@ -136,12 +144,10 @@ def _settings(metadata: plan.Metadata, values: dict[str, Any], formats: Mapping[
     return settings | {name: values[name] for name in _PASSED_ON if values.get(name)}
 
 
-CHOOSE = Act(
+CHOOSE = Action(
     "import",
     _("Next"),
-    _("Import VM"),
-    "POST",
-    "",
+    ApiCall("POST", ""),
     (
         Field(
             "source",
@@ -153,18 +159,17 @@ CHOOSE = Act(
         ),
         NODE,
     ),
+    title=_("Import VM"),
     run=_check_source,
-    shows=lambda answer: "guest_forms/_import_next.html",
-    into="#dialog-slot .form-errors",
+    on_success=ShowResult("guest_forms/_import_next.html", "#dialog-slot .form-errors"),
 )
-CONFIGURE = Act(
+CONFIGURE = Action(
     "import-settings",
     _("Import"),
-    _("Import VM"),
-    "POST",
-    "/nodes/{node}/qemu",
+    ApiCall("POST", "/nodes/{node}/qemu"),
+    title=_("Import VM"),
     keys=("source", "target"),
-    template="guest_forms/_import.html",
+    dialog=Dialog(template="guest_forms/_import.html"),
     prepare=_prepare,
-    opens_task=True,
+    on_success=OpenTask(),
 )

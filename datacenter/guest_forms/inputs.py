@@ -15,8 +15,8 @@ from django.utils.translation import gettext_noop as _
 from cluster.guests import schema
 from cluster.guests.keys import Kind
 from cluster.guests.properties import is_true
-from datacenter.sheets import sheet
-from datacenter.sheets.sheet import Choices, Field
+from datacenter.sheets import fields
+from datacenter.sheets.fields import Choices, Field, Layout
 
 Config = Mapping[str, str]
 DEVICE = "device"  # stands for the key of a device in the parameter of its fields
@@ -39,15 +39,15 @@ class Input:
     path: str
     label: str
     name: str = ""  # of the field; by default the last part of `path`
-    kind: sheet.Kind | None = None  # overrides the schema's
+    kind: fields.Kind | None = None  # overrides the schema's
     labels: Choices = ()  # of the schema's choices, or the choices themselves if the schema has none
     lookup: str = ""  # names choices that depend on the guest or its node; without any, the field takes text
-    suggests: Choices = ()
+    suggestions: Choices = ()
     codec: Codec | None = None
     hint: str = ""
     placeholder: str = ""  # what an empty value means
     advanced: bool = False
-    beside: bool = True
+    inline: bool = True
     group: str = ""
     when: tuple[str, ...] = ()
     required: bool = False
@@ -76,14 +76,14 @@ class Bound:
         return self.input.field_name
 
     @property
-    def kind(self) -> sheet.Kind:
+    def kind(self) -> fields.Kind:
         format_ = self.setting.format
         if self.input.kind is not None:
             return self.input.kind
         if format_.type is schema.Type.BOOLEAN:
             return "check" if self.setting.default else "choice"
         if isinstance(format_, schema.ListOf) and isinstance(format_.item, schema.Choice):
-            return "several"
+            return "multiple"
         if self.input.labels or isinstance(format_, schema.Choice):
             return "choice"
         return "number" if format_.type is schema.Type.INTEGER else "text"
@@ -92,20 +92,20 @@ class Bound:
     def value(self) -> str:
         """As the browser submits it if the user changes nothing."""
         text = self.stored
-        if self.kind in ("check", "choice", "several"):
+        if self.kind in ("check", "choice", "multiple"):
             text = self.setting.read(text)[0] if text else self.setting.default
         if self.input.codec is not None:
             return self.input.codec.show(text, self.config)
         if self.kind == "check":
             return str(int(is_true(text)))
-        return ",".join(_items(text)) if self.kind == "several" else text
+        return ",".join(_items(text)) if self.kind == "multiple" else text
 
     @property
     def is_default(self) -> bool:
         return not self.is_changed(replace(self, stored="").value) if self.kind != "password" else not self.stored
 
     def is_changed(self, submitted: str) -> bool:
-        if self.kind == "several":
+        if self.kind == "multiple":
             return set(_items(submitted)) != set(_items(self.value))
         if self.kind == "password":
             return submitted != self.value
@@ -142,12 +142,14 @@ class Bound:
             choices=choices,
             value=self.value == "1" if kind == "check" else self.value,
             autocomplete="new-password" if kind == "password" else "off",
-            suggests=given.suggests,
-            advanced=given.advanced,
-            beside=given.beside and kind not in ("area", "several", "order"),
+            suggestions=given.suggestions,
+            layout=Layout(
+                inline=given.inline and kind not in ("textarea", "multiple", "order"),
+                advanced=given.advanced,
+                group=given.group,
+            ),
             placeholder=(given.placeholder or self.setting.default) if kind not in ("check", "choice") else "",
             required=is_required,
-            group=given.group,
             when=given.when,
             parameter="" if OTHER in dict(choices) else parameter,
         )
@@ -155,7 +157,7 @@ class Bound:
     def text(self) -> str:
         """The value in words, for a table row."""
         labels = dict(self._choices({}) if self.kind != "check" else YES_NO)
-        items = _items(self.value) if self.kind in ("several", "order") else [self.value]
+        items = _items(self.value) if self.kind in ("multiple", "order") else [self.value]
         words = ", ".join(gettext(labels[item]) if item in labels else item for item in items)
         return words or (gettext(self.input.placeholder) if self.input.placeholder else self.setting.default)
 
@@ -163,11 +165,11 @@ class Bound:
         """A stored value is always among them, so that saving never replaces it unasked."""
         if self.input.lookup:
             choices = dict(lookups.get(self.input.lookup, ()))
-        elif self.kind in ("choice", "several"):
+        elif self.kind in ("choice", "multiple"):
             choices = dict(self.input.labels or self._schema_choices())
         else:
             return ()
-        if self.kind in ("several", "order"):
+        if self.kind in ("multiple", "order"):
             return (*choices.items(), *((item, item) for item in _items(self.value) if item not in choices))
         if not self.input.required and not self.setting.default:
             choices = {"": self.input.placeholder or _("Default")} | choices

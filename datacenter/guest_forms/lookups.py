@@ -16,7 +16,7 @@ from datacenter.api import internal_call
 from datacenter.guest_forms import boot
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.host_devices import pci_choices, usb_choices
-from datacenter.sheets.sheet import Choices, Values
+from datacenter.sheets.fields import Choices, Values
 
 GIB = 1 << 30
 _DOCKER_BRIDGE = re.compile(r"(docker|podman|cni-podman)[0-9]+|br-[0-9a-f]{12}")  # without DHCP

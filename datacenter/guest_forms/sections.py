@@ -25,8 +25,9 @@ from datacenter.guest_forms import volume_actions as volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
 from datacenter.guest_forms.volumes import UNUSED
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Sheet
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 _VM_HARDWARE = (
     vm_devices.MEMORY,
@@ -82,21 +83,21 @@ def _section(
     name: str,
     title: str,
     forms: Sequence[Form],
-    *row_acts: Act,
+    *row_actions: Action,
     heading: str = _("Option"),
     more_rows: Callable[[Guest], list[rows.Row]] = lambda guest: [],
     **more: Any,
-) -> Sheet:
+) -> TableView:
     async def load_rows(request: Any) -> list[rows.Row]:
         guest = await config.load(request)
         return rows.of_forms(guest, forms) + more_rows(guest)
 
-    columns = (Column("name", heading, "drawn"), Column("value", _("Value"), "drawn"))
-    acts = (dialogs.REVERT, *_edit_acts(forms), *row_acts)
-    return replace(Sheet(name, title, "network", columns, load_rows, ("", ""), of_row=acts, compact=True), **more)
+    columns = (Column("name", heading, "template"), Column("value", _("Value"), "template"))
+    actions = (dialogs.REVERT, *_edit_actions(forms), *row_actions)
+    return replace(TableView(name, title, columns, load_rows, row_actions=actions, compact=True), **more)
 
 
-def _edit_acts(forms: Sequence[Form]) -> Iterator[Act]:
+def _edit_actions(forms: Sequence[Form]) -> Iterator[Action]:
     for form in forms:
         if form.inputs:
             yield dialogs.editing(form)
@@ -109,12 +110,12 @@ def _unsupported_rows(guest: Guest, devices: bool) -> list[rows.Row]:
     return [rows.unsupported(guest, key, labels) for key in keys if ((series_of(key) or "-")[0] in labels) == devices]
 
 
-def _removing(*forms: str) -> Act:
+def _removing(*forms: str) -> Action:
     return dialogs.removing("remove", _("Remove"), _("This entry is removed from the guest's configuration."), *forms)
 
 
-def _options(forms: Sequence[Form]) -> Sheet:
-    async def notes(request: Any, _own: Own) -> list[str]:
+def _options(forms: Sequence[Form]) -> TableView:
+    async def notes(request: Any, _privs: Privileges) -> list[str]:
         return list((await config.load(request)).notes)
 
     return _section(
@@ -123,12 +124,11 @@ def _options(forms: Sequence[Form]) -> Sheet:
         forms,
         _removing("unsupported"),
         more_rows=lambda guest: _unsupported_rows(guest, devices=False),
-        notes=notes,
-        noted=_("The config file has problems:"),
+        notes=Notes(notes, _("The config file has problems:")),
     )
 
 
-async def _cloud_init_notes(request: Any, _own: Own) -> list[str]:
+async def _cloud_init_notes(request: Any, _privs: Privileges) -> list[str]:
     guest = await config.load(request)
     if vm_drives.CLOUD_INIT_DRIVE.keys_in(guest.kind, guest.config):
         return []
@@ -139,20 +139,20 @@ async def _regenerate(request: Any, _values: dict[str, Any]) -> None:
     await config.call(request, await config.load(request), "PUT", "cloudinit", {})
 
 
-_REGENERATE = Act(
+_REGENERATE = Action(
     "regenerate",
     _("Regenerate image"),
-    _("Regenerate image"),
-    "PUT",
-    "",
-    lead=_("Writes the current settings to the Cloud-Init drive. The guest applies them at its next boot."),
+    ApiCall("PUT", ""),
+    dialog=Dialog(
+        intro=_("Writes the current settings to the Cloud-Init drive. The guest applies them at its next boot.")
+    ),
     run=_regenerate,
-    offered=lambda found: any(row["form"] == vm_drives.CLOUD_INIT_DRIVE.name for row in found),
-    **dialogs.requiring([("VM.Config.Cloudinit",)]),
+    button=Button(visible=lambda found: any(row["form"] == vm_drives.CLOUD_INIT_DRIVE.name for row in found)),
+    guard=dialogs.requiring([("VM.Config.Cloudinit",)]),
 )
 _VM_VOLUMES = ("disk", "efidisk", "tpmstate")
 
-SECTIONS: dict[str, tuple[Sheet, ...]] = {
+SECTIONS: dict[str, tuple[TableView, ...]] = {
     "qemu": (
         _section(
             "hardware",
@@ -177,18 +177,18 @@ SECTIONS: dict[str, tuple[Sheet, ...]] = {
             volumes.DELETE,
             heading=_("Device"),
             more_rows=lambda guest: _unsupported_rows(guest, devices=True),
-            acts=tuple(map(dialogs.adding, ADDITIONS[Kind.MACHINE])),
+            actions=tuple(map(dialogs.adding, ADDITIONS[Kind.MACHINE])),
         ),
         _section(
             "cloud-init",
             "Cloud-Init",
             (*cloud_init.FORMS, replace(vm_drives.CLOUD_INIT_DRIVE, icon="")),
             dialogs.removing("remove", _("Remove"), "", "cipassword", subject=_("Password")),
-            acts=(
+            actions=(
                 _REGENERATE,
                 replace(dialogs.adding(vm_drives.NEW_CLOUD_INIT_DRIVE, menu=""), label=_("Add Cloud-Init drive")),
             ),
-            notes=_cloud_init_notes,
+            notes=Notes(_cloud_init_notes),
         ),
         _options(vm_options.FORMS),
     ),
@@ -199,12 +199,12 @@ SECTIONS: dict[str, tuple[Sheet, ...]] = {
             _CONTAINER_RESOURCES,
             dialogs.attaching(container.NEW_MOUNT_POINT),
             volumes.resizing("rootfs", "mount"),
-            volumes.moving("rootdir", "rootfs", "mount", lead=_("The container must be stopped.")),
+            volumes.moving("rootdir", "rootfs", "mount", intro=_("The container must be stopped.")),
             volumes.detaching("mount"),
             _removing("bind-mount", "device"),
             volumes.DELETE,
             heading=_("Resource"),
-            acts=tuple(map(dialogs.adding, ADDITIONS[Kind.CONTAINER])),
+            actions=tuple(map(dialogs.adding, ADDITIONS[Kind.CONTAINER])),
         ),
         _section(
             "network",
@@ -212,8 +212,8 @@ SECTIONS: dict[str, tuple[Sheet, ...]] = {
             (container.NIC,),
             _removing("nic"),
             heading=_("Device"),
-            acts=(dialogs.adding(container.NEW_NIC, menu=""),),
-            empty=(_("No network devices"), ""),
+            actions=(dialogs.adding(container.NEW_NIC, menu=""),),
+            empty=EmptyState("network", _("No network devices")),
         ),
         _section("dns", "DNS", container.DNS),
         _options(container.OPTIONS),

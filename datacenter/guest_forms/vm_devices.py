@@ -125,7 +125,7 @@ PROCESSORS = Form(
                 _("CPU type"),
                 labels=(*CPU_TYPES, (OTHER, _("Custom or versioned model…"))),
                 hint=CPU_HINT,
-                beside=False,
+                inline=False,
                 detail="",
             ),
             Input("cpu.cputype", _("Model name"), "model", placeholder="EPYC-Rome-v2", detail=""),
@@ -282,10 +282,10 @@ NUMA_NODE = Form(
 
 NEW_NIC = Addition(NIC, lambda values: "virtio", initial={"firewall": "1"})
 NEW_SERIAL_PORT = Addition(
-    SERIAL_PORT, lambda values: "socket", lead=_("The first serial port provides the VM's text console.")
+    SERIAL_PORT, lambda values: "socket", intro=_("The first serial port provides the VM's text console.")
 )
 NEW_RNG = Addition(RNG, lambda values: "source=/dev/urandom", single=True)
-NEW_NUMA_NODE = Addition(NUMA_NODE, lead=_("NUMA nodes are used only if NUMA is enabled under Processors."))
+NEW_NUMA_NODE = Addition(NUMA_NODE, intro=_("NUMA nodes are used only if NUMA is enabled under Processors."))
 
 # Quire keeps these devices in the config but does not provide them.
 UNSUPPORTED = {

@@ -14,11 +14,11 @@ from datacenter.guest_forms import volumes
 from datacenter.guest_forms.form import Addition, Form, Summary
 from datacenter.guest_forms.inputs import Codec, Config, Input
 from datacenter.guest_forms.volumes import BACKUP, READ_ONLY, REPLICATE, SHARED, gib, size_field, storage_field
-from datacenter.sheets.sheet import Field
+from datacenter.sheets.fields import INLINE, Field
 
 BUSES = ("scsi", "virtio", "sata", "ide")
 _FORMATS = (("qcow2", _("qcow2 (supports snapshots)")), ("raw", "raw"), ("vmdk", "vmdk"))
-FORMAT = Field("format", _("Format"), "choice", choices=_FORMATS, beside=True)
+FORMAT = Field("format", _("Format"), "choice", choices=_FORMATS, layout=INLINE)
 TARGET_FORMAT = replace(FORMAT, choices=(("", _("Default")), *_FORMATS))
 _URL_ENCODED = Codec(lambda text, config: unquote(text), lambda value: quote(value, safe=""))
 _ERROR_ACTIONS = (("report", _("Report to guest")), ("ignore", _("Ignore")), ("stop", _("Pause VM")))
@@ -92,7 +92,7 @@ DISK = Form(
                 ("writeback", "Write back"),
                 ("unsafe", _("Write back (unsafe)")),
             ),
-            beside=False,
+            inline=False,
         ),
         Input(
             ".discard",
@@ -139,7 +139,7 @@ CD_DRIVE = Form(
             codec=Codec(lambda text, config: "" if text == "none" else text, lambda value: value or "none"),
             placeholder=_("No media"),
             hint=_("Download or upload ISO images under Datacenter → Images."),
-            beside=False,
+            inline=False,
             detail="",
         ),
     ),
@@ -191,7 +191,7 @@ NEW_EFI_DISK = Addition(
     lambda values: f"{values['storage']}:1,efitype=4m",
     (_STORAGE,),
     initial={"efitype": "4m", "pre-enrolled-keys": "1"},
-    lead=_("The EFI disk is used only with the BIOS setting OVMF (UEFI)."),
+    intro=_("The EFI disk is used only with the BIOS setting OVMF (UEFI)."),
     single=True,
 )
 NEW_TPM = Addition(

@@ -68,11 +68,11 @@ FORMS = (
                 "agent.enabled",
                 _("Use QEMU guest agent"),
                 hint=_("Install qemu-guest-agent in the guest."),
-                beside=False,
+                inline=False,
             ),
-            Input("agent.freeze-fs", _FREEZE, beside=False),
-            Input("agent.freeze-fs-on-backup", _FREEZE, legacy=True, beside=False),
-            Input("agent.guest-fsfreeze", _FREEZE, legacy=True, beside=False),
+            Input("agent.freeze-fs", _FREEZE, inline=False),
+            Input("agent.freeze-fs-on-backup", _FREEZE, legacy=True, inline=False),
+            Input("agent.guest-fsfreeze", _FREEZE, legacy=True, inline=False),
         ),
     ),
     single(
@@ -101,7 +101,7 @@ FORMS = (
                 placeholder=_("Default for the OS type"),
             ),
             Input("tdf", _("Time drift fix"), placeholder=_("Default for the OS type")),
-            Input("startdate", _("Start date"), hint=_("Example: 2026-06-17T16:00:00"), beside=False),
+            Input("startdate", _("Start date"), hint=_("Example: 2026-06-17T16:00:00"), inline=False),
         ),
     ),
     Form(
@@ -118,7 +118,7 @@ FORMS = (
         "smbios1",
         _("SMBIOS settings"),
         (
-            Input("smbios1.uuid", "UUID", placeholder=_("None"), beside=False),
+            Input("smbios1.uuid", "UUID", placeholder=_("None"), inline=False),
             *(
                 Input(f"smbios1.{name}", label, codec=Codec(_decoded, _encoded))
                 for name, label in _SMBIOS_TEXTS.items()

@@ -9,7 +9,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.properties import parse_properties
 from datacenter.guest_forms.form import Addition, Form, Summary
 from datacenter.guest_forms.inputs import Config, Input
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
 
 
 def _source(kind: str) -> tuple[Input, Input]:
@@ -20,7 +20,7 @@ def _source(kind: str) -> tuple[Input, Input]:
             lookup=kind,
             placeholder=_("None"),
             hint=_("Only root@pam can do this."),
-            beside=False,
+            inline=False,
             detail="",
         ),
         Input(
@@ -30,7 +30,7 @@ def _source(kind: str) -> tuple[Input, Input]:
             lookup=f"mapping/{kind}",
             placeholder=_("None"),
             hint=_("Instead of a host device. With a mapping, the VM can also start on other nodes."),
-            beside=False,
+            inline=False,
             detail="",
         ),
     )
@@ -99,7 +99,7 @@ VIRTIOFS = Form(
 )
 FORMS = (PCI, USB, VIRTIOFS)
 ADDITIONS = (
-    Addition(PCI, _check_chosen, lead=_("While the VM runs, the host loses every device in the same IOMMU group.")),
+    Addition(PCI, _check_chosen, intro=_("While the VM runs, the host loses every device in the same IOMMU group.")),
     Addition(USB, _check_chosen),
-    Addition(VIRTIOFS, lead=_("Shares a directory that is defined under Datacenter → Mappings.")),
+    Addition(VIRTIOFS, intro=_("Shares a directory that is defined under Datacenter → Mappings.")),
 )

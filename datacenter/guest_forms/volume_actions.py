@@ -10,18 +10,19 @@ from cluster.guests.keys import Kind
 from datacenter.guest_forms import config, dialogs
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.volumes import gib, size_field, storage_field
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.fields import Field, Values
 
 DELETE = dialogs.removing(
     "delete", _("Delete"), _("The disk and all its data are deleted permanently."), "unused", dangerous=True
 )
 
 
-def detaching(*forms: str) -> Act:
+def detaching(*forms: str) -> Action:
     return dialogs.removing("detach", _("Detach"), _("The disk is kept as an unused disk."), *forms)
 
 
-def resizing(*forms: str) -> Act:
+def resizing(*forms: str) -> Action:
     async def resize(request: Any, guest: Guest, key: str, values: Values) -> None:
         parameters = {"disk": key, "size": f"+{gib(values)}G", "digest": guest.digest}
         await config.call(request, guest, "PUT", "resize", parameters)
@@ -30,7 +31,7 @@ def resizing(*forms: str) -> Act:
     return _on_volume("grow", _("Resize"), (increment,), resize, forms)
 
 
-def moving(content: str, *forms: str, fields: tuple[Field, ...] = (), lead: str = "") -> Act:
+def moving(content: str, *forms: str, fields: tuple[Field, ...] = (), intro: str = "") -> Action:
     async def move(request: Any, guest: Guest, key: str, values: Values) -> None:
         what = "disk" if guest.kind is Kind.MACHINE else "volume"
         parameters = {name: values[name] for name in ("storage", "format", "delete") if values.get(name)}
@@ -38,21 +39,19 @@ def moving(content: str, *forms: str, fields: tuple[Field, ...] = (), lead: str 
 
     delete = Field("delete", _("Delete source"), "check", _("Otherwise the source is kept as an unused disk."))
     fields = (storage_field(content, _("Target storage")), *fields, delete)
-    return _on_volume("move", _("Move storage"), fields, move, forms, lead)
+    return _on_volume("move", _("Move storage"), fields, move, forms, intro)
 
 
 def _on_volume(
-    name: str, label: str, fields: tuple[Field, ...], perform: dialogs.Perform, forms: tuple[str, ...], lead: str = ""
-) -> Act:
-    act = Act(
+    name: str, label: str, fields: tuple[Field, ...], perform: dialogs.Perform, forms: tuple[str, ...], intro: str = ""
+) -> Action:
+    action = Action(
         name,
         label,
-        label,
-        "PUT",
-        "",
+        ApiCall("PUT", ""),
         fields,
-        lead=lead,
+        dialog=Dialog(intro=intro),
         applies=lambda row: row["form"] in forms and row["exists"] and row["is_on_storage"],
-        **dialogs.permission("unused0"),
+        guard=dialogs.permission("unused0"),
     )
-    return dialogs.operating(act, perform)
+    return dialogs.operating(action, perform)

@@ -11,7 +11,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.properties import parse_properties, size_bytes
 from datacenter.guest_forms.form import Form, Summary
 from datacenter.guest_forms.inputs import DEVICE, Config, Input
-from datacenter.sheets.sheet import Field, Values
+from datacenter.sheets.fields import INLINE, Field, Values
 
 BACKUP = Input(".backup", _("Include in backups"))
 REPLICATE = Input(".replicate", _("Include in replication"), advanced=True)
@@ -37,11 +37,11 @@ def in_units(size: int) -> str:
 
 
 def storage_field(content: str, label: str = _("Storage")) -> Field:
-    return Field("storage", label, "choice", choices=content, beside=True, required=True, parameter=DEVICE)
+    return Field("storage", label, "choice", choices=content, layout=INLINE, required=True, parameter=DEVICE)
 
 
 def size_field(value: str, label: str = _("Disk size (GiB)")) -> Field:
-    return Field("size", label, value=value, beside=True, required=True)
+    return Field("size", label, value=value, layout=INLINE, required=True)
 
 
 def gib(values: Values, name: str = "size") -> str:

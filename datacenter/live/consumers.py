@@ -32,7 +32,7 @@ from datacenter.api.permission import AUDIT, permitted
 from datacenter.language.middleware import known
 from datacenter.live import origin, render, topics
 from datacenter.live.feed import feed
-from datacenter.live.send_queue import Everything, Fragments, Item, LogLines, SendQueue
+from datacenter.live.send_queue import Fragments, Item, LogLines, Resync, SendQueue
 from datacenter.tasks.log import Shown, read_log
 
 logger = logging.getLogger(__name__)
@@ -128,9 +128,9 @@ class LiveConsumer(AsyncWebsocketConsumer):
         except ValueError:
             await self.close(NOT_UNDERSTOOD)
             return
-        self.outlet.seen(said.seen)
+        self.outlet.acknowledge(said.seen)
         if said.whole:
-            self.outlet.offer(Everything())
+            self.outlet.offer(Resync())
         if said.topics is not None:
             self._subscribe(said.topics, said.restart)
         if said.node is not None:
@@ -155,11 +155,11 @@ class LiveConsumer(AsyncWebsocketConsumer):
             key, _, argument = name.partition("/")
             if name not in self._subscriptions and (topic := topics.registered().get(key)):
                 subscription = topics.Subscription(topic, argument, self._request)
-                work = subscription.run(lambda: feed().picture, self._send_fragments)
+                work = subscription.run(lambda: feed().snapshot, self._send_fragments)
                 self._subscriptions[name] = subscription, asyncio.create_task(work, name=f"live topic {key}")
 
     async def _send_fragments(self, fragments: list[str]) -> None:
-        for message in render.packed(fragments):
+        for message in render.pack(fragments):
             if self.outlet is not None:
                 await self.outlet.writable()
             await self._send_each((message,))
@@ -179,7 +179,7 @@ class LiveConsumer(AsyncWebsocketConsumer):
                 async with time_limit(PULSE_S):
                     item = await outlet.take()
             except TimeoutError:
-                await self._send_each((render.pulse(),))
+                await self._send_each((render.heartbeat(),))
                 continue
             if not isinstance(item, LogLines):
                 for subscription, _ in self._subscriptions.values():
@@ -197,36 +197,36 @@ class LiveConsumer(AsyncWebsocketConsumer):
             return self._little(item) + self._task_window()
         if isinstance(item, Fragments):
             return item.messages + self._news(item)
-        if isinstance(item, Everything):
+        if isinstance(item, Resync):
             return self._everything() + await self._refill()
         return await self._log_lines(item)
 
-    def _little(self, item: Fragments | Everything) -> tuple[str, ...]:
+    def _little(self, item: Fragments | Resync) -> tuple[str, ...]:
         """For whoever may not look at the cluster: that changes arrive, and that there may be news of machines."""
-        picture = feed().picture
-        if picture is None:
+        snapshot = feed().snapshot
+        if snapshot is None:
             return ()
         if isinstance(item, Fragments):
             return self._news(item)
-        return render.nothing_new(picture, feed().flow)
+        return render.up_to_date(snapshot, feed().status)
 
     def _everything(self) -> tuple[str, ...]:
         following, at = feed(), self.at
         self.at = ""
-        if following.picture is None:
+        if following.snapshot is None:
             return ()
-        if at == f"{following.picture.source}:{following.picture.number}":
-            return render.nothing_new(following.picture, following.flow)
-        return following.snapshot(self.language) + self._node_page()
+        if at == f"{following.snapshot.source}:{following.snapshot.number}":
+            return render.up_to_date(following.snapshot, following.status)
+        return following.render_snapshot(self.language) + self._node_page()
 
     def _news(self, item: Fragments) -> tuple[str, ...]:
         """For what this page shows and others do not."""
-        picture = feed().picture
-        return render.news(picture, item.nodes, self.node) if picture is not None else ()
+        snapshot = feed().snapshot
+        return render.notice_if_changed(snapshot, item.subjects, self.node) if snapshot is not None else ()
 
     def _node_page(self) -> tuple[str, ...]:
-        picture = feed().picture
-        return render.node_page(picture, self.node) if picture is not None and self.node else ()
+        snapshot = feed().snapshot
+        return render.change_notice(snapshot, self.node) if snapshot is not None and self.node else ()
 
     # --- a task's log -------------------------------------------------------------------------------------------------
 
@@ -245,8 +245,8 @@ class LiveConsumer(AsyncWebsocketConsumer):
 
     def _task_window(self) -> tuple[str, ...]:
         """How the task stands: what was pushed while its window was on its way had no place on the page."""
-        picture = feed().picture
-        return render.task_window(picture, self.log.upid) if picture is not None and self.log is not None else ()
+        snapshot = feed().snapshot
+        return render.task_window(snapshot, self.log.upid) if snapshot is not None and self.log is not None else ()
 
     async def _refill(self) -> tuple[str, ...]:
         """The whole log, for a page that begins to show it or has missed a line."""

@@ -1,13 +1,14 @@
-"""Changes as HTML: the fragments that every open page is sent, out-of-band pieces with the ids they replace.
+"""Renders changes as the out-of-band HTML fragments that are broadcast to every page with Sys.Audit.
 
-The same templates make a page's first rendering. A page ignores fragments for what it does not show. What changed is
-found by comparing two pictures, so that a row is touched only when something in it is different.
+A page includes the same templates when it is first rendered, and ignores fragments whose ID it lacks. Two snapshots are
+compared so that only the elements that differ are sent.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
+from operator import attrgetter
 from typing import Any
 
 import msgspec
@@ -16,15 +17,15 @@ from django.utils.functional import Promise
 
 from cluster.control.check_requests import CheckProgress
 from cluster.model import Change, NodeState, StoreState, TaskState, runs
-from datacenter.live.picture import Picture
 from datacenter.live.send_queue import Fragments
+from datacenter.live.snapshot import Snapshot
 from datacenter.membership import link_cells, topology, words
-from datacenter.pages import shown
+from datacenter.pages import cluster_context
 from datacenter.storage.filling import fullest
 from datacenter.tasks.log import Line
 
-# What depends on which nodes there are, the quorum and the configuration: replaced whole when one of these changes.
-ABOUT_THE_CLUSTER = (
+# These depend on the membership, the quorum or the configuration, and are all rendered when one of them changes.
+CLUSTER_TEMPLATES = (
     "shell/_simulated.html",
     "shell/_read_only.html",
     "shell/_lowered.html",
@@ -38,268 +39,243 @@ ABOUT_THE_CLUSTER = (
     "membership/_nodes.html",
     "membership/_link_states.html",
     "membership/_topology.html",
+    "nodes/_local_fingerprint.html",
 )
-CONFIGURATION = "@config"  # what the page of the configuration says it is about; no node has such a name
-EVENTS = "@events"  # likewise, the page of events
-STORAGES = "@storages"  # and the page of storages
-MACHINES = "@machines"  # and the page of virtual machines
-# Types of tasks.
-FOR_MACHINES = ("bridge", "srvreload", "netrollout", "reloadnetworkall", "download", "imgcopy", "imgdel")
-MESSAGE_CHARS = 40_000  # a fragment larger than that travels alone
-TASKS_FOLLOWED = 5  # an open task window is about one of the newest
+# The subjects that a page can name in `data-about-node`. No node's name begins with @.
+CONFIGURATION, EVENTS, STORAGES, MACHINES = "@config", "@events", "@storages", "@machines"
+GUEST_TASK_TYPES = ("bridge", "srvreload", "netrollout", "reloadnetworkall", "download", "imgcopy", "imgdel")
+MESSAGE_CHARS_MAX = 40_000  # a larger fragment is sent alone
+TASK_WINDOWS_MAX = 5  # an open task window usually shows one of the newest tasks
 
 
 @dataclass(frozen=True, slots=True)
-class Flow:
-    """Whether changes arrive. `reason` is a sentence when they do not; `since_s` (unix) is when that began."""
+class FeedStatus:
+    """Whether changes are arriving, since when (Unix time), and the reason if they are not."""
 
     live: bool
     since_s: float
     reason: str | Promise = ""
 
 
-def everything(picture: Picture, flow: Flow) -> tuple[str, ...]:
-    """All there is, for a page whose state is unknown or old."""
-    parts = Parts(picture)
-    parts.add("live/_flow.html", flow=flow)
-    _whole(parts, picture)
-    parts.add("tasks/_list.html", "tasks/_running.html")
-    followed = [task for task in picture.tasks if _is_followed(task, picture)]
-    for task in followed[:TASKS_FOLLOWED]:
-        parts.add("tasks/_status.html", "tasks/_stop.html", task=task)
-    return parts.messages(whole=True)
+def full_update(snapshot: Snapshot, status: FeedStatus) -> tuple[str, ...]:
+    """Every fragment, for a page whose state is unknown or outdated."""
+    fragments = FragmentSet(snapshot)
+    fragments.add("live/_flow.html", feed_status=status)
+    fragments.add(*CLUSTER_TEMPLATES)
+    fragments.add("tasks/_list.html", "tasks/_running.html")
+    followed = [task for task in snapshot.tasks if _is_local(task, snapshot)]
+    for task in followed[:TASK_WINDOWS_MAX]:
+        fragments.add("tasks/_status.html", "tasks/_stop.html", task=task)
+    return fragments.messages(whole=True)
 
 
-def nothing_new(picture: Picture, flow: Flow) -> tuple[str, ...]:
-    """For a page that shows all there is."""
-    parts = Parts(picture)
-    parts.add("live/_flow.html", flow=flow)
-    return parts.messages(whole=True)
+def up_to_date(snapshot: Snapshot, status: FeedStatus) -> tuple[str, ...]:
+    """Only the feed's status and the sequence number, for a page that needs no fragments."""
+    fragments = FragmentSet(snapshot)
+    fragments.add("live/_flow.html", feed_status=status)
+    return fragments.messages(whole=True)
 
 
-def difference(before: Picture, now: Picture, changes: Sequence[Change], told: int = 0) -> Fragments:
-    """What a page that shows `before` needs to show `now`, after these changes; `told` is the change that pages last
-    heard of. The moment it tells of is the first change's: who waited longest counts."""
+def difference(before: Snapshot, now: Snapshot, changes: Sequence[Change], previous: int = 0) -> Fragments:
+    """Update a page from `before` to `now`. `previous` is the number of the last change that was sent to pages. The
+    timestamp is that of the oldest change, so that latency measurements include the batching."""
     first_s = min((change.at_s for change in changes if change.at_s), default=now.at_s)
-    parts = Parts(replace(now, at_s=first_s), told)
-    about = {(change.topic, _subject(change)): change for change in changes}
-    for change in about.values():
-        if change.topic in _BY_TOPIC:
-            _BY_TOPIC[change.topic](parts, before, now, change.value or {})
-    arrived = frozenset({EVENTS} if any(change.topic == "event" for change in changes) else ())
-    changed = arrived.union(_what_differs(before, now))
+    fragments = FragmentSet(replace(now, at_s=first_s), previous)
+    # Fragments are rendered from `now`, so only the last change of each object matters.
+    for change in {(change.topic, _object_id(change)): change for change in changes}.values():
+        _add_change(fragments, before, now, change)
+    changed = frozenset(_changed_subjects(before, now)) | {EVENTS for change in changes if change.topic == "event"}
     state_changed = (
         not changed.isdisjoint((CONFIGURATION, EVENTS, MACHINES, STORAGES))
         or any(change.topic in ("cluster", "log") for change in changes)
         or [(task.upid, task.status) for task in before.tasks] != [(task.upid, task.status) for task in now.tasks]
     )
-    return Fragments(parts.messages(), changed, metrics_only=not state_changed)
+    return Fragments(fragments.messages(), changed, metrics_only=not state_changed)
 
 
-def _subject(change: Change) -> str:
-    """Of several changes of one thing the last one tells all."""
+def _object_id(change: Change) -> str:
     value = change.value if isinstance(change.value, dict) else {}
     return str(value.get({"node": "name", "check": "id"}.get(change.topic, "upid"), ""))
 
 
-def news(picture: Picture, changed: frozenset[str], page: str) -> tuple[str, ...]:
-    """For a page that is about `page`."""
-    return node_page(picture, page) if page in changed else ()
+def notice_if_changed(snapshot: Snapshot, changed: frozenset[str], subject: str) -> tuple[str, ...]:
+    return change_notice(snapshot, subject) if subject in changed else ()
 
 
-def node_page(picture: Picture, name: str) -> tuple[str, ...]:
-    """Tells the page that is about `name` that it may have something to fetch."""
-    parts = Parts(picture)
+def change_notice(snapshot: Snapshot, name: str) -> tuple[str, ...]:
+    """Trigger a reload on a page whose subject is `name`."""
+    fragments = FragmentSet(snapshot)
     if name in (STORAGES, MACHINES):
-        parts.add("live/_store_changed.html")
+        fragments.add("live/_store_changed.html")
     elif name == CONFIGURATION:
-        parts.add("configs/_revision.html", "live/_store_changed.html")
+        fragments.add("configs/_revision.html", "live/_store_changed.html")
     elif name == EVENTS:
-        parts.add("events/_arrived.html", "live/_store_changed.html", "summary/_events_arrived.html")
-    return parts.unmarked()
+        fragments.add("events/_arrived.html", "live/_store_changed.html", "summary/_events_arrived.html")
+    return fragments.unsequenced()
 
 
-def task_window(picture: Picture, upid: str) -> tuple[str, ...]:
-    """How a task stands, for a page that begins to show it."""
-    task, parts = picture.task(upid), Parts(picture)
-    if task is not None and _is_followed(task, picture):
-        parts.add("tasks/_status.html", "tasks/_stop.html", task=task)
-    return parts.unmarked()
+def task_window(snapshot: Snapshot, upid: str) -> tuple[str, ...]:
+    """The current status of a task whose window has just opened."""
+    task, fragments = snapshot.task(upid), FragmentSet(snapshot)
+    if task is not None and _is_local(task, snapshot):
+        fragments.add("tasks/_status.html", "tasks/_stop.html", task=task)
+    return fragments.unsequenced()
 
 
-def flow(state: Flow) -> Fragments:
-    return Fragments((render_to_string("live/_flow.html", {"flow": state, "pushed": True}),))
+def feed_status(status: FeedStatus) -> Fragments:
+    return Fragments((render_to_string("live/_flow.html", {"feed_status": status, "pushed": True}),))
 
 
-def pulse() -> str:
-    """Says nothing but that the socket lives."""
+def heartbeat() -> str:
     return render_to_string("live/_pulse.html")
 
 
 def log_lines(upid: str, lines: list[Line]) -> str:
-    """Lines to add to a task window's log."""
     return render_to_string("tasks/_log_added.html", {"upid": upid, "lines": lines})
 
 
 def findings(check: CheckProgress) -> str:
-    """What a check has found so far, for a page that begins to show it."""
     return render_to_string("membership/_findings.html", {"check": check, "pushed": True})
 
 
 def whole_log(upid: str, lines: list[Line]) -> str:
-    """A task window's log from its beginning."""
     return render_to_string("tasks/_log.html", {"upid": upid, "lines": lines, "pushed": True})
 
 
-class Parts:
-    """The fragments of one change, rendered from one picture, in messages of a size that sockets take."""
+class FragmentSet:
+    """Collects fragments that are rendered from one snapshot."""
 
-    def __init__(self, picture: Picture, told: int = 0) -> None:
-        self._picture, self._told = picture, told
-        self._context = {**shown(picture), "pushed": True}
-        self._parts: dict[tuple[str, tuple[int, ...]], str] = {}
-        self._asked: list[dict[str, Any]] = []
+    def __init__(self, snapshot: Snapshot, previous: int = 0) -> None:
+        self._picture, self._told = snapshot, previous
+        self._context = {**cluster_context(snapshot), "pushed": True}
+        self._rendered: dict[tuple[str, tuple[int, ...]], str] = {}
+        self._retained: list[dict[str, Any]] = []
 
     def add(self, *templates: str, **more: Any) -> None:
-        """Each is rendered once, however many changes ask for it."""
-        self._asked.append(more)  # what is alive keeps its id
-        about = tuple(id(value) for value in more.values())
+        """Each template is rendered once for the same objects, however many changes require it."""
+        self._retained.append(more)  # id() is unique only while the object is alive
+        identity = tuple(id(value) for value in more.values())
         for template in templates:
-            if (template, about) not in self._parts:
-                self._parts[template, about] = render_to_string(template, {**self._context, **more})
+            if (template, identity) not in self._rendered:
+                self._rendered[template, identity] = render_to_string(template, {**self._context, **more})
 
     def messages(self, whole: bool = False) -> tuple[str, ...]:
-        """Each ends with the mark: which change it belongs to and which one came before, so that the page knows
-        when it missed one. None when nothing was added."""
-        mark = {**self._context, "told": self._told, "whole": whole}
+        """Each message ends with its change's number and the previous one, so the page detects gaps and duplicates."""
+        mark = {**self._context, "previous": self._told, "whole": whole}
         return tuple(
             message + render_to_string("live/_mark.html", {**mark, "part": part})
-            for part, message in enumerate(self.unmarked())
+            for part, message in enumerate(self.unsequenced())
         )
 
-    def unmarked(self) -> tuple[str, ...]:
-        """What is not about a change but about now: a page takes it in whatever came before."""
-        return packed(self._parts.values())
+    def unsequenced(self) -> tuple[str, ...]:
+        """Messages without a number, which the page always applies."""
+        return pack(self._rendered.values())
 
 
-def packed(fragments: Iterable[str]) -> tuple[str, ...]:
+def pack(fragments: Iterable[str]) -> tuple[str, ...]:
     """Fragments joined into messages of a size that sockets accept."""
     messages: list[str] = []
     for fragment in fragments:
-        if not messages or len(messages[-1]) + len(fragment) > MESSAGE_CHARS:
+        if not messages or len(messages[-1]) + len(fragment) > MESSAGE_CHARS_MAX:
             messages.append(fragment)
         else:
             messages[-1] += fragment
     return tuple(messages)
 
 
-# --- by topic ---------------------------------------------------------------------------------------------------------
+def _add_change(fragments: FragmentSet, before: Snapshot, now: Snapshot, change: Change) -> None:
+    match change.topic:
+        case "cluster":
+            fragments.add(*CLUSTER_TEMPLATES)
+        case "node":
+            _add_node(fragments, before, now, _object_id(change))
+        case "task":
+            _add_task(fragments, before, now, _object_id(change))
+        case "store" if _health_differs(before.cluster.store, now.cluster.store):
+            fragments.add("membership/_status.html", "membership/_quorum.html", "shell/_read_only.html")
+        case "log":  # entries depend on the user's privileges, so each page requests its own
+            fragments.add("live/_log_mark.html")
+        case "check":  # always complete, so a missed update does no harm
+            fragments.add("membership/_findings.html", check=msgspec.convert(change.value or {}, CheckProgress))
 
 
-def _cluster(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    _whole(parts, now)
-
-
-def _whole(parts: Parts, now: Picture) -> None:
-    parts.add(*ABOUT_THE_CLUSTER, "nodes/_local_fingerprint.html")
-
-
-def _node(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    old, new = before.cluster.node(str(value.get("name"))), now.cluster.node(str(value.get("name")))
+def _add_node(fragments: FragmentSet, before: Snapshot, now: Snapshot, name: str) -> None:
+    old, new = before.cluster.node(name), now.cluster.node(name)
     if new is None:
         return
-    if old is None or _bare(old) != _bare(new):
-        parts.add("membership/_node_state.html", node=new)
-        parts.add("membership/_status.html", "membership/_quorum.html", "nodes/_local_fingerprint.html")
-        parts.add("shell/_read_only.html")
+    if old is None or _membership_state(old) != _membership_state(new):
+        fragments.add("membership/_node_state.html", node=new)
+        fragments.add("membership/_status.html", "membership/_quorum.html", "nodes/_local_fingerprint.html")
+        fragments.add("shell/_read_only.html")
     if old is None or old.sample != new.sample:
-        parts.add("membership/_node_readings.html", node=new)
+        fragments.add("membership/_node_readings.html", node=new)
     if fullest([old] if old else []) != fullest([new]):
-        parts.add("shell/_filling.html")
+        fragments.add("shell/_filling.html")
     if old is None or runs(old.machines) != runs(new.machines) or old.online != new.online:
-        parts.add("membership/_node_guests.html", node=new)
+        fragments.add("membership/_node_guests.html", node=new)
     if old is None or topology.looks_different(old, new):
-        parts.add("membership/_topology.html")
+        fragments.add("membership/_topology.html")
     if old is None or old.link_states != new.link_states:
-        parts.add("membership/_status.html")
+        fragments.add("membership/_status.html")
     for cell in link_cells.changed(before.cluster, now.cluster, new.name, words.link_numbers(now.cluster)):
-        parts.add("membership/_link_cell.html", cell=cell)
+        fragments.add("membership/_link_cell.html", cell=cell)
 
 
-def _task(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    task, known = now.task(str(value.get("upid"))), before.task(str(value.get("upid")))
+def _add_task(fragments: FragmentSet, before: Snapshot, now: Snapshot, upid: str) -> None:
+    task, known = now.task(upid), before.task(upid)
     if task is None:
         return
-    if _is_followed(task, now):
-        parts.add("tasks/_status.html", "tasks/_stop.html", task=task)
+    if _is_local(task, now):
+        fragments.add("tasks/_status.html", "tasks/_stop.html", task=task)
     if known is not None and (known.end_time_s is None) == (task.end_time_s is None):
-        parts.add("tasks/_row.html", task=task)
-        parts.add("tasks/_running.html")
+        fragments.add("tasks/_row.html", task=task)
+        fragments.add("tasks/_running.html")
     else:
-        parts.add("tasks/_list.html", "tasks/_running.html")
+        fragments.add("tasks/_list.html", "tasks/_running.html")
 
 
-def _is_followed(task: TaskState, picture: Picture) -> bool:
-    """A window about another node's task asks that node, which knows more of it than is told here."""
-    return task.node == picture.cluster.local_node
+def _is_local(task: TaskState, snapshot: Snapshot) -> bool:
+    """The window of another node's task polls that node, which has the details."""
+    return task.node == snapshot.cluster.local_node
 
 
-def _store(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    """Its revision rises with every write and no page shows it; whether it can be written does matter."""
-    old, new = before.cluster.store, now.cluster.store
-    if old is None or new is None or _about(old) != _about(new):
-        parts.add("membership/_status.html", "membership/_quorum.html", "shell/_read_only.html")
+def _health_differs(old: StoreState | None, new: StoreState | None) -> bool:
+    """Ignores the revision, which rises with every write and appears in no broadcast fragment."""
+    health = attrgetter("writable", "reason", "trouble", "lagging")
+    return old is None or new is None or health(old) != health(new)
 
 
-def _about(store: StoreState) -> tuple[bool, str, str, tuple[str, ...]]:
-    return store.writable, store.reason, store.trouble, store.lagging
-
-
-def _log(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    """What was logged is not for everybody to see: a page that shows the log asks for it."""
-    parts.add("live/_log_mark.html")
-
-
-def _check(parts: Parts, before: Picture, now: Picture, value: dict[str, Any]) -> None:
-    """Whole each time: a page that missed one is right again with the next."""
-    parts.add("membership/_findings.html", check=msgspec.convert(value, CheckProgress))
-
-
-_BY_TOPIC = {"check": _check, "cluster": _cluster, "node": _node, "task": _task, "store": _store, "log": _log}
-
-
-def _what_differs(before: Picture, now: Picture) -> Iterator[str]:
+def _changed_subjects(before: Snapshot, now: Snapshot) -> Iterator[str]:
     if before.cluster.nodes is not now.cluster.nodes:
         known = {node.name: node for node in before.cluster.nodes}
         yield from (node.name for node in now.cluster.nodes if known.get(node.name) != node)
-    if _work(before) != _work(now):
+    if _guest_tasks(before) != _guest_tasks(now):
         yield from (STORAGES, MACHINES)
     if before.cluster.store != now.cluster.store:
         yield from (CONFIGURATION, STORAGES, MACHINES)
         return
-    if list(map(_stored, before.cluster.nodes)) != list(map(_stored, now.cluster.nodes)):
+    if list(map(_storage_state, before.cluster.nodes)) != list(map(_storage_state, now.cluster.nodes)):
         yield STORAGES
-    if list(map(_run, before.cluster.nodes)) != list(map(_run, now.cluster.nodes)):
+    if list(map(_guest_state, before.cluster.nodes)) != list(map(_guest_state, now.cluster.nodes)):
         yield MACHINES
 
 
-def _stored(node: NodeState) -> tuple[Any, ...]:
-    """A node's storages as a page shows them: what fills by less than that is no news."""
-    return node.name, node.online, [
-        (one.name, one.reason, one.total, one.used * 1000 // max(1, one.total)) for one in node.storages
-    ]  # fmt: skip
+def _storage_state(node: NodeState) -> tuple[Any, ...]:
+    """Usage is rounded to the 0.1 % that pages display, so that smaller changes cause no reload."""
+    storages = [(one.name, one.reason, one.total, one.used * 1000 // max(1, one.total)) for one in node.storages]
+    return node.name, node.online, storages
 
 
-def _run(node: NodeState) -> tuple[Any, ...]:
-    """Which machines run, and how."""
+def _guest_state(node: NodeState) -> tuple[Any, ...]:
     return node.name, node.online, node.no_machines, node.emulates, runs(node.machines), node.waiting
 
 
-def _work(picture: Picture) -> list[tuple[str, float | None]]:
-    """Which tasks there are about machines, their bridges and images, and which of them have ended."""
-    return [(task.upid, task.end_time_s) for task in picture.tasks if task.id.isdecimal() or task.type in FOR_MACHINES]
+def _guest_tasks(snapshot: Snapshot) -> list[tuple[str, float | None]]:
+    """The tasks that affect guests, their bridges or their images, with their end times."""
+    return [
+        (task.upid, task.end_time_s) for task in snapshot.tasks if task.id.isdecimal() or task.type in GUEST_TASK_TYPES
+    ]
 
 
-def _bare(node: NodeState) -> tuple[Any, ...]:
-    """All but the figures that change every second."""
+def _membership_state(node: NodeState) -> tuple[Any, ...]:
     return (node.online, node.since_s, node.votes, node.links, node.address, node.local, node.fingerprint)

@@ -23,8 +23,8 @@ from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from datacenter.api.call import Call
 from datacenter.api.permission import SIGNED_IN, Permission, permitted
-from datacenter.live.picture import Picture
-from datacenter.pages import shown
+from datacenter.live.snapshot import Snapshot
+from datacenter.pages import cluster_context
 
 logger = logging.getLogger(__name__)
 
@@ -33,24 +33,24 @@ PAUSE_S_MIN = 0.02  # between two updates; a slow topic pauses for as long as it
 
 @dataclass(frozen=True, slots=True)
 class Update:
-    """What a topic's function works with.
+    """The argument of a topic's function.
 
-    `before` is the picture of the previous update, None in the first one. `metrics_only` means that nothing but usage
-    figures and task progress has changed since. `state` belongs to the function and lasts as long as the subscription.
+    `before` is the snapshot of the previous update, None in the first one. `metrics_only` means that nothing but
+    metrics and task progress has changed since. `state` belongs to the function and lasts as long as the subscription.
     `run_again` requests another update after the topic's interval, even if nothing changes.
     """
 
     request: Any
     argument: str
-    picture: Picture
-    before: Picture | None
+    snapshot: Snapshot
+    before: Snapshot | None
     metrics_only: bool
     state: dict[str, Any]
     run_again: Callable[[], None]
 
     def render(self, template: str, **context: Any) -> str:
         """A fragment whose root element has an id and `{% oob %}`."""
-        common = {**shown(self.picture), "user": self.request.quire_user, "pushed": True}
+        common = {**cluster_context(self.snapshot), "user": self.request.quire_user, "pushed": True}
         return render_to_string(template, {**common, **context})
 
 
@@ -90,7 +90,7 @@ class Subscription:
     def __init__(self, topic: Topic, argument: str, request: Any) -> None:
         self._topic, self._argument, self._request = topic, argument, request
         self._changed, self._state_changed = asyncio.Event(), asyncio.Event()
-        self._before: Picture | None = None
+        self._before: Snapshot | None = None
         self._state: dict[str, Any] = {}
         self._sent: set[str] = set()
         self.notify(metrics_only=False)
@@ -100,14 +100,14 @@ class Subscription:
         if not metrics_only:
             self._state_changed.set()
 
-    async def run(self, latest: Callable[[], Picture | None], send: Callable[[list[str]], Awaitable[None]]) -> None:
+    async def run(self, latest: Callable[[], Snapshot | None], send: Callable[[list[str]], Awaitable[None]]) -> None:
         while True:
             await self._changed.wait()
             metrics_only, began_s = not self._state_changed.is_set(), time.process_time()
             self._changed.clear()
             self._state_changed.clear()
-            picture = latest()
-            fragments = await self._update(picture, metrics_only) if picture is not None else []
+            snapshot = latest()
+            fragments = await self._update(snapshot, metrics_only) if snapshot is not None else []
             pause_s = max(PAUSE_S_MIN, min(time.process_time() - began_s, self._topic.interval_s))
             if fragments:
                 await send(fragments)
@@ -116,11 +116,11 @@ class Subscription:
                 async with time_limit(self._topic.interval_s - pause_s):
                     await self._state_changed.wait()
 
-    async def _update(self, picture: Picture, metrics_only: bool) -> list[str]:
+    async def _update(self, snapshot: Snapshot, metrics_only: bool) -> list[str]:
         """The fragments that differ from those of the previous update."""
         metrics_only = metrics_only and self._before is not None
         update = Update(
-            self._request, self._argument, picture, self._before, metrics_only, self._state, self._changed.set
+            self._request, self._argument, snapshot, self._before, metrics_only, self._state, self._changed.set
         )
         try:
             if not await permitted(Call.of(self._request), self._topic.permission):
@@ -134,5 +134,5 @@ class Subscription:
             logger.exception("a live topic failed")
             self._before = None
             return []
-        known, self._sent, self._before = self._sent, set(fragments), picture
+        known, self._sent, self._before = self._sent, set(fragments), snapshot
         return [fragment for fragment in fragments if fragment not in known]

@@ -1,4 +1,4 @@
-"""The live socket's address, asked without an upgrade: a proxy dropped it, or a page asks why no socket opens."""
+"""Explains why a request for the live WebSocket arrived without an upgrade, usually because of a reverse proxy."""
 
 from __future__ import annotations
 
@@ -10,9 +10,7 @@ from datacenter.access import reverse_proxy
 
 
 @require_GET
-async def why_not(request: HttpRequest) -> HttpResponse:
-    """`page` is where the asking page is. Tells nothing that the browser does not know."""
-    sentence = reverse_proxy.changed(request, request.GET.get("page")) or gettext(reverse_proxy.UPGRADE)
-    return HttpResponse(
-        sentence, status=426, content_type="text/plain; charset=utf-8", headers={"Upgrade": "websocket"}
-    )
+async def upgrade_required(request: HttpRequest) -> HttpResponse:
+    """`page` is the requesting page's origin. Needs no sign-in: the response only reflects the request."""
+    reason = reverse_proxy.changed(request, request.GET.get("page")) or gettext(reverse_proxy.UPGRADE)
+    return HttpResponse(reason, status=426, content_type="text/plain; charset=utf-8", headers={"Upgrade": "websocket"})

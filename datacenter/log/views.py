@@ -10,9 +10,9 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from datacenter.api import internal_call
-from datacenter.pages import fragment, load_picture, show
+from datacenter.pages import fragment, load_snapshot, show
 from datacenter.session.page import page
-from datacenter.sheets.forms import mark_of
+from datacenter.sheets.context import etag_of
 
 LINES_MAX, RECENT_MAX, WORDS_CHARS_MAX = 500, 100, 200
 # By syslog priority.
@@ -26,17 +26,17 @@ async def log_page(request: Any) -> HttpResponse:
     every = await _entries(request, LINES_MAX)
     chosen = {name: request.GET.get(name, "")[:WORDS_CHARS_MAX] for name in ("node", "severity", "words")}
     lines = [line for line in every if _matches(line, **chosen)]
-    mark = mark_of(lines)
-    if request.GET.get("mark") == mark:
+    etag = etag_of(lines)
+    if request.GET.get("mark") == etag:
         return HttpResponse(status=204)
     return await show(
         request,
         "log/log.html",
-        await load_picture(),
+        await load_snapshot(),
         lines=lines,
         chosen=chosen,
         any=bool(every),
-        mark=mark,
+        etag=etag,
         nodes=sorted({line["node"] for line in every}),
         severities=[(str(number), words) for number, words in enumerate(SEVERITIES)],
     )
@@ -53,7 +53,7 @@ async def _entries(request: Any, count: int) -> list[dict[str, Any]]:
     seen: Counter[str] = Counter()
     entries = []
     for line in reversed(await internal_call.ask(request, "GET", "/cluster/log", {"max": str(count)})):
-        key = mark_of([line["time"], line["node"], line["msg"]])[:12]
+        key = etag_of([line["time"], line["node"], line["msg"]])[:12]
         seen[key] += 1
         severity = {"severity": SEVERITIES[line["pri"]], "level": LEVELS[line["pri"]]}
         entries.append({**line, **severity, "key": f"{key}-{seen[key]}"})

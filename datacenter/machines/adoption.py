@@ -12,10 +12,11 @@ from datacenter.machines.dialogs import action
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.listed import TYPE_LABELS
 from datacenter.machines.migration import storage_choices
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
-WHY = _("Only root@pam can do this.")
+GUARD = Guard(lambda privs, row: privs.is_root, _("Only root@pam can do this."))
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -31,65 +32,62 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-def _may(own: Own, _row: Values) -> bool:
-    return own.is_root
-
-
 async def _storages(request: Any, row: Values) -> Values:
     return {"storages": tuple(each for each in await storage_choices(request, row, row["node"]) if each[0])}
 
 
-ADOPT = Act(
+ADOPT = Action(
     "adopt",
     _("Adopt"),
-    _("Adopt guest"),
-    "POST",
-    PATH,
+    ApiCall("POST", PATH),
     (Field("vmid", _("ID"), "number", placeholder=_("auto"), optional=True),),
     ("node", "uuid"),
-    lead=_("The guest keeps running with its disks, devices and addresses. You can release it again later."),
+    title=_("Adopt guest"),
+    dialog=Dialog(
+        intro=_("The guest keeps running with its disks, devices and addresses. You can release it again later.")
+    ),
     applies=lambda row: not row["why"],
-    may=_may,
-    why=WHY,
+    guard=GUARD,
 )
-UNMANAGED = Sheet(
+UNMANAGED = TableView(
     "foreign",
     _("Unmanaged guests"),
-    "vm",
     (
         Column("name", _("Name"), "name"),
-        Column("kind", _("Type"), "words"),
-        Column("state", _("Status"), "words"),
+        Column("kind", _("Type"), "label"),
+        Column("state", _("Status"), "label"),
         Column("node", _("Node"), "name"),
         Column("why", _("Problems"), "message"),
     ),
     _rows,
-    (_("No unmanaged guests"), _("Guests created with virsh, virt-manager or lxc-create can be adopted here.")),
-    of_row=(ADOPT,),
+    EmptyState(
+        "vm", _("No unmanaged guests"), _("Guests created with virsh, virt-manager or lxc-create can be adopted here.")
+    ),
+    row_actions=(ADOPT,),
 )
 GIVE_BACK = action(
     "give-back",
     _("Release to libvirt"),
-    "POST /give-back",
-    icon="sign-out",
-    lead=_("The guest keeps running on its node, but the cluster no longer manages it."),
-    may=_may,
-    why=WHY,
+    ApiCall("POST", "/give-back"),
+    button=Button("sign-out"),
+    dialog=Dialog(intro=_("The guest keeps running on its node, but the cluster no longer manages it.")),
+    guard=GUARD,
     applies=lambda row: row["adopted"] and bool(row["status"]),
 )
 CONVERT = action(
     "convert",
     _("Convert to native VM"),
-    "POST /convert",
+    ApiCall("POST", "/convert"),
     (Field("storage", _("Target storage"), "choice", choices="storages", value="local"),),
-    icon="wrench",
-    lead=_(
-        "Copies the disks and switches the VM to Quire's virtual hardware, so network interfaces may get new names. "
-        "The VM can then be edited and cloned, but no longer released to libvirt."
+    button=Button("wrench"),
+    dialog=Dialog(
+        intro=_(
+            "Copies the disks and switches the VM to Quire's virtual hardware, so network interfaces may get new "
+            "names. The VM can then be edited and cloned, but no longer released to libvirt."
+        ),
+        load=_storages,
     ),
     dangerous=True,
-    fill=_storages,
-    may=_may,
-    why=WHY,
+    guard=GUARD,
     applies=lambda row: row["adopted"] and row["status"] == "stopped",
 )

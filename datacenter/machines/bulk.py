@@ -22,7 +22,8 @@ from datacenter.machines.listed import tags_of
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Button
+from datacenter.sheets.fields import ADVANCED, Field, Values
 
 CONCURRENCY = 8
 NAMED_MAX = 12  # guests that the dialog lists by name
@@ -34,7 +35,7 @@ class BulkAction:
     """One API call per guest, whose parameters `params` derives from the form. If `per_node` names the API's parameter
     for a list of guests, there is one call per node instead, and the node works through the list."""
 
-    act: Act
+    action: Action
     params: Callable[[Values, dict[str, Any]], dict[str, Any]] = lambda row, values: values
     per_node: str = ""
 
@@ -43,14 +44,14 @@ def _tags(tags: Iterable[str]) -> dict[str, Any]:
     return {"tags": ";".join(sorted(tags))} if tags else {"delete": "tags"}
 
 
-def _tagging(name: str, label: str) -> Act:
+def _tagging(name: str, label: str) -> Action:
     return dialogs.action(
         name,
         label,
-        "PUT /config",
+        ApiCall("PUT", "/config"),
         (Field("tags", _("Tags"), hint=_("Separate tags with spaces or semicolons."), required=True),),
-        icon="tag",
-        may=dialogs.may("VM.Config.Options"),
+        button=Button("tag"),
+        guard=dialogs.on_guest("VM.Config.Options"),
         applies=lambda row: row["status"] not in ("", "unknown"),
     )
 
@@ -70,21 +71,23 @@ async def _backup_storages(request: Any, values: Values) -> Values:
 
 MIGRATE = replace(
     migration.MIGRATE,
-    path="/nodes/{node}/migrateall",
-    fields=(migration.TARGET, Field("max-workers", _("Parallel migrations"), "number", optional=True, advanced=True)),
-    lead=_("Running VMs are migrated live. Running containers are restarted."),
-    fixed=None,
-    fill=_migration_targets,
-    plan="",
+    fields=(migration.TARGET, Field("max-workers", _("Parallel migrations"), "number", optional=True, layout=ADVANCED)),
+    dialog=replace(
+        migration.MIGRATE.dialog,
+        intro=_("Running VMs are migrated live. Running containers are restarted."),
+        load=_migration_targets,
+        preview="",
+    ),
+    call=replace(migration.MIGRATE.call, fixed=None, path="/nodes/{node}/migrateall"),
 )
 BACKUP = replace(
     actions.BACKUP,
     label=_("Back up"),
     fields=tuple(each for each in actions.BACKUP.fields if each.name != "vmid"),
-    fill=_backup_storages,
+    dialog=replace(actions.BACKUP.dialog, load=_backup_storages),
 )
 BULK_ACTIONS = {
-    each.act.name: each
+    each.action.name: each
     for each in (
         BulkAction(power.START),
         BulkAction(power.SHUT_DOWN),
@@ -109,18 +112,20 @@ async def dialog(request: Any, name: str) -> HttpResponse:
     vmids = (request.POST if request.method == "POST" else request.GET).get("vmids", "")[:SELECTION_CHARS_MAX]
     wanted = set(vmids.split("."))
     selected = [row for row in await listed.machines(request) if str(row["vmid"]) in wanted]
-    guests = [row for row in selected if bulk.act.applies(row)]
+    guests = [row for row in selected if bulk.action.applies(row)]
     if request.method == "GET":
         values = {"vmids": vmids, "guests": guests, "named": guests[:NAMED_MAX], "more": len(guests) - NAMED_MAX}
         values["skipped"] = len(selected) - len(guests)
-        act = replace(bulk.act, keys=(), template="machines/_bulk_dialog.html")
-        return await views.standalone(request, act, values=values)
+        action = replace(
+            bulk.action, keys=(), dialog=replace(bulk.action.dialog, template="machines/_bulk_dialog.html")
+        )
+        return await views.standalone(request, action, values=values)
     try:
         if not guests:
             raise Conflict(gettext("None of the selected guests is in a state that allows this action."))
         failures = await _run(request, bulk, guests)
     except QuireError as error:
-        return views.refusal(request, bulk.act, error)
+        return views.error_response(request, bulk.action, error)
     if failures:
         return fragment(request, "machines/_bulk_errors.html", status=422, failures=failures)
     response = fragment(request, "sheets/_closed.html")
@@ -135,7 +140,7 @@ async def _run(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list
     async def call(subject: str, path: str, params: dict[str, Any]) -> dict[str, Any] | None:
         async with slots:
             try:
-                await internal_call.ask(request, bulk.act.method, path, params)
+                await internal_call.ask(request, bulk.action.call.method, path, params)
             except QuireError as error:
                 return {"subject": subject, "error": error}
         return None
@@ -149,21 +154,22 @@ async def _run(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list
 
 def _calls(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list[tuple[str, str, dict[str, Any]]]:
     """What each call is about, its path and its parameters."""
-    act = replace(bulk.act, keys=())
+    action = replace(bulk.action, keys=())
     if bulk.per_node:
-        values, by_node = forms.read(act, request.POST), dict[str, list[str]]()
+        values, by_node = forms.read(action, request.POST), dict[str, list[str]]()
         for row in guests:
             if row["node"] != values.get("target"):
                 by_node.setdefault(row["node"], []).append(str(row["vmid"]))
         return [
-            (node, act.path, {**values, "node": node, bulk.per_node: ",".join(ids)}) for node, ids in by_node.items()
+            (node, action.call.path, {**values, "node": node, bulk.per_node: ",".join(ids)})
+            for node, ids in by_node.items()
         ]
-    acts = {"qemu": act, "lxc": of_container(act)}
-    by_type = {type_: forms.read(each, request.POST) for type_, each in acts.items()}
+    actions = {"qemu": action, "lxc": of_container(action)}
+    by_type = {type_: forms.read(each, request.POST) for type_, each in actions.items()}
     return [
         (
             row["label"],
-            acts[row["type"]].path,
+            actions[row["type"]].call.path,
             {**bulk.params(row, by_type[row["type"]]), "node": row["node"], "vmid": row["vmid"]},
         )
         for row in guests

@@ -2,21 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
 from typing import Any
 
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Guard
+from datacenter.sheets.fields import Field
 
 ONE = "/nodes/{node}/qemu/{vmid}"
 KEYS = ("node", "vmid")
 
 
-def may(privilege: str) -> Callable[[Own, Values], bool]:
-    return lambda own, row: own.holds(privilege, f"/vms/{row['vmid']}")
+def on_guest(privilege: str, reason: str = "") -> Guard:
+    return Guard(lambda privs, row: privs.holds(privilege, f"/vms/{row['vmid']}"), reason)
 
 
-def action(name: str, label: str, call: str, fields: tuple[Field, ...] = (), **more: Any) -> Act:
-    """`call` is the API's method, followed by the path below the guest if there is one."""
-    method, _space, path = call.partition(" ")
-    return Act(name, label, label, method, ONE + path, fields, KEYS, **more)
+def action(name: str, label: str, call: ApiCall, fields: tuple[Field, ...] = (), **more: Any) -> Action:
+    """The path of `call` is relative to the guest."""
+    return Action(name, label, call.below(ONE), fields, KEYS, **more)

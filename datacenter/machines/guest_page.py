@@ -13,19 +13,20 @@ from django.utils.translation import gettext
 from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster.errors import NotFound
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.machines import actions, listed, summary
 from datacenter.machines.adoption import GIVE_BACK
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.lifecycle import DELETE
 from datacenter.machines.sections import SECTIONS_OF, named
-from datacenter.pages import fragment, load_picture, show
+from datacenter.pages import fragment, load_snapshot, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
 from datacenter.sheets import views
-from datacenter.sheets.forms import mark_of
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Sheet, Values
+from datacenter.sheets.context import bind_table, etag_of
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import TableView
 
 DONE = "sheets/_closed.html"
 STATUS_LEVELS = {
@@ -37,20 +38,20 @@ STATUS_LEVELS = {
 }
 
 
-async def overview(request: Any, vmid: int, picture: Picture) -> dict[str, Any]:
+async def overview(request: Any, vmid: int, snapshot: Snapshot) -> dict[str, Any]:
     """The context of the heading and the tiles. Raises NotFound."""
-    (row, guest), own = await listed.machine(request, vmid, picture), await Own.of(request)
-    node = picture.cluster.node(guest.node)
+    (row, guest), privs = await listed.machine(request, vmid, snapshot), await Privileges.of(request)
+    node = snapshot.cluster.node(guest.node)
     return {
         "machine": row,
         "guest": guest,
-        "own": own,
+        "privs": privs,
         "type_label": listed.TYPE_LABELS[guest.type],
         "status_label": STATUS_LABELS[guest.status],
         "status_level": STATUS_LEVELS.get(guest.status, "plain"),
         "simulated": node is not None and node.simulates,
         "tiles": await summary.tiles(request, guest, node),
-        **actions.offered(row, own),
+        **actions.offered(row, privs),
     }
 
 
@@ -58,33 +59,33 @@ async def overview(request: Any, vmid: int, picture: Picture) -> dict[str, Any]:
 @page
 async def guest_page(request: Any, vmid: int, name: str = "summary") -> HttpResponse:
     """Returns no content if the page already shows the current state."""
-    picture = await load_picture()
+    snapshot = await load_snapshot()
     try:
-        context = await overview(request, vmid, picture)
+        context = await overview(request, vmid, snapshot)
     except NotFound:
         if "mark" not in request.GET:
             raise
         return _to_list()  # deleted while its page was open
-    row, guest, own = context["machine"], context["guest"], context["own"]
+    row, guest, privs = context["machine"], context["guest"], context["privs"]
     tab = named(name, guest.type)
-    found = await tab.content(request, row, own) if tab.content else {}
+    found = await tab.content(request, row, privs) if tab.content else {}
     if tab.name == "summary":
-        found = await summary.details(request, guest, own, picture)
-    sheets = [await views.shown(request, each, own, _url(vmid, each.name), _about(row)) for each in tab.sheets]
-    mark = mark_of([row, found, [each["mark"] for each in sheets]])
-    if request.GET.get("mark") == mark:
+        found = await summary.details(request, guest, privs, snapshot)
+    tables = [await bind_table(request, each, privs, _url(vmid, each.name), _about(row)) for each in tab.tables]
+    etag = etag_of([row, found, [each.etag for each in tables]])
+    if request.GET.get("mark") == etag:
         return HttpResponse(status=204)
-    tabs = [each for each in SECTIONS_OF[guest.type] if each.applies(guest, own)]
-    context |= {"found": found, "sheets": sheets, "mark": mark, "shown_tab": tab}
+    tabs = [each for each in SECTIONS_OF[guest.type] if each.applies(guest, privs)]
+    context |= {"found": found, "tables": tables, "etag": etag, "shown_tab": tab}
     context["section_menu"] = SectionMenu(guest.name, [Section(t.label, _url(vmid, t.name), t.group) for t in tabs])
-    return await show(request, "machines/page.html", picture, **context)
+    return await show(request, "machines/page.html", snapshot, **context)
 
 
 @require_GET
 @page
 async def menu(request: Any, vmid: int) -> HttpResponse:
     row, _guest = await listed.machine(request, vmid)
-    return fragment(request, "machines/_menu.html", machine=row, **actions.offered(row, await Own.of(request)))
+    return fragment(request, "machines/_menu.html", machine=row, **actions.offered(row, await Privileges.of(request)))
 
 
 @require_GET
@@ -112,8 +113,8 @@ async def action_dialog(request: Any, vmid: int, name: str) -> HttpResponse:
     # The URL names the guest. Its node is looked up, because it may have migrated since the link was rendered.
     request.GET = request.GET.copy()
     request.GET.update({key: str(value) for key, value in _about(row).items()})
-    sheet = Sheet("life", "", "", (), rows, ("", ""), of_row=tuple(actions.ACTIONS[row["type"]].values()))
-    response = await views.dialog(request, sheet, name, _url(vmid, sheet.name), _about(row), DONE)
+    table = TableView("life", "", (), rows, row_actions=tuple(actions.ACTIONS[row["type"]].values()))
+    response = await views.dialog(request, table, name, _url(vmid, table.name), _about(row), DONE)
     is_gone = name in (DELETE.name, GIVE_BACK.name) and (request.method, response.status_code) == ("POST", 200)
     is_on_its_page = f"{request.htmx.current_url_abs_path}/".startswith(f"{_url(vmid, 'summary')}/")
     return _to_list() if is_gone and is_on_its_page else response
@@ -121,13 +122,13 @@ async def action_dialog(request: Any, vmid: int, name: str) -> HttpResponse:
 
 @require_http_methods(["GET", "POST"])
 @page
-async def section_dialog(request: Any, vmid: int, name: str, act: str) -> HttpResponse:
+async def section_dialog(request: Any, vmid: int, name: str, action: str) -> HttpResponse:
     """`name` is the sheet's."""
     row, _guest = await listed.machine(request, vmid)
-    sheet = next((each for tab in SECTIONS_OF[row["type"]] for each in tab.sheets if each.name == name), None)
-    if sheet is None:
+    table = next((each for tab in SECTIONS_OF[row["type"]] for each in tab.tables if each.name == name), None)
+    if table is None:
         raise NotFound(gettext("Page not found."))
-    return await views.dialog(request, sheet, act, _url(vmid, name), _about(row), DONE)
+    return await views.dialog(request, table, action, _url(vmid, name), _about(row), DONE)
 
 
 def _about(row: Values) -> dict[str, Any]:

@@ -18,8 +18,9 @@ from datacenter.api.guests import FOLDERS
 from datacenter.configs.content import named
 from datacenter.machines import devices, listed
 from datacenter.machines.dialogs import ONE
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.fields import Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 CHANGES_SHOWN = 40
 HIDDEN = frozenset({"cipassword", "digest", "lock", "meta", "parent", "snapstate", "vmgenid"})
@@ -95,36 +96,32 @@ def _reverted(values: dict[str, Any]) -> dict[str, Any]:
     return {key: before} if before else {"delete": key}
 
 
-def _may(own: Own, row: Values) -> bool:
-    return own.somewhere("VM.Config.Options", f"/vms/{row['vmid']}")
-
-
-REVERT = Act(
+GUARD = Guard(
+    lambda privs, row: privs.holds_within("VM.Config.Options", f"/vms/{row['vmid']}"),
+    _("Requires VM.Config.Options on this guest."),
+)
+REVERT = Action(
     "return",
     _("Revert"),
-    _("Revert setting"),
-    "PUT",
-    f"{ONE}/config",
+    ApiCall("PUT", f"{ONE}/config", convert=_reverted),
     (Field("before", "", "hidden"),),
     ("key", "revision"),
-    submit=_("Revert"),
-    given=_reverted,
-    may=_may,
-    why=_("Requires VM.Config.Options on this guest."),
+    title=_("Revert setting"),
+    dialog=Dialog(submit=_("Revert")),
+    guard=GUARD,
     applies=lambda row: bool(row["may_return"]),
 )
-HISTORY = Sheet(
+HISTORY = TableView(
     "history",
     _("Config History"),
-    "clock",
     (
-        Column("time_s", _("Time"), "moment"),
+        Column("time_s", _("Time"), "datetime"),
         Column("who", _("User"), "name"),
-        Column("setting", _("Setting"), "words"),
+        Column("setting", _("Setting"), "label"),
         Column("before", _("Old value")),
         Column("after", _("New value")),
     ),
     _rows,
-    (_("No recorded changes"), ""),
-    of_row=(REVERT,),
+    EmptyState("clock", _("No recorded changes")),
+    row_actions=(REVERT,),
 )

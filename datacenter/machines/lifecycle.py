@@ -7,9 +7,10 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.guest_forms.pools import POOL, pool_choices
-from datacenter.machines.dialogs import action, may
+from datacenter.machines.dialogs import action, on_guest
 from datacenter.machines.migration import nodes, storage_choices
-from datacenter.sheets.sheet import Field, Values
+from datacenter.sheets.actions import ApiCall, Button, Dialog
+from datacenter.sheets.fields import INLINE, Field, Values
 
 ALLOCATE = _("Requires VM.Allocate on this guest.")
 
@@ -30,10 +31,10 @@ async def _clone_defaults(request: Any, row: Values) -> Values:
 CLONE = action(
     "clone",
     _("Clone"),
-    "POST /clone",
+    ApiCall("POST", "/clone"),
     (
-        Field("name", _("Name"), optional=True, beside=True),
-        Field("newid", _("ID"), "number", placeholder=_("auto"), optional=True, beside=True),
+        Field("name", _("Name"), optional=True, layout=INLINE),
+        Field("newid", _("ID"), "number", placeholder=_("auto"), optional=True, layout=INLINE),
         POOL,
         Field("full", _("Mode"), "choice", choices="modes", optional=True),
         Field("storage", _("Target storage"), "choice", choices="storages", optional=True, when=("full", "1")),
@@ -46,43 +47,42 @@ CLONE = action(
             optional=True,
         ),
     ),
-    icon="copy",
-    fill=_clone_defaults,
-    may=may("VM.Clone"),
-    why=_("Requires VM.Clone on this guest."),
+    button=Button("copy"),
+    dialog=Dialog(load=_clone_defaults),
+    guard=on_guest("VM.Clone", _("Requires VM.Clone on this guest.")),
     applies=lambda row: row["status"] in ("running", "paused", "stopped", "template") and not row["adopted"],
 )
 TEMPLATE = action(
     "template",
     _("Convert to template"),
-    "POST /template",
-    icon="template",
-    lead=_("A template can be cloned but not started. This cannot be undone."),
+    ApiCall("POST", "/template"),
+    button=Button("template"),
+    dialog=Dialog(intro=_("A template can be cloned but not started. This cannot be undone.")),
     dangerous=True,
-    may=may("VM.Allocate"),
-    why=ALLOCATE,
+    guard=on_guest("VM.Allocate", ALLOCATE),
     applies=lambda row: row["status"] == "stopped" and not row["adopted"],
 )
 UNLOCK = action(
     "unlock",
     _("Unlock"),
-    "PUT /config",
-    icon="lock",
-    submit=_("Unlock"),
-    lead=_("Removes a lock left by an interrupted task. The lock of a running task cannot be removed."),
-    fixed={"delete": "lock"},
-    may=may("VM.Allocate"),
-    why=ALLOCATE,
+    ApiCall("PUT", "/config", fixed={"delete": "lock"}),
+    button=Button("lock"),
+    dialog=Dialog(
+        intro=_("Removes a lock left by an interrupted task. The lock of a running task cannot be removed."),
+        submit=_("Unlock"),
+    ),
+    guard=on_guest("VM.Allocate", ALLOCATE),
     applies=lambda row: bool(row["abandoned"]),
 )
 DELETE = action(
     "remove",
     _("Delete"),
-    "DELETE",
-    icon="trash",
-    lead=_("A deleted guest stays in the trash with its disks for seven days, and is then deleted permanently."),
+    ApiCall("DELETE", ""),
+    button=Button("trash"),
+    dialog=Dialog(
+        intro=_("A deleted guest stays in the trash with its disks for seven days, and is then deleted permanently.")
+    ),
     dangerous=True,
-    may=may("VM.Allocate"),
-    why=ALLOCATE,
+    guard=on_guest("VM.Allocate", ALLOCATE),
     applies=lambda row: row["status"] in ("stopped", "template") and not row["adopted"],
 )

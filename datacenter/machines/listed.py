@@ -10,32 +10,32 @@ from django.utils.translation import gettext_noop as _
 from cluster import codec
 from cluster.errors import NotFound
 from datacenter.api import internal_call
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.machines import inventory
 from datacenter.machines.inventory import STATUS_LABELS, Guest
-from datacenter.pages import load_picture
+from datacenter.pages import load_snapshot
 
 TYPE_LABELS = {"qemu": _("VM"), "lxc": _("Container")}
 
 
 async def machines(request: Any, vmid: int = 0) -> list[dict[str, Any]]:
     """All that the user may see, or the one with `vmid`."""
-    return [row for row, _guest in await _load(request, vmid, await load_picture())]
+    return [row for row, _guest in await _load(request, vmid, await load_snapshot())]
 
 
-async def machine(request: Any, vmid: int, picture: Picture | None = None) -> tuple[dict[str, Any], Guest]:
+async def machine(request: Any, vmid: int, snapshot: Snapshot | None = None) -> tuple[dict[str, Any], Guest]:
     """Raises NotFound."""
-    found = await _load(request, vmid, picture or await load_picture()) if vmid else []
+    found = await _load(request, vmid, snapshot or await load_snapshot()) if vmid else []
     if not found:
         message = gettext("Guest {vmid} does not exist, or you do not have permission to view it.")
         raise NotFound(message.format(vmid=vmid))
     return found[0]
 
 
-async def _load(request: Any, vmid: int, picture: Picture) -> list[tuple[dict[str, Any], Guest]]:
-    guests = inventory.with_usage(await inventory.configured(request.quire_user.username, vmid), picture.cluster)
+async def _load(request: Any, vmid: int, snapshot: Snapshot) -> list[tuple[dict[str, Any], Guest]]:
+    guests = inventory.with_usage(await inventory.configured(request.quire_user.username, vmid), snapshot.cluster)
     # A lock is stale only if no task ran before or after it was read.
-    tasks = (*picture.tasks, *(await load_picture()).tasks) if any(each.lock for each in guests) else ()
+    tasks = (*snapshot.tasks, *(await load_snapshot()).tasks) if any(each.lock for each in guests) else ()
     busy = {task.id for task in tasks if task.end_time_s is None}
     return [(row_of(each, has_task=str(each.vmid) in busy), each) for each in guests]
 

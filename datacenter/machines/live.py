@@ -14,14 +14,17 @@ RELOAD_S = 5.0  # IP addresses change without a change in the store
 @topic("guests", interval_s=1.0)
 async def guests(update: Update) -> list[str]:
     """Starts, stops and usage come with the cluster's state: only a change in the store needs the daemon."""
-    state, picture, before = update.state, update.picture, update.before
+    state, snapshot, before = update.state, update.snapshot, update.before
     if before is None:
         state["feed"] = Feed(pushed=True)
-    is_current = before is not None and (before.source, before.cluster.store) == (picture.source, picture.cluster.store)
+    is_current = before is not None and (before.source, before.cluster.store) == (
+        snapshot.source,
+        snapshot.cluster.store,
+    )
     if not is_current or (update.metrics_only and time.monotonic() - state["loaded_s"] > RELOAD_S):
         state["configured"] = await inventory.configured(update.request.quire_user.username)
         state["loaded_s"] = time.monotonic()
-    return list(state["feed"].fragments(inventory.with_usage(state["configured"], picture.cluster)))
+    return list(state["feed"].fragments(inventory.with_usage(state["configured"], snapshot.cluster)))
 
 
 @topic("guest-hosts", permission=table.HOSTS_PERMISSION, interval_s=5.0)
@@ -33,5 +36,5 @@ async def hosts(update: Update) -> list[str]:
 async def guest(update: Update) -> list[str]:
     if not (update.argument.isascii() and update.argument.isdecimal() and len(update.argument) < 10):
         return []
-    context = await guest_page.overview(update.request, int(update.argument), update.picture)
+    context = await guest_page.overview(update.request, int(update.argument), update.snapshot)
     return [update.render(template, **context) for template in ("machines/_heading.html", "machines/_tiles.html")]

@@ -13,10 +13,11 @@ from cluster import codec
 from cluster.errors import InvalidInput, QuireError
 from datacenter.api import internal_call
 from datacenter.machines import listed
-from datacenter.machines.dialogs import action, may
+from datacenter.machines.dialogs import action, on_guest
 from datacenter.pages import fragment
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Choices, Field, Values
+from datacenter.sheets.actions import ApiCall, Button, Dialog
+from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 
 CONTENT = {"qemu": "images", "lxc": "rootdir"}
 
@@ -62,7 +63,7 @@ TARGET = Field("target", _("Target node"), "choice", choices="targets")
 MIGRATE = action(
     "migrate",
     _("Migrate"),
-    "POST /migrate",
+    ApiCall("POST", "/migrate", fixed={"online": "1"}, convert=with_target),
     (
         TARGET,
         Field(
@@ -72,17 +73,13 @@ MIGRATE = action(
             choices="storages",
             hint=_("Applies to local disks only."),
             optional=True,
-            advanced=True,
+            layout=ADVANCED,
         ),
-        Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", optional=True, advanced=True),
+        Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", optional=True, layout=ADVANCED),
     ),
-    icon="migrate",
-    fixed={"online": "1"},
-    fill=_defaults,
-    given=with_target,
-    plan="migration-plan",
-    may=may("VM.Migrate"),
-    why=_("Requires VM.Migrate on this guest."),
+    button=Button("migrate"),
+    dialog=Dialog(load=_defaults, preview="migration-plan"),
+    guard=on_guest("VM.Migrate", _("Requires VM.Migrate on this guest.")),
     applies=lambda row: row["status"] in ("running", "paused", "stopped", "template"),
 )
 
@@ -95,7 +92,7 @@ async def plan(request: Any) -> HttpResponse:
     try:
         _row, guest = await listed.machine(request, int(vmid) if vmid.isdecimal() else 0)
         params |= {"node": guest.node, "vmid": guest.vmid}
-        result = await internal_call.ask(request, "GET", MIGRATE.path.replace("qemu", guest.type), params)
+        result = await internal_call.ask(request, "GET", MIGRATE.call.path.replace("qemu", guest.type), params)
     except QuireError as error:
         return fragment(request, "machines/_no_plan.html", error=error)
     found = result["plan"]

@@ -11,8 +11,10 @@ from cluster.message import Message, joined
 from datacenter.api.internal_call import ask_nodes
 from datacenter.api.missing_disks import PATH
 from datacenter.cells import guest_cell
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, OpenTask
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -30,7 +32,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
+async def _notes(request: Any, _privs: Privileges) -> list[str]:
     return sorted(request.unchecked_nodes)
 
 
@@ -39,52 +41,55 @@ def _problem(row: Values) -> str:
     return joined([", ".join(row["volumes"]), surviving, row["partial_replica"]], ". ")
 
 
-USE_REPLICA = Act(
+USE_REPLICA = Action(
     "replica",
     _("Use replica"),
-    _("Recover from replica"),
-    "POST",
-    f"{PATH}/{{vmid}}/recover",
+    ApiCall("POST", f"{PATH}/{{vmid}}/recover"),
+    title=_("Recover from replica"),
     keys=("node", "vmid", "target"),
-    lead=_(
-        "The guest moves to the node that has its newest replica; start it there. "
-        "Its snapshots and all later changes are lost, also on local disks that are still present."
+    dialog=Dialog(
+        intro=_(
+            "The guest moves to the node that has its newest replica; start it there. "
+            "Its snapshots and all later changes are lost, also on local disks that are still present."
+        )
     ),
     applies=lambda row: bool(row["replica"]) and not row["error"],
-    opens_task=True,
-    prominent=True,
+    on_success=OpenTask(),
+    button=Button(prominent=True),
 )
 RESTORE = replace(
     USE_REPLICA,
     name="restore",
     label=_("Restore backup"),
     title=_("Restore the newest backup"),
-    path=f"{PATH}/{{vmid}}/restore",
+    call=replace(USE_REPLICA.call, path=f"{PATH}/{{vmid}}/restore"),
     keys=("node", "vmid", "archive"),
-    lead=_(
-        "The guest gets the backup's configuration and disks, and loses its snapshots. "
-        "Disks that are still present are kept, as unused disks if the backup replaces them."
+    dialog=replace(
+        USE_REPLICA.dialog,
+        intro=_(
+            "The guest gets the backup's configuration and disks, and loses its snapshots. "
+            "Disks that are still present are kept, as unused disks if the backup replaces them."
+        ),
     ),
     applies=lambda row: bool(row["backup"]) and not row["error"],
 )
-MISSING_DISKS = Sheet(
+MISSING_DISKS = TableView(
     "missing-disks",
     _("Missing disks"),
-    "warning",
     (
-        Column("guest", _("Guest"), "drawn"),
+        Column("guest", _("Guest"), "template"),
         Column("node", _("Node"), "name"),
         Column("problem", _("Missing disks"), "message"),
-        Column("replica_time", _("Newest replica"), "moment"),
-        Column("backup_time", _("Newest backup"), "moment"),
+        Column("replica_time", _("Newest replica"), "datetime"),
+        Column("backup_time", _("Newest backup"), "datetime"),
     ),
     _rows,
-    (
+    EmptyState(
+        "warning",
         _("No missing disks found"),
         _("Guests appear here if their local disks are lost, for example with a replaced node."),
     ),
-    of_row=(USE_REPLICA, RESTORE),
-    lead=_("Mount or import the disks that survived before you recover a guest."),
-    notes=_notes,
-    noted=_("This list is incomplete:"),
+    row_actions=(USE_REPLICA, RESTORE),
+    intro=_("Mount or import the disks that survived before you recover a guest."),
+    notes=Notes(_notes, _("This list is incomplete:")),
 )

@@ -6,39 +6,37 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.machines.dialogs import action, may
-from datacenter.sheets.sheet import Act
+from datacenter.machines.dialogs import action, on_guest
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
 
 
-def _power(name: str, label: str, icon: str, statuses: tuple[str, ...], **more: Any) -> Act:
+def _power(name: str, label: str, icon: str, statuses: tuple[str, ...], intro: str = "", **more: Any) -> Action:
     return action(
         name,
         label,
-        f"POST /status/{name}",
-        icon=icon,
-        may=may("VM.PowerMgmt"),
-        why=WHY,
+        ApiCall("POST", f"/status/{name}"),
+        button=Button(icon),
+        dialog=Dialog(intro=intro),
+        guard=on_guest("VM.PowerMgmt", DENIED),
         applies=lambda row: row["status"] in statuses,
         **more,
     )
 
 
-WHY = _("Requires VM.PowerMgmt on this guest.")
+DENIED = _("Requires VM.PowerMgmt on this guest.")
 START = _power("start", _("Start"), "play", ("stopped",))
 RESUME = _power("resume", _("Resume"), "play", ("paused", "io-error", "hibernated"))
-SHUT_DOWN = _power(
-    "shutdown", _("Shut down"), "power", ("running",), lead=_("The operating system shuts down gracefully.")
-)
+SHUT_DOWN = _power("shutdown", _("Shut down"), "power", ("running",), _("The operating system shuts down gracefully."))
 REBOOT = _power(
-    "reboot", _("Reboot"), "reboot", ("running",), lead=_("Shuts down gracefully, applies pending changes and starts.")
+    "reboot", _("Reboot"), "reboot", ("running",), _("Shuts down gracefully, applies pending changes and starts.")
 )
-PAUSE = _power("suspend", _("Pause"), "paused", ("running",), lead=_("Freezes the guest. Its memory stays allocated."))
+PAUSE = _power("suspend", _("Pause"), "paused", ("running",), _("Freezes the guest. Its memory stays allocated."))
 STOP = _power(
     "stop",
     _("Stop"),
     "stop",
     ("running", "paused", "suspended", "io-error", "hibernated"),
-    lead=_("Powers off immediately. Unsaved data in the guest is lost."),
+    _("Powers off immediately. Unsaved data in the guest is lost."),
     dangerous=True,
 )
 RESET = _power(
@@ -46,17 +44,15 @@ RESET = _power(
     _("Reset"),
     "restore",
     ("running",),
-    lead=_("Restarts immediately, without a shutdown. Unsaved data in the guest is lost."),
+    _("Restarts immediately, without a shutdown. Unsaved data in the guest is lost."),
     dangerous=True,
 )
 HIBERNATE = action(
     "hibernate",
     _("Hibernate"),
-    "POST /status/suspend",
-    icon="moon",
-    lead=_("Saves the VM's memory to disk and powers it off. Resume restores the saved state."),
-    fixed={"todisk": "1"},
-    may=may("VM.Config.Disk"),
-    why=_("Requires VM.Config.Disk on this guest."),
+    ApiCall("POST", "/status/suspend", fixed={"todisk": "1"}),
+    button=Button("moon"),
+    dialog=Dialog(intro=_("Saves the VM's memory to disk and powers it off. Resume restores the saved state.")),
+    guard=on_guest("VM.Config.Disk", _("Requires VM.Config.Disk on this guest.")),
     applies=lambda row: row["status"] == "running" and not row["adopted"],
 )

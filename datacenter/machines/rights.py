@@ -7,12 +7,14 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.machines import listed
-from datacenter.machines.dialogs import may
+from datacenter.machines.dialogs import on_guest
 from datacenter.permissions.rights import lists, role_choices, role_given
-from datacenter.sheets.sheet import Act, Column, Field, Sheet
+from datacenter.sheets.actions import Action, ApiCall, Button
+from datacenter.sheets.fields import Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
-WHY = _("Requires Permissions.Modify on the guest.")
-_may = may("Permissions.Modify")
+DENIED = _("Requires Permissions.Modify on the guest.")
+GUARD = on_guest("Permissions.Modify", DENIED)
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -29,53 +31,43 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
     return role_given({**values, "path": path})
 
 
-PERMISSIONS = Sheet(
+PERMISSIONS = TableView(
     "permissions",
     _("Permissions"),
-    "lock",
     (
         Column("ugid", _("Name"), "name"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "label"),
         Column("roleid", _("Role"), "name"),
         Column("path", _("Path"), "name"),
         Column("inherited", _("Inherited"), "flag"),
     ),
     _rows,
-    (_("No permissions"), _("Only root@pam has access to this guest.")),
-    (
-        Act(
+    EmptyState("lock", _("No permissions"), _("Only root@pam has access to this guest.")),
+    actions=(
+        Action(
             "add",
             _("Add permission"),
-            _("Add permission"),
-            "PUT",
-            "/access/acl",
+            ApiCall("PUT", "/access/acl", convert=_given),
             (
                 Field("vmid", "", "hidden"),
                 Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEVMUser"),
             ),
-            given=_given,
-            may=_may,
-            why=WHY,
-            icon="plus",
+            guard=GUARD,
+            button=Button("plus"),
         ),
     ),
-    (
-        Act(
+    row_actions=(
+        Action(
             "remove",
             _("Remove"),
-            _("Remove permission"),
-            "PUT",
-            "/access/acl",
-            (),
-            ("vmid", "who", "roleid"),
+            ApiCall("PUT", "/access/acl", fixed={"delete": "1"}, convert=_given),
+            keys=("vmid", "who", "roleid"),
+            title=_("Remove permission"),
             dangerous=True,
-            fixed={"delete": "1"},
-            given=_given,
-            may=_may,
-            why=WHY,
+            guard=GUARD,
             applies=lambda row: not row["inherited"],
         ),
     ),
-    role_choices,
+    choices=role_choices,
 )

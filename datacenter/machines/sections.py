@@ -21,33 +21,34 @@ from datacenter.machines.history import HISTORY
 from datacenter.machines.inventory import Guest
 from datacenter.machines.rights import PERMISSIONS
 from datacenter.machines.snapshots import CONTAINER_SNAPSHOTS, SNAPSHOTS
-from datacenter.replication import of_guest as replication
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Sheet, Values
+from datacenter.replication import tables as replication
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import TableView
 
 CONFIGURE, PROTECT, ACTIVITY = _("Configure"), _("Protect"), _("Activity")
 
 
 @dataclass(frozen=True, slots=True)
 class GuestSection:
-    """A section shows its `sheets`, or its own `template` with what `content` returns. The menu lists it if it
+    """A section shows its `tables`, or its own `template` with what `content` returns. The menu lists it if it
     `applies` to the guest and the user."""
 
     name: str
     label: str
     group: str = ""
-    sheets: tuple[Sheet, ...] = ()
+    tables: tuple[TableView, ...] = ()
     template: str = "machines/_section.html"
-    content: Callable[[Any, Values, Own], Awaitable[dict[str, Any]]] | None = None
-    applies: Callable[[Guest, Own], bool] = lambda guest, own: True
+    content: Callable[[Any, Values, Privileges], Awaitable[dict[str, Any]]] | None = None
+    applies: Callable[[Guest, Privileges], bool] = lambda guest, privs: True
 
 
-def _has_console(guest: Guest, own: Own) -> bool:
-    return not guest.template and own.holds("VM.Console", f"/vms/{guest.vmid}")
+def _has_console(guest: Guest, privs: Privileges) -> bool:
+    return not guest.template and privs.holds("VM.Console", f"/vms/{guest.vmid}")
 
 
-def _has_ha(guest: Guest, own: Own) -> bool:
-    return not guest.template and own.holds("Sys.Audit")
+def _has_ha(guest: Guest, privs: Privileges) -> bool:
+    return not guest.template and privs.holds("Sys.Audit")
 
 
 def _sections(type_: str) -> tuple[GuestSection, ...]:
@@ -55,20 +56,24 @@ def _sections(type_: str) -> tuple[GuestSection, ...]:
     shared = (
         GuestSection("firewall", _("Firewall"), CONFIGURE, firewall.OF_GUEST),
         GuestSection("permissions", _("Permissions"), CONFIGURE, (PERMISSIONS,)),
-        GuestSection("snapshots", _("Snapshots"), PROTECT, (snapshots,), applies=lambda guest, own: not guest.template),
-        GuestSection("backup", _("Backup"), PROTECT, backups.SHEETS),
-        GuestSection("replication", _("Replication"), PROTECT, replication.SHEETS),
+        GuestSection(
+            "snapshots", _("Snapshots"), PROTECT, (snapshots,), applies=lambda guest, privs: not guest.template
+        ),
+        GuestSection("backup", _("Backup"), PROTECT, backups.TABLES),
+        GuestSection("replication", _("Replication"), PROTECT, (replication.OF_GUEST,)),
         GuestSection(
             "availability", _("High Availability"), PROTECT, (availability.OF_GUEST, ha_rules.OF_GUEST), applies=_has_ha
         ),
         GuestSection("tasks", _("Tasks"), ACTIVITY, template="machines/_tasks.html", content=tasks.content),
-        GuestSection("history", HISTORY.title, ACTIVITY, (HISTORY,), applies=lambda guest, own: own.holds("Sys.Audit")),
+        GuestSection(
+            "history", HISTORY.title, ACTIVITY, (HISTORY,), applies=lambda guest, privs: privs.holds("Sys.Audit")
+        ),
     )
     return (
         GuestSection("summary", _("Summary"), template="machines/_summary.html"),
         GuestSection("console", _("Console"), template="machines/_console.html", applies=_has_console),
-        *(GuestSection(sheet.name, sheet.title, CONFIGURE, (sheet,)) for sheet in SECTIONS[type_]),
-        *(each if type_ == "qemu" else replace(each, sheets=tuple(map(of_containers, each.sheets))) for each in shared),
+        *(GuestSection(table.name, table.title, CONFIGURE, (table,)) for table in SECTIONS[type_]),
+        *(each if type_ == "qemu" else replace(each, tables=tuple(map(of_containers, each.tables))) for each in shared),
     )
 
 

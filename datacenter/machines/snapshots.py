@@ -11,13 +11,20 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.guest_requests import GuestSnapshots
 from datacenter import gateway
 from datacenter.machines.containers import of_containers
-from datacenter.machines.dialogs import ONE, may
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.machines.dialogs import ONE, on_guest
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 CURRENT = "current"  # the API's name for the current state
 PATH, KEYS = f"{ONE}/snapshot/{{snapname}}", ("snapname",)
-WHY = _("Requires VM.Snapshot on this guest.")
+DENIED = _("Requires VM.Snapshot on this guest.")
+ROLL_BACK_GUARD = Guard(
+    lambda privs, row: any(
+        privs.holds(each, f"/vms/{row['vmid']}") for each in ("VM.Snapshot", "VM.Snapshot.Rollback")
+    ),
+    DENIED,
+)
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -58,80 +65,66 @@ def in_tree(rows: Iterable[Values]) -> Iterator[tuple[Values, int]]:
     yield from ((row, 0) for name, row in every.items() if name not in seen)  # an edited file may contain a cycle
 
 
-def _may_roll_back(own: Own, row: Values) -> bool:
-    return any(own.holds(each, f"/vms/{row['vmid']}") for each in ("VM.Snapshot", "VM.Snapshot.Rollback"))
-
-
-_DESCRIPTION = Field("description", _("Description"), "area")
-TAKE = Act(
+_DESCRIPTION = Field("description", _("Description"), "textarea")
+TAKE = Action(
     "take",
     _("Take snapshot"),
-    _("Take snapshot"),
-    "POST",
-    f"{ONE}/snapshot",
+    ApiCall("POST", f"{ONE}/snapshot"),
     (
         Field("snapname", _("Name"), hint=_("Letters, digits, - and _, starting with a letter."), required=True),
         Field("vmstate", _("Include RAM"), "check"),
         _DESCRIPTION,
     ),
-    icon="snapshot",
-    may=may("VM.Snapshot"),
-    why=WHY,
+    button=Button("snapshot"),
+    guard=on_guest("VM.Snapshot", DENIED),
 )
-ROLL_BACK = Act(
+ROLL_BACK = Action(
     "back",
     _("Roll back"),
-    _("Roll back to snapshot"),
-    "POST",
-    f"{PATH}/rollback",
+    ApiCall("POST", f"{PATH}/rollback"),
     (Field("start", _("Start after rollback"), "check"),),
     KEYS,
-    lead=_("All changes to disks and configuration since this snapshot are lost."),
+    title=_("Roll back to snapshot"),
+    dialog=Dialog(intro=_("All changes to disks and configuration since this snapshot are lost.")),
     dangerous=True,
-    prominent=True,
-    may=_may_roll_back,
-    why=WHY,
+    button=Button(prominent=True),
+    guard=ROLL_BACK_GUARD,
     applies=lambda row: not row["is_now"] and not row["busy"],
 )
-EDIT = Act(
+EDIT = Action(
     "describe",
     _("Edit"),
-    _("Edit snapshot"),
-    "PUT",
-    f"{PATH}/config",
+    ApiCall("PUT", f"{PATH}/config"),
     (_DESCRIPTION,),
     KEYS,
-    may=may("VM.Snapshot"),
-    why=WHY,
+    title=_("Edit snapshot"),
+    guard=on_guest("VM.Snapshot", DENIED),
     applies=lambda row: not row["is_now"],
 )
-DELETE = Act(
+DELETE = Action(
     "delete",
     _("Delete"),
-    _("Delete snapshot"),
-    "DELETE",
-    PATH,
+    ApiCall("DELETE", PATH),
+    title=_("Delete snapshot"),
     keys=KEYS,
-    lead=_("The guest's current state is not affected. This cannot be undone."),
+    dialog=Dialog(intro=_("The guest's current state is not affected. This cannot be undone.")),
     dangerous=True,
-    may=may("VM.Snapshot"),
-    why=WHY,
+    guard=on_guest("VM.Snapshot", DENIED),
     applies=lambda row: not row["is_now"],
 )
-SNAPSHOTS = Sheet(
+SNAPSHOTS = TableView(
     "snapshots",
     _("Snapshots"),
-    "snapshot",
     (
         Column("branch", _("Name"), "branch"),
-        Column("taken_s", _("Created"), "moment"),
+        Column("taken_s", _("Created"), "datetime"),
         Column("memory", _("RAM"), "flag"),
         Column("description", _("Description")),
     ),
     _rows,
-    (_("No snapshots"), _("Take a snapshot before a risky change, so that you can roll back.")),
-    (TAKE,),
-    (ROLL_BACK, EDIT, DELETE),
+    EmptyState("snapshot", _("No snapshots"), _("Take a snapshot before a risky change, so that you can roll back.")),
+    actions=(TAKE,),
+    row_actions=(ROLL_BACK, EDIT, DELETE),
 )
 CONTAINER_FROZEN = _("A running container is frozen while its volumes are copied, which is fast on XFS and Btrfs.")
 CONTAINER_SNAPSHOTS = replace(

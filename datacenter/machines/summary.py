@@ -18,12 +18,12 @@ from datacenter.api.ha import PATH as HA
 from datacenter.backups.guests import STANDINGS
 from datacenter.consoles import picture as console
 from datacenter.guest_forms.labels import OS_TYPES
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.machines import devices, listed
 from datacenter.machines.inventory import Guest
 from datacenter.machines.snapshots import CURRENT
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
 
 OS_NAME_CHARS_MAX = 100
 HA_STATES = {
@@ -49,15 +49,15 @@ async def tiles(request: Any, guest: Guest, node: NodeState | None) -> dict[str,
     }
 
 
-async def details(request: Any, guest: Guest, own: Own, picture: Picture) -> dict[str, Any]:
-    config, node = await _config(request, guest), picture.cluster.node(guest.node)
+async def details(request: Any, guest: Guest, privs: Privileges, snapshot: Snapshot) -> dict[str, Any]:
+    config, node = await _config(request, guest), snapshot.cluster.node(guest.node)
     ostype = config.get("ostype", "")
     return {
         "os": OS_TYPES.get(ostype or ("other" if guest.type == "qemu" else ""), ostype),
         "has_agent": guest.type == "qemu" and "agent" in config and guest.status == "running",
         "started_s": guest.started_s,
         "ha": HA_STATES.get(guest.ha, (_("Enabled"), "good")),
-        "failover": await _failover(request, guest) if guest.ha and own.holds("Sys.Audit") else None,
+        "failover": await _failover(request, guest) if guest.ha and privs.holds("Sys.Audit") else None,
         "backup_s": guest.backup_s,
         "backup": STANDINGS.get(guest.backup_status),
         "snapshots": await _snapshots(request, guest),
@@ -67,7 +67,7 @@ async def details(request: Any, guest: Guest, own: Own, picture: Picture) -> dic
         "unprivileged": config.get("unprivileged") == "1",
         "protected": config.get("protection") == "1",
         "notes": config.get("description", "").strip(),
-        "may_edit": own.holds("VM.Config.Options", f"/vms/{guest.vmid}"),
+        "may_edit": privs.holds("VM.Config.Options", f"/vms/{guest.vmid}"),
     }
 
 

@@ -9,13 +9,13 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.permission import AUDIT
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.machines import inventory
 from datacenter.machines.bulk import BULK_ACTIONS
 from datacenter.machines.feed import Feed
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.listed import TYPE_LABELS
-from datacenter.sheets.own import Own
+from datacenter.sheets.privileges import Privileges
 
 HOSTS_PERMISSION = AUDIT  # for the warnings about nodes that cannot run guests
 PLACEHOLDERS_MAX = 30  # empty rows that reserve the space until the script has drawn the table
@@ -81,14 +81,14 @@ LABELS = {
 }
 
 
-async def context(request: Any, picture: Picture, node: str = "") -> dict[str, Any]:
+async def context(request: Any, snapshot: Snapshot, node: str = "") -> dict[str, Any]:
     """`guest_table` for machines/_table.html; with `node` it shows only that node's guests."""
-    guests, own = await inventory.guests(request.quire_user.username, picture.cluster), await Own.of(request)
+    guests, privs = await inventory.guests(request.quire_user.username, snapshot.cluster), await Privileges.of(request)
     rows: list[dict[str, Any]] = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
     bulk = [
-        {"act": each.act, "statuses": [name for name in STATUS_LABELS if each.act.applies(_sample(name))]}
+        {"action": each.action, "statuses": [name for name in STATUS_LABELS if each.action.applies(_sample(name))]}
         for each in BULK_ACTIONS.values()
-        if any(each.act.may(own, row) for row in rows)
+        if any(each.action.guard.allows(privs, row) for row in rows)
     ]
     return {
         "node": node,
@@ -100,7 +100,7 @@ async def context(request: Any, picture: Picture, node: str = "") -> dict[str, A
         "labels": {key: gettext(label) for key, label in LABELS.items()},
         "bulk_buttons": bulk[:BULK_BUTTONS],
         "bulk_menu": bulk[BULK_BUTTONS:],
-        "may_create": own.somewhere("VM.Allocate"),
+        "may_create": privs.holds_within("VM.Allocate"),
     }
 
 

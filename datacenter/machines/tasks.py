@@ -7,14 +7,14 @@ from typing import Any
 
 from cluster.errors import QuireError
 from datacenter.api import internal_call
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
 from datacenter.tasks.listing import task_of
 
 TASKS_SHOWN = 100
 
 
-async def content(request: Any, guest: Values, _own: Own) -> dict[str, Any]:
+async def content(request: Any, guest: Values, _privs: Privileges) -> dict[str, Any]:
     """The guest's node has a longer history than the cluster's task list, but it may be offline."""
     vmid = guest["vmid"]
     rows = [row for row in await internal_call.ask(request, "GET", "/cluster/tasks") if row["id"] == str(vmid)]

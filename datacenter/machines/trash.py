@@ -8,7 +8,8 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask_nodes
 from datacenter.machines.dialogs import KEYS
-from datacenter.sheets.sheet import Act, Column, Sheet
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 PATH = "/nodes/{node}/deleted-guests"
 
@@ -23,40 +24,36 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-RESTORE = Act(
+RESTORE = Action(
     "restore",
     _("Restore"),
-    _("Restore from trash"),
-    "POST",
-    f"{PATH}/{{vmid}}/restore",
+    ApiCall("POST", f"{PATH}/{{vmid}}/restore"),
+    title=_("Restore from trash"),
     keys=KEYS,
-    lead=_("The guest is restored with its ID, MAC addresses, disks and snapshots."),
+    dialog=Dialog(intro=_("The guest is restored with its ID, MAC addresses, disks and snapshots.")),
     applies=lambda row: row["newest"],
 )
-PURGE = Act(
+PURGE = Action(
     "purge",
     _("Delete permanently"),
-    _("Delete permanently"),
-    "DELETE",
-    f"{PATH}/{{vmid}}",
+    ApiCall("DELETE", f"{PATH}/{{vmid}}"),
     keys=KEYS,
-    lead=_("The guest's disks and all data on them are deleted. This cannot be undone."),
+    dialog=Dialog(intro=_("The guest's disks and all data on them are deleted. This cannot be undone.")),
     dangerous=True,
     applies=lambda row: row["newest"],
 )
-TRASH = Sheet(
+TRASH = TableView(
     "removed",
     _("Trash"),
-    "trash",
     (
         Column("name", _("Name"), "name"),
         Column("vmid", _("ID")),
         Column("node", _("Node"), "name"),
         Column("used", _("Size"), "size"),
-        Column("deleted", _("Deleted"), "moment"),
-        Column("until", _("Expires"), "moment"),
+        Column("deleted", _("Deleted"), "datetime"),
+        Column("until", _("Expires"), "datetime"),
     ),
     _rows,
-    (_("The trash is empty"), _("Deleted guests can be restored from here for seven days.")),
-    of_row=(RESTORE, PURGE),
+    EmptyState("trash", _("The trash is empty"), _("Deleted guests can be restored from here for seven days.")),
+    row_actions=(RESTORE, PURGE),
 )

@@ -6,7 +6,6 @@ from typing import Any
 
 from django.http import HttpResponse
 from django.shortcuts import redirect
-from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET, require_http_methods
 
@@ -16,13 +15,13 @@ from datacenter.machines import table
 from datacenter.machines.adoption import UNMANAGED
 from datacenter.machines.missing_disks import MISSING_DISKS
 from datacenter.machines.trash import TRASH
-from datacenter.pages import fragment, load_picture, show
+from datacenter.pages import fragment, load_snapshot, show
 from datacenter.session.page import page
-from datacenter.sheets import views as sheets
-from datacenter.sheets.own import Own
-from datacenter.sheets.tab import Room
+from datacenter.sheets.context import bind_table
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.privileges import Privileges
 
-ROOM = Room("machines", _("Guests"), "machines-sheet", {each.name: each for each in (TRASH, UNMANAGED, MISSING_DISKS)})
+PAGE = TablePage("machines", _("Guests"), (TRASH, UNMANAGED, MISSING_DISKS))
 MOVED = {"machines": "machines", "maintenance": "cluster"}  # former subpage: URL name
 STARTABLE_SHOWN = 8
 
@@ -30,34 +29,32 @@ STARTABLE_SHOWN = 8
 @require_GET
 @page
 async def guests_page(request: Any) -> HttpResponse:
-    picture = await load_picture()
+    snapshot = await load_snapshot()
     return await show(
         request,
         "machines/list.html",
-        picture,
+        snapshot,
         holds_no_secret=True,
-        guest_table=await table.context(request, picture),
+        guest_table=await table.context(request, snapshot),
     )
 
 
 @require_GET
 @page
-async def sheet_page(request: Any, name: str) -> HttpResponse:
+async def table_page(request: Any, name: str) -> HttpResponse:
     """Returns no content if the page already shows the current state."""
     if name in MOVED:
         return redirect(MOVED[name])
-    found = await sheets.shown(request, ROOM.sheet(name), await Own.of(request), reverse(ROOM.address, args=[name]))
-    if request.GET.get("mark") == found["mark"]:
+    found = await bind_table(request, PAGE.table(name), await Privileges.of(request), PAGE.url_of(name))
+    if request.GET.get("mark") == found.etag:
         return HttpResponse(status=204)
-    return await show(
-        request, "machines/sheet.html", await load_picture(), sheets=[found], mark=found["mark"], view=name
-    )
+    return await show(request, "machines/sheet.html", await load_snapshot(), tables=[found], etag=found.etag, view=name)
 
 
 @require_http_methods(["GET", "POST"])
 @page
-async def dialog(request: Any, name: str, act: str) -> HttpResponse:
-    return await ROOM.act(request, name, act)
+async def dialog(request: Any, name: str, action: str) -> HttpResponse:
+    return await PAGE.dialog(request, name, action)
 
 
 @require_GET

@@ -15,8 +15,8 @@ from django.core.management.base import CommandError
 
 from cluster.formats.addresses import unbracketed
 from datacenter import environment
-from datacenter.web.address import LOOK_EVERY_S, of_default_route, still_starting
-from datacenter.web.notify import is_service
+from datacenter.web.address import POLL_S, extend_startup, of_default_route
+from datacenter.web.systemd import is_service
 
 NODE_NAME = re.compile(r"[a-zA-Z0-9](?:[a-zA-Z0-9-]{0,61}[a-zA-Z0-9])?")
 PORT = 8006
@@ -124,8 +124,8 @@ def _resolved(host_name: str) -> str:
         if not said:
             print(sentence, file=sys.stderr, flush=True)
         said = True
-        still_starting(sentence)
-        time.sleep(LOOK_EVERY_S)
+        extend_startup(sentence)
+        time.sleep(POLL_S)
 
 
 def _by_name(host_name: str) -> tuple[str, bool]:

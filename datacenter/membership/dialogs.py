@@ -15,31 +15,36 @@ from cluster.errors import InvalidInput, QuireError
 from datacenter import gateway
 from datacenter.pages import fragment
 from datacenter.sheets import forms, views
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.fields import Field, Values
 from datacenter.tasks.views import task_window
 
 
-def form(template: str, title: str, submit: str, *fields: Field, dangerous: bool = False) -> Act:
+def form(template: str, title: str, submit: str, *fields: Field, dangerous: bool = False) -> Action:
     """A dialog that the view submits itself. `template` extends sheets/_dialog.html."""
-    return Act("form", submit, title, "POST", "", fields, dangerous=dangerous, template=template)
+    return Action(
+        "form", submit, ApiCall("POST", ""), fields, title=title, dangerous=dangerous, dialog=Dialog(template=template)
+    )
 
 
 def custom_form(request: Any, template: str, title: str, submit: str, **context: Any) -> HttpResponse:
     """The standard dialog around fields that the template lays out and focuses itself."""
-    return fragment(request, template, act=form(template, title, submit), url=request.path, has_focus=True, **context)
+    return fragment(
+        request, template, action=form(template, title, submit), url=request.path, has_focus=True, **context
+    )
 
 
-async def show_form(request: Any, act: Act, **values: Any) -> HttpResponse:
+async def show_form(request: Any, action: Action, **values: Any) -> HttpResponse:
     """The template finds `values` under that name."""
-    return await views.standalone(request, act, values=values)
+    return await views.standalone(request, action, values=values)
 
 
 async def start_task(
-    request: Any, act: Act, build: Callable[[Values], Awaitable[Request[TaskStarted] | RemoveNode]]
+    request: Any, action: Action, build: Callable[[Values], Awaitable[Request[TaskStarted] | RemoveNode]]
 ) -> HttpResponse:
     """`build` turns the input into a daemon request. Errors go to their fields; the task replaces the dialog."""
     try:
-        started = await gateway.call(await build(forms.read(act, request.POST)))
+        started = await gateway.call(await build(forms.read(action, request.POST)))
     except QuireError as error:
         return refusal(request, error)
     return await task_window(request, started["upid"], replaces_dialog=True)

@@ -14,16 +14,17 @@ from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.sheets import forms
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action
+from datacenter.sheets.fields import INLINE, Field, Values
 
 TIMEOUT_S = 20.0
 MINUTES_MAX = 24 * 60
 FIELDS = (
-    Field("expected", _("Expected votes"), "number", beside=True),
-    Field("minutes", _("Duration (minutes)"), "number", value=10, beside=True),
+    Field("expected", _("Expected votes"), "number", layout=INLINE),
+    Field("minutes", _("Duration (minutes)"), "number", value=10, layout=INLINE),
     Field("sure", _("The missing nodes are powered off"), "check"),
 )
 FORCE = Field("force", _("Continue even though a missing node responds"), "check")
@@ -40,19 +41,19 @@ async def expected(request: Any) -> HttpResponse:
         except QuireError as error:
             return dialogs.refusal(request, error)
         return fragment(request, "sheets/_closed.html")
-    cluster = (await load_picture()).cluster
+    cluster = (await load_snapshot()).cluster
     votes = max(1, cluster.quorum.total_votes if cluster.quorum is not None else 1)
     plan = await gateway.call(PlanExpected(expected=votes), timeout_s=TIMEOUT_S)
     return await dialogs.show_form(request, _form(FORCE) if plan.obstacle else _form(), plan=plan, expected=votes)
 
 
-def _form(*more: Field) -> Act:
+def _form(*more: Field) -> Action:
     template = "membership/_expected.html"
     return dialogs.form(template, _("Set expected votes"), _("Apply"), *FIELDS, *more, dangerous=True)
 
 
 async def _lower(request: Any, values: Values) -> None:
-    cluster = (await load_picture()).cluster
+    cluster = (await load_snapshot()).cluster
     present = cluster.quorum.total_votes if cluster.quorum is not None else 0
     votes = dialogs.whole_number(values, "expected", 1, max(present, sum(node.votes for node in cluster.nodes)))
     lasts_s = dialogs.whole_number(values, "minutes", 1, MINUTES_MAX) * 60

@@ -14,7 +14,7 @@ from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
 from datacenter.pages import needs
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
 
 FORM = dialogs.form("membership/_rotate_keys.html", _("Rotate keys"), _("Rotate"), dangerous=True)
 

@@ -20,7 +20,7 @@ from datacenter import gateway
 from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
 from datacenter.membership.words import link_numbers
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.tasks.views import task_window
 
@@ -83,7 +83,7 @@ def read_confirm_s(form: QueryDict) -> int:
 @needs(ROOT)
 async def change(request: Any) -> HttpResponse:
     """The dialog, and what it sends. Errors go back to the fields; success is the task's window in its place."""
-    forms = link_forms((await load_picture()).cluster)
+    forms = link_forms((await load_snapshot()).cluster)
     if request.method == "GET":
         template = "membership/_change_links.html"
         return dialogs.custom_form(request, template, _("Edit links"), _("Apply"), links=forms, confirm_s=CONFIRM_S)

@@ -14,7 +14,7 @@ from datacenter.api import internal_call
 from datacenter.api.permission import AUDIT
 from datacenter.membership.latency_chart import chart
 from datacenter.membership.words import link_numbers
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 
 FRAMES = (("hour", gettext_noop("Hour")), ("day", gettext_noop("Day")))
@@ -25,7 +25,7 @@ FRAMES = (("hour", gettext_noop("Hour")), ("day", gettext_noop("Day")))
 @needs(AUDIT)
 async def link_history(request: Any) -> HttpResponse:
     """What is not said is the first there is."""
-    cluster = (await load_picture()).cluster
+    cluster = (await load_snapshot()).cluster
     asked = _asked(cluster, request.GET)
     found = await internal_call.ask(request, "GET", "/cluster/config/links/history", asked)
     rows = [{"there": one, "back": other} for one, other in zip(found["there"], found["back"], strict=True)]

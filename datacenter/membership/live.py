@@ -16,7 +16,7 @@ async def cluster(update: Update) -> list[str]:
         context = await page_context(update.request)
         fragments["head"] = update.render("membership/_head.html", **context)
         fragments["history"] = update.render("membership/_history.html", **context)
-    if update.before is None or _map_differs(update.before.cluster, update.picture.cluster):
+    if update.before is None or _map_differs(update.before.cluster, update.snapshot.cluster):
         fragments["map"] = update.render("membership/_heat.html")
     return list(fragments.values())
 

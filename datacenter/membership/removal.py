@@ -25,9 +25,10 @@ from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action
+from datacenter.sheets.fields import Field, Values
 
 TIMEOUT_S = 60.0
 FORCE = Field(
@@ -47,8 +48,8 @@ async def remove(request: Any, name: str) -> HttpResponse:
     if request.method == "GET":
         plan = await gateway.call(RemovalPlan(node=name))
         blocked = bool(plan.obstacle) and not plan.declarable
-        act = _removal_form(name, *(_lost_fields(name) if plan.declarable else [EVACUATE]), blocked=blocked)
-        return await dialogs.show_form(request, act, plan=plan, blocked=blocked, evacuate=plan.online)
+        action = _removal_form(name, *(_lost_fields(name) if plan.declarable else [EVACUATE]), blocked=blocked)
+        return await dialogs.show_form(request, action, plan=plan, blocked=blocked, evacuate=plan.online)
 
     async def removal(values: Values) -> RemoveNode:
         dialogs.check_confirmation(values, name)
@@ -69,7 +70,7 @@ def _lost_fields(name: str) -> tuple[Field, ...]:
     )
 
 
-def _removal_form(name: str, *options: Field, blocked: bool = False) -> Act:
+def _removal_form(name: str, *options: Field, blocked: bool = False) -> Action:
     fields = () if blocked else (*options, dialogs.confirmation(name))
     title = gettext("Remove {name}").format(name=name)
     return dialogs.form("membership/_remove.html", title, _("Remove"), *fields, dangerous=True)
@@ -79,13 +80,13 @@ def _removal_form(name: str, *options: Field, blocked: bool = False) -> Act:
 @page
 @needs(ROOT)
 async def leave(request: Any) -> HttpResponse:
-    local, user = (await load_picture()).cluster.local_node, request.quire_user.username
+    local, user = (await load_snapshot()).cluster.local_node, request.quire_user.username
     if request.method == "GET":
         plan, separation = await _leave_plans(local, user)
         options = [FORCE] if separation else [EVACUATE] if plan else []
         options += [EVEN_IF_ALIVE] if separation and separation.obstacle else []
-        act = _leave_form(local, *options)
-        return await dialogs.show_form(request, act, name=local, plan=plan, separation=separation, evacuate=True)
+        action = _leave_form(local, *options)
+        return await dialogs.show_form(request, action, name=local, plan=plan, separation=separation, evacuate=True)
 
     async def leaving(values: Values) -> LeaveCluster:
         dialogs.check_confirmation(values, local)
@@ -99,7 +100,7 @@ async def leave(request: Any) -> HttpResponse:
     return await dialogs.start_task(request, _leave_form(local, FORCE, EVEN_IF_ALIVE, EVACUATE), leaving)
 
 
-def _leave_form(name: str, *options: Field) -> Act:
+def _leave_form(name: str, *options: Field) -> Action:
     fields = (*options, dialogs.confirmation(name))
     return dialogs.form("membership/_leave.html", _("Leave Cluster"), _("Leave"), *fields, dangerous=True)
 
@@ -145,11 +146,11 @@ async def undo(request: Any, name: str) -> HttpResponse:
 @page
 @needs(ROOT)
 async def undo_join(request: Any) -> HttpResponse:
-    local = (await load_picture()).cluster.local_node
+    local = (await load_snapshot()).cluster.local_node
     if request.method == "GET":
         joined = (await gateway.call(FormerStores()))["joined"]
-        act = _undo_join_form(*((FORCE, dialogs.confirmation(local)) if joined else ()))
-        return await dialogs.show_form(request, act, name=local, joined=joined, blocked=not joined)
+        action = _undo_join_form(*((FORCE, dialogs.confirmation(local)) if joined else ()))
+        return await dialogs.show_form(request, action, name=local, joined=joined, blocked=not joined)
 
     async def undoing(values: Values) -> UndoJoin:
         dialogs.check_confirmation(values, local)
@@ -158,5 +159,5 @@ async def undo_join(request: Any) -> HttpResponse:
     return await dialogs.start_task(request, _undo_join_form(FORCE, dialogs.confirmation(local)), undoing)
 
 
-def _undo_join_form(*fields: Field) -> Act:
+def _undo_join_form(*fields: Field) -> Action:
     return dialogs.form("membership/_undo_join.html", _("Undo join"), _("Undo join"), *fields, dangerous=True)

@@ -17,7 +17,7 @@ from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Field, Values
+from datacenter.sheets.fields import Field, Values
 
 PLAN_TIMEOUT_S = 35.0
 NAME = Field("name", _("New name"), required=True)
@@ -30,9 +30,9 @@ async def rename(request: Any, name: str = "") -> HttpResponse:
     """`name` is the node's current name, or empty for the cluster."""
     user = request.quire_user.username
     title = gettext("Rename {name}").format(name=name) if name else _("Rename cluster")
-    act = dialogs.form("membership/_rename.html", title, _("Rename"), NAME)
+    action = dialogs.form("membership/_rename.html", title, _("Rename"), NAME)
     if request.method == "GET" and "name" not in request.GET:
-        return await dialogs.show_form(request, act, node=name)
+        return await dialogs.show_form(request, action, node=name)
     if request.method == "GET":
         typed = request.GET["name"].strip()
         plan = await _preview(Rename(typed, name, user)) if typed else None
@@ -44,7 +44,7 @@ async def rename(request: Any, name: str = "") -> HttpResponse:
             raise dialogs.invalid("name", obstacle)
         return wanted
 
-    return await dialogs.start_task(request, act, renaming)
+    return await dialogs.start_task(request, action, renaming)
 
 
 async def _preview(wanted: Rename) -> Preview:

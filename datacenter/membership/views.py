@@ -28,7 +28,7 @@ from datacenter.membership import dialogs
 from datacenter.membership.addresses import choices
 from datacenter.membership.forms import read_create, read_join
 from datacenter.membership.invitation import join_information
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.tasks.views import task_window
 
@@ -41,7 +41,7 @@ INVITATION_CHARS_MAX = 8192  # the daemon has a closer bound; this keeps a paste
 @needs(AUDIT)
 async def cluster_page(request: Any) -> HttpResponse:
     context = await page_context(request)
-    return await show(request, "membership/cluster.html", await load_picture(), holds_no_secret=True, **context)
+    return await show(request, "membership/cluster.html", await load_snapshot(), holds_no_secret=True, **context)
 
 
 async def page_context(request: Any) -> dict[str, Any]:
@@ -124,6 +124,6 @@ async def _decoded(request: Any) -> DecodedInvitation:
 
 async def _link_choices() -> dict[str, Any]:
     """This host's own addresses, for the link editor; the one this node is known by is chosen to begin with."""
-    cluster = (await load_picture()).cluster
+    cluster = (await load_snapshot()).cluster
     own = next((node.address for node in cluster.nodes if node.local), "")
     return {"addresses": choices(await gateway.call(Interfaces())), "chosen": own, "link_range": range(LINKS_MAX)}

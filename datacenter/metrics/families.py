@@ -13,7 +13,7 @@ from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamil
 
 from cluster.control.node_requests import Counters, StoreCounters
 from cluster.model import ClusterState, MachineState, NodeState
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 
 PHASES = (
     "offline", "collecting", "promising", "fetching", "installing", "installed", "active", "read-only", "failed",
@@ -24,8 +24,8 @@ Rows = Iterable[tuple[Sequence[str], float | None]]
 class Exposition:
     """A collector of the library's: one picture of the cluster, and the answer of `NodeCounts`."""
 
-    def __init__(self, picture: Picture, counts: Counters) -> None:
-        self._picture, self._counts = picture, counts
+    def __init__(self, snapshot: Snapshot, counts: Counters) -> None:
+        self._picture, self._counts = snapshot, counts
 
     def collect(self) -> Iterator[Metric]:
         cluster = self._picture.cluster
@@ -124,8 +124,8 @@ def _store(cluster: ClusterState, counts: StoreCounters) -> Iterator[Metric]:
         yield _one("quire_store_scrub_findings", "Errors found by the last store scrub.", len(scrub["findings"]))
 
 
-def _tasks(picture: Picture, ended: dict[str, int]) -> Iterator[Metric]:
-    own = [task for task in picture.tasks if task.node == picture.cluster.local_node]
+def _tasks(snapshot: Snapshot, ended: dict[str, int]) -> Iterator[Metric]:
+    own = [task for task in snapshot.tasks if task.node == snapshot.cluster.local_node]
     yield _one("quire_tasks_running", "Tasks running on this node.", sum(task.end_time_s is None for task in own))
     yield _counter(
         "quire_tasks_total", "Tasks finished on this node since the daemon started.", ["outcome"],

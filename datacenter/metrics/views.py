@@ -16,7 +16,7 @@ from cluster.errors import Forbidden, QuireError, Unauthenticated
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.permission import AUDIT, require
-from datacenter.pages import load_picture
+from datacenter.pages import load_snapshot
 
 # What a proxy says of whom it asks for: such a request is not the node's own, wherever it comes from.
 FORWARDED = ("Forwarded", "X-Forwarded-For", "X-Forwarded-Host", "X-Real-IP", "Via")
@@ -32,7 +32,7 @@ async def metrics(request: Any) -> HttpResponse:
         return HttpResponse(status=405, headers={"Allow": "GET"})
     try:
         await _let_in(request)
-        text = generate_latest(Exposition(await load_picture(), await gateway.call(NodeCounts())))
+        text = generate_latest(Exposition(await load_snapshot(), await gateway.call(NodeCounts())))
     except QuireError as error:
         return _refusal(error)
     return HttpResponse(text, content_type=CONTENT_TYPE_PLAIN_0_0_4)

@@ -11,7 +11,9 @@ from datacenter.api.internal_call import ask
 from datacenter.api.sdn import SDN
 from datacenter.api.sdn_addresses import BUILT_IN, IPAMS, IPS
 from datacenter.networks import sdn
-from datacenter.sheets.sheet import Choices, Column, Field, Sheet
+from datacenter.sheets.actions import ApiCall, Button, Dialog
+from datacenter.sheets.fields import Choices, Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 STATUS, IPAM = f"{IPAMS}/{{ipam}}/status", {"ipam": BUILT_IN}
 _IP = Field("ip", _("IP address"), required=True)
@@ -39,52 +41,53 @@ async def _change(method: str, request: Any, values: dict[str, Any]) -> None:
     await ask(request, method, IPS, {**values, "zone": vnet["zone"]})
 
 
-ADDRESSES = Sheet(
+ADDRESSES = TableView(
     "addresses",
     _("IP addresses"),
-    "network",
     (
         Column("ip", _("IP address"), "name"),
         Column("vnet", "VNet"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "label"),
         Column("guest", _("Guest")),
         Column("mac", _("MAC address")),
     ),
     _rows,
-    (_("No IP addresses"), _("Addresses appear here when a guest network has a subnet.")),
-    acts=(
+    EmptyState("network", _("No IP addresses"), _("Addresses appear here when a guest network has a subnet.")),
+    actions=(
         sdn.action(
             "add",
             _("Reserve address"),
-            _("Reserve address"),
-            "POST /vnets/{vnet}/ips",
+            ApiCall("POST", "/vnets/{vnet}/ips"),
             (
                 Field("vnet", "VNet", "choice", choices="vnets", required=True),
                 _IP,
                 Field("mac", _("MAC address"), hint=_("Optional. The NIC with this MAC address gets the IP address.")),
             ),
-            icon="plus",
+            button=Button("plus"),
             run=partial(_change, "POST"),
         ),
     ),
-    of_row=(
+    row_actions=(
         sdn.action(
             "edit",
             _("Edit"),
-            _("Change IP address"),
-            "PUT /vnets/{vnet}/ips",
+            ApiCall(
+                "PUT",
+                "/vnets/{vnet}/ips",
+                convert=lambda values: {"vnet": values["vnet"], "ip": values["address"], "mac": values["mac"]},
+            ),
             (Field("address", _("IP address"), required=True, parameter="ip"), Field("mac", "", "hidden")),
+            title=_("Change IP address"),
             keys=("vnet", "ip"),
-            lead=_("The guest gets the new address when it next requests a DHCP lease."),
+            dialog=Dialog(intro=_("The guest gets the new address when it next requests a DHCP lease.")),
             applies=lambda row: "mac" in row,
-            given=lambda values: {"vnet": values["vnet"], "ip": values["address"], "mac": values["mac"]},
             run=partial(_change, "PUT"),
         ),
         sdn.action(
             "delete",
             _("Delete"),
-            _("Delete reservation"),
-            "DELETE /vnets/{vnet}/ips",
+            ApiCall("DELETE", "/vnets/{vnet}/ips"),
+            title=_("Delete reservation"),
             keys=("vnet", "ip"),
             applies=lambda row: "reserved" in row,
             run=partial(_change, "DELETE"),

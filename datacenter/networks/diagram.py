@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 from datacenter.machines.inventory import STATUS_LABELS, Guest
 from datacenter.networks import labels
 from datacenter.networks.hosts import Host, ports_of
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
 
 GUESTS_SHOWN = 6  # the others are folded away
 ROLES = {"migration": _("Migration"), "replication": _("Replication"), "storage": _("Storage")}

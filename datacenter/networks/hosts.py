@@ -12,9 +12,9 @@ from cluster.errors import QuireError
 from cluster.message import Message
 from cluster.model import NodeState
 from datacenter.api import internal_call
-from datacenter.pages import load_picture
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Values
+from datacenter.pages import load_snapshot
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
 
 PATH = "/nodes/{node}/network"
 RESPONSE_S = 6.0  # a node may be cut off by the change that it is applying
@@ -47,7 +47,7 @@ class Host:
 
 async def load(request: Any, *, with_usage: bool = False) -> list[Host]:
     """By name."""
-    own, limit = await Own.of(request), asyncio.Semaphore(internal_call.NODES_AT_ONCE)
+    privs, limit = await Privileges.of(request), asyncio.Semaphore(internal_call.NODES_AT_ONCE)
 
     async def get(node: str, suffix: str) -> Any:
         async with limit, time_limit(RESPONSE_S):
@@ -63,10 +63,12 @@ async def load(request: Any, *, with_usage: bool = False) -> list[Host]:
             return Host(node.name, error=error.message)
         except TimeoutError:
             return Host(node.name, error=Message("The request timed out."))
-        return Host(node.name, own.holds("Sys.Modify", f"/nodes/{node.name}"), status, usage)
+        return Host(node.name, privs.holds("Sys.Modify", f"/nodes/{node.name}"), status, usage)
 
-    nodes = sorted((await load_picture()).cluster.guest_nodes, key=lambda node: node.node_id)
-    return list(await asyncio.gather(*(host(each) for each in nodes if own.holds("Sys.Audit", f"/nodes/{each.name}"))))
+    nodes = sorted((await load_snapshot()).cluster.guest_nodes, key=lambda node: node.node_id)
+    return list(
+        await asyncio.gather(*(host(each) for each in nodes if privs.holds("Sys.Audit", f"/nodes/{each.name}")))
+    )
 
 
 def grouped(items: Iterable[T], key: Callable[[T], Hashable]) -> list[list[T]]:

@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import NotFound
 from datacenter.networks.hosts import Host, ports_of
-from datacenter.sheets.sheet import Choices, Field, Values
+from datacenter.sheets.fields import ADVANCED, INLINE, Choices, Field, Layout, Values
 
 NAME_MAX = 15
 BOND_MODES = ("active-backup", "802.3ad", "balance-rr", "balance-xor", "broadcast", "balance-tlb", "balance-alb")
@@ -20,20 +20,20 @@ _NONE = ("", _("None"))
 _METHODS = (("static", _("Static")), ("dhcp", "DHCP"))
 _SUFFIXES = ("", "6")
 _DEFAULT_BOND_MODE = "active-backup"  # needs nothing of the switch
-_MTU = Field("mtu", "MTU", "number", placeholder=_("Default"), beside=True)
-_COMMENT = Field("comments", _("Comment"), advanced=True)
-_AUTOSTART = Field("autostart", _("Autostart"), "check", value=True, advanced=True)
+_MTU = Field("mtu", "MTU", "number", placeholder=_("Default"), layout=INLINE)
+_COMMENT = Field("comments", _("Comment"), layout=ADVANCED)
+_AUTOSTART = Field("autostart", _("Autostart"), "check", value=True, layout=ADVANCED)
 _VLAN_AWARE = (
-    Field("bridge_vlan_aware", _("VLAN-aware"), "check", advanced=True),
-    Field("bridge_vids", _("VLAN IDs"), placeholder="2-4094", when=("bridge_vlan_aware", "1"), advanced=True),
+    Field("bridge_vlan_aware", _("VLAN-aware"), "check", layout=ADVANCED),
+    Field("bridge_vids", _("VLAN IDs"), placeholder="2-4094", when=("bridge_vlan_aware", "1"), layout=ADVANCED),
 )
 _ROUTING = (
-    Field("routed-cidrs", _("Routed addresses"), placeholder="203.0.113.5 203.0.113.16/28", advanced=True),
-    Field("forwarding", _("IP forwarding"), "check", advanced=True),
-    Field("proxy-arp", _("Proxy ARP"), "check", advanced=True),
+    Field("routed-cidrs", _("Routed addresses"), placeholder="203.0.113.5 203.0.113.16/28", layout=ADVANCED),
+    Field("forwarding", _("IP forwarding"), "check", layout=ADVANCED),
+    Field("proxy-arp", _("Proxy ARP"), "check", layout=ADVANCED),
 )
-_MEMBERS = Field("slaves", _("Members"), "several", required=True)
-_VLAN_ID = Field("vlan-id", _("VLAN ID"), "number", required=True, beside=True)
+_MEMBERS = Field("slaves", _("Members"), "multiple", required=True)
+_VLAN_ID = Field("vlan-id", _("VLAN ID"), "number", required=True, layout=INLINE)
 
 
 @dataclass(frozen=True, slots=True)
@@ -52,8 +52,8 @@ def new_bridge(hosts: Sequence[Host], _keys: Values) -> Form:
     ports = _choices(hosts, lambda host: _free(host, ("eth", "bond", "vlan")))
     hint = _("The bridge takes over its addresses, routes, DNS settings and MAC address.")
     fields = (
-        Field("iface", _("Name"), value=_next_name(hosts, "vmbr"), required=True, beside=True),
-        Field("bridge_ports", _("Port"), "choice", choices=(*ports, _NONE), value=None, beside=True),
+        Field("iface", _("Name"), value=_next_name(hosts, "vmbr"), required=True, layout=INLINE),
+        Field("bridge_ports", _("Port"), "choice", choices=(*ports, _NONE), value=None, layout=INLINE),
         Field("take-over", _("Keep the port's configuration"), "check", hint, value=True),
         *_VLAN_AWARE,
         *_ROUTING,
@@ -76,9 +76,9 @@ def new_bond(hosts: Sequence[Host], _keys: Values) -> Form:
 def new_vlan(hosts: Sequence[Host], _keys: Values) -> Form:
     parents = _choices(hosts, lambda host: _free(host, ("bridge", "bond", "eth")))
     fields = (
-        Field("vlan-raw-device", _("Parent"), "choice", choices=parents, required=True, beside=True),
+        Field("vlan-raw-device", _("Parent"), "choice", choices=parents, required=True, layout=INLINE),
         _VLAN_ID,
-        Field("iface", _("Name"), placeholder=_("auto"), advanced=True),
+        Field("iface", _("Name"), placeholder=_("auto"), layout=ADVANCED),
     )
     return _creation("vlan", hosts, fields, "static")
 
@@ -86,7 +86,13 @@ def new_vlan(hosts: Sequence[Host], _keys: Values) -> Form:
 def edit(hosts: Sequence[Host], keys: Values) -> Form:
     """Only the settings that the user has changed are sent, so that each node keeps its other ones."""
     name, (reference, having, alike) = keys["iface"], _having(hosts, keys)
-    fields = [*_fields_of_type(reference, having), replace(_MTU, beside=False), *_ROUTING, _COMMENT, _AUTOSTART]
+    fields = [
+        *_fields_of_type(reference, having),
+        replace(_MTU, layout=Layout()),
+        *_ROUTING,
+        _COMMENT,
+        _AUTOSTART,
+    ]
     addresses = [each for suffix in _SUFFIXES for each in _address_fields(having, suffix, _NONE)]
     initial = {each.name: _value(reference, each.name) for each in (*fields, *addresses)}
     for host in having:
@@ -142,7 +148,7 @@ def configuration(interface: Values) -> tuple[object, ...]:
 
 
 def _creation(type_: str, hosts: Sequence[Host], own: tuple[Field, ...], method: str = "") -> Form:
-    fields = (*own, replace(_MTU, advanced=True, beside=False), _COMMENT, _AUTOSTART)
+    fields = (*own, replace(_MTU, layout=ADVANCED), _COMMENT, _AUTOSTART)
     unset = _NONE if type_ == "vlan" else ("", _("No new address"))
     first, *others = (each for suffix in _SUFFIXES for each in _address_fields(hosts, suffix, unset))
     addresses = (replace(first, value=method), *others)
@@ -178,10 +184,10 @@ def _value(interface: Values, name: str) -> str:
 def _address_fields(hosts: Sequence[Host], suffix: str, unset: tuple[str, str]) -> list[Field]:
     method, is_six = f"method{suffix}", bool(suffix)
     methods = (unset, *_METHODS, *((("auto", "SLAAC"),) if is_six else ()))
-    static = Field("", "", when=(method, "static"), advanced=is_six, beside=True)
+    static = Field("", "", when=(method, "static"), layout=Layout(inline=True, advanced=is_six))
     label = gettext("IPv6 address of {node}") if is_six else gettext("Address of {node}")
     return [
-        Field(method, "IPv6" if is_six else "IPv4", "choice", choices=methods, advanced=is_six),
+        Field(method, "IPv6" if is_six else "IPv4", "choice", choices=methods, layout=Layout(advanced=is_six)),
         *(
             replace(
                 static,
@@ -191,7 +197,12 @@ def _address_fields(hosts: Sequence[Host], suffix: str, unset: tuple[str, str]) 
             )
             for number, host in enumerate(hosts, 11)
         ),
-        replace(static, name=f"gateway{suffix}", label=_("IPv6 gateway") if is_six else _("Gateway"), beside=False),
+        replace(
+            static,
+            name=f"gateway{suffix}",
+            label=_("IPv6 gateway") if is_six else _("Gateway"),
+            layout=replace(static.layout, inline=False),
+        ),
     ]
 
 
@@ -203,8 +214,8 @@ def _fields_of_type(interface: Values, hosts: Sequence[Host]) -> tuple[Field, ..
             own = (host.interfaces[each] for each in ports_of(host.interfaces[name]) if each in host.interfaces)
             return [*own, *_free(host, ("eth", "bond", "vlan"))]
 
-        return Field("bridge_ports", _("Ports"), "several", choices=tuple(sorted(_choices(hosts, candidates)))), *(
-            replace(each, advanced=False) for each in _VLAN_AWARE
+        return Field("bridge_ports", _("Ports"), "multiple", choices=tuple(sorted(_choices(hosts, candidates)))), *(
+            replace(each, layout=replace(each.layout, advanced=False)) for each in _VLAN_AWARE
         )
     if interface["type"] == "bond":
         members = tuple(sorted(_choices(hosts, lambda host: _bondable(host, name))))
@@ -224,7 +235,7 @@ def _bond_fields(members: Choices) -> tuple[Field, ...]:
             "choice",
             choices=primaries,
             when=("bond_mode", _DEFAULT_BOND_MODE),
-            advanced=True,
+            layout=ADVANCED,
         ),
         Field(
             "bond_xmit_hash_policy",

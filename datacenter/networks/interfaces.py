@@ -10,9 +10,11 @@ from django.utils.translation import gettext_noop as _
 from datacenter.networks import hosts, interface_forms, labels, rollout
 from datacenter.networks.hosts import Host, grouped, ports_of
 from datacenter.networks.rollout import action
-from datacenter.sheets import views
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.context import bind_action
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 NODES_SHOWN = 4  # in one row; the others are folded away
 KEYS = ("iface", "node")
@@ -71,7 +73,7 @@ def _is_editable(row: Values) -> bool:
     return not row["read-only"] and row["state"] != "deleted"
 
 
-def changes(found: Sequence[Host], own: Own) -> dict[str, Any]:
+def changes(found: Sequence[Host], privs: Privileges) -> dict[str, Any]:
     """The context of the panels above the diagram and the table."""
     pending = [host for host in found if host.pending_digest]
     permitted = {"node": max(pending, key=lambda host: host.may_modify).node} if pending else {}
@@ -83,7 +85,7 @@ def changes(found: Sequence[Host], own: Own) -> dict[str, Any]:
                 "until": host.status.get("until"),
                 "upid": host.status["upid"],
                 "diff": rollout.diff(host.status["changes"]),
-                "acts": [views.offered(act, own, {"node": host.node}) for act in (CONFIRM, ROLL_BACK)],
+                "actions": [bind_action(action, privs, {"node": host.node}) for action in (CONFIRM, ROLL_BACK)],
             }
             for host in found
             if host.is_applying
@@ -97,74 +99,73 @@ def changes(found: Sequence[Host], own: Own) -> dict[str, Any]:
             }
             for group in groups
         ],
-        "pending_acts": [views.offered(act, own, permitted) for act in (APPLY, REVERT)],
+        "pending_actions": [bind_action(action, privs, permitted) for action in (APPLY, REVERT)],
     }
 
 
-CREATE_BRIDGE = action("add-bridge", _("Create bridge"), _("Create bridge"), interface_forms.new_bridge, icon="plus")
-APPLY = action("apply", _("Review and apply"), _("Apply pending changes"), interface_forms.pending)
+CREATE_BRIDGE = action("add-bridge", _("Create bridge"), interface_forms.new_bridge, button=Button("plus"))
+APPLY = action("apply", _("Review and apply"), interface_forms.pending, title=_("Apply pending changes"))
 REVERT = action(
     "revert",
     _("Revert"),
-    _("Revert pending changes"),
     interface_forms.pending,
-    lead=_("The pending changes are discarded. The running configuration does not change."),
-    template="sheets/_dialog.html",
-    submit=_("Revert"),
+    title=_("Revert pending changes"),
+    dialog=Dialog(
+        intro=_("The pending changes are discarded. The running configuration does not change."),
+        submit=_("Revert"),
+    ),
     run=rollout.revert,
     dangerous=True,
 )
-CONFIRM = Act(
+CONFIRM = Action(
     "confirm",
     _("Confirm"),
-    _("Confirm network change"),
-    "POST",
-    f"{hosts.PATH}-confirm",
+    ApiCall("POST", f"{hosts.PATH}-confirm"),
+    title=_("Confirm network change"),
     keys=("node",),
-    lead=_("The change becomes permanent."),
-    may=rollout.may,
-    why=rollout.WHY,
+    dialog=Dialog(intro=_("The change becomes permanent.")),
+    guard=rollout.GUARD,
 )
-ROLL_BACK = Act(
+ROLL_BACK = Action(
     "roll-back",
     _("Roll back"),
-    _("Roll back network change"),
-    "DELETE",
-    hosts.PATH,
+    ApiCall("DELETE", hosts.PATH),
+    title=_("Roll back network change"),
     keys=("node",),
-    lead=_("The node returns to its previous network configuration."),
+    dialog=Dialog(intro=_("The node returns to its previous network configuration.")),
     dangerous=True,
-    may=rollout.may,
-    why=rollout.WHY,
+    guard=rollout.GUARD,
 )
 CHANGES = (APPLY, REVERT, CONFIRM, ROLL_BACK)
-INTERFACES = Sheet(
+INTERFACES = TableView(
     "interfaces",
     _("Host interfaces"),
-    "network",
     (
-        Column("name", _("Name"), "drawn"),
-        Column("kind", _("Type"), "drawn"),
+        Column("name", _("Name"), "template"),
+        Column("kind", _("Type"), "template"),
         Column("ports", _("Ports"), "tags"),
         Column("mtu", "MTU"),
-        Column("nodes", _("Nodes"), "drawn"),
+        Column("nodes", _("Nodes"), "template"),
     ),
     _rows,
-    (_("No network interfaces"), _("Host interfaces require Sys.Audit on a node that is online.")),
-    acts=(
+    EmptyState("network", _("No network interfaces"), _("Host interfaces require Sys.Audit on a node that is online.")),
+    actions=(
         CREATE_BRIDGE,
-        action("add-bond", _("Create bond"), _("Create bond"), interface_forms.new_bond, icon="plus"),
+        action("add-bond", _("Create bond"), interface_forms.new_bond, button=Button("plus")),
         action(
-            "add-vlan", _("Create VLAN interface"), _("Create VLAN interface"), interface_forms.new_vlan, icon="plus"
+            "add-vlan",
+            _("Create VLAN interface"),
+            interface_forms.new_vlan,
+            button=Button("plus"),
         ),
     ),
-    of_row=(
-        action("edit", _("Edit"), _("Edit {name}"), interface_forms.edit, keys=KEYS, applies=_is_editable),
+    row_actions=(
+        action("edit", _("Edit"), interface_forms.edit, title=_("Edit {name}"), keys=KEYS, applies=_is_editable),
         action(
             "delete",
             _("Delete"),
-            _("Delete {name}"),
             interface_forms.delete,
+            title=_("Delete {name}"),
             keys=KEYS,
             dangerous=True,
             applies=lambda row: _is_editable(row) and row["type"] in ("bridge", "bond", "vlan"),

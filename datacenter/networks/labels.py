@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
 
 INTERFACE_TYPES = {"eth": "NIC", "wlan": "Wi-Fi", "bond": _("Bond"), "bridge": _("Bridge"), "vlan": _("VLAN interface")}
 ZONE_TYPES = {"vlan": "VLAN", "simple": "NAT", "vxlan": "VXLAN"}

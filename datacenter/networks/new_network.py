@@ -16,8 +16,9 @@ from cluster.errors import InvalidInput
 from datacenter.api.internal_call import ask
 from datacenter.api.sdn import SDN
 from datacenter.networks import labels, sdn, subnets, zones
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Button
+from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
+from datacenter.sheets.privileges import Privileges
 
 FIRST_VNI = 10_000
 DHCP_ADDRESSES_MAX = 65_536
@@ -30,7 +31,7 @@ _TYPES = (
 _FIELDS = (
     Field("vnet", _("Name"), hint=zones.NAME_HINT, required=True),
     Field("type", _("Type"), "choice", choices=_TYPES),
-    Field("bridge", _("Bridge"), "choice", when=_VLAN, beside=True),
+    Field("bridge", _("Bridge"), "choice", when=_VLAN, layout=INLINE),
     Field(
         "tag",
         _("VLAN ID"),
@@ -38,22 +39,22 @@ _FIELDS = (
         _("Allow it on every node's switch port."),
         required=True,
         when=_VLAN,
-        beside=True,
+        layout=INLINE,
     ),
     Field("subnet", _("Subnet"), hint=_("Its first address becomes the gateway."), required=True, when=_NAT),
     Field("dhcp", _("Assign addresses by DHCP"), "check", value=True, when=_NAT),
     Field("vni", "VNI", "number", _("VXLAN traffic between the nodes is not encrypted."), required=True, when=_VXLAN),
     Field("alias", _("Description")),
     Field("apply", _("Apply now"), "check"),
-    Field("zone", _("Zone"), "choice", _("Automatic uses a matching zone, or creates one."), advanced=True),
+    Field("zone", _("Zone"), "choice", _("Automatic uses a matching zone, or creates one."), layout=ADVANCED),
 )
 
 
-async def _prepare(request: Any, act: Act, _keys: Values) -> Act:
-    may_apply = sdn.may_apply(await Own.of(request), {})
-    act = replace(act, fields=tuple(each for each in act.fields if may_apply or each.name != "apply"))
+async def _prepare(request: Any, action: Action, _keys: Values) -> Action:
+    may_apply = sdn.may_apply(await Privileges.of(request), {})
+    action = replace(action, fields=tuple(each for each in action.fields if may_apply or each.name != "apply"))
     if request.method != "GET":
-        return act
+        return action
     bridges, has_pending = await zones.bridges(request), (await ask(request, "GET", f"{SDN}/status"))["pending"]
     tags = {each.get("tag") for each in await sdn.configured(request, "vnets")}
     taken = [ip_network(each["cidr"]) for each in await sdn.configured(request, "subnets") if "cidr" in each]
@@ -69,8 +70,8 @@ async def _prepare(request: Any, act: Act, _keys: Values) -> Act:
         for each in await sdn.configured(request, "zones")
         if each["type"] in labels.ZONE_TYPES
     ]
-    act = replace(act, fields=tuple(replace(each, **changes.get(each.name, {})) for each in act.fields))
-    return sdn.with_choices(act, bridge=bridges, zone=[("", _("Automatic")), *existing])
+    action = replace(action, fields=tuple(replace(each, **changes.get(each.name, {})) for each in action.fields))
+    return sdn.with_choices(action, bridge=bridges, zone=[("", _("Automatic")), *existing])
 
 
 async def _create(request: Any, values: dict[str, Any]) -> None:
@@ -142,11 +143,10 @@ def _subnet(values: Values) -> dict[str, Any]:
 CREATE = sdn.action(
     "create",
     _("Create network"),
-    _("Create guest network"),
-    "POST /vnets",
+    ApiCall("POST", "/vnets", convert=dict),  # `_create` needs the empty values too
     _FIELDS,
-    icon="plus",
-    given=None,
+    title=_("Create guest network"),
+    button=Button("plus"),
     prepare=_prepare,
     run=_create,
 )

@@ -9,11 +9,13 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask
 from datacenter.networks import addresses, sdn
-from datacenter.sheets.sheet import Choices, Column, Field, Sheet
+from datacenter.sheets.actions import ApiCall, Button
+from datacenter.sheets.fields import INLINE, Choices, Field
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 _TARGET = (
-    Field("vnet", "VNet", "choice", choices="vnets", required=True, beside=True),
-    Field("vmid", _("Guest"), "choice", choices="guests", value=None, beside=True),
+    Field("vnet", "VNet", "choice", choices="vnets", required=True, layout=INLINE),
+    Field("vmid", _("Guest"), "choice", choices="guests", value=None, layout=INLINE),
     Field("target-address", _("Target address"), required=True, when=("vmid", "")),
     Field("target-port", _("Target port"), "number", placeholder=_("Same as the node's port")),
     Field("comment", _("Comment")),
@@ -56,44 +58,53 @@ async def _choices(request: Any) -> dict[str, Choices]:
     }
 
 
-FORWARDS = Sheet(
+FORWARDS = TableView(
     "port-forwards",
     _("Port forwards"),
-    "network",
     (
-        Column("name", _("Node port"), "drawn"),
+        Column("name", _("Node port"), "template"),
         Column("vnet", "VNet"),
         Column("vmid", _("Guest")),
         Column("target", _("Target")),
         Column("comment", _("Comment")),
     ),
     _rows,
-    (_("No port forwards"), _("A port forward makes a guest in a NAT network reachable at its node's address.")),
-    acts=(
+    EmptyState(
+        "network",
+        _("No port forwards"),
+        _("A port forward makes a guest in a NAT network reachable at its node's address."),
+    ),
+    actions=(
         sdn.action(
             "add",
             _("Create port forward"),
-            _("Create port forward"),
-            "POST /port-forwards",
+            ApiCall("POST", "/port-forwards"),
             (
-                Field("port", _("Node port"), "number", required=True, beside=True),
-                Field("protocol", _("Protocol"), "choice", choices=(("tcp", "TCP"), ("udp", "UDP")), beside=True),
+                Field("port", _("Node port"), "number", required=True, layout=INLINE),
+                Field("protocol", _("Protocol"), "choice", choices=(("tcp", "TCP"), ("udp", "UDP")), layout=INLINE),
                 *_TARGET,
             ),
-            icon="plus",
+            button=Button("plus"),
         ),
     ),
-    of_row=(
+    row_actions=(
         sdn.action(
             "edit",
             _("Edit"),
-            _("Edit port forward"),
-            "PUT /port-forwards/{id}",
+            ApiCall(
+                "PUT", "/port-forwards/{id}", convert=lambda values: sdn.with_deletions({"target-address": ""} | values)
+            ),
             (*_TARGET, sdn.DIGEST),
+            title=_("Edit port forward"),
             keys=("id",),
-            given=lambda values: sdn.with_deletions({"target-address": ""} | values),
         ),
-        sdn.action("delete", _("Delete"), _("Delete port forward"), "DELETE /port-forwards/{id}", keys=("id",)),
+        sdn.action(
+            "delete",
+            _("Delete"),
+            ApiCall("DELETE", "/port-forwards/{id}"),
+            title=_("Delete port forward"),
+            keys=("id",),
+        ),
     ),
     choices=_choices,
 )

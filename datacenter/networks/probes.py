@@ -8,7 +8,8 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask
 from datacenter.networks.hosts import grouped
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import Field, Values
 
 PATH = "/cluster/network-test"
 RESULTS = {"ok": ("good", _("OK")), "warning": ("warning", _("Warning")), "error": ("bad", _("Failed"))}
@@ -33,12 +34,10 @@ def _network(result: Values) -> Values:
     return {**result, "level": level, "label": label, "faults": faults, "mtu_text": f"MTU {result['mtu']}"}
 
 
-TEST = Act(
+TEST = Action(
     "test",
     _("Test network"),
-    _("Test network"),
-    "POST",
-    PATH,
+    ApiCall("POST", PATH),
     (
         Field(
             "vlans",
@@ -48,13 +47,9 @@ TEST = Act(
             placeholder="10,20-29",
         ),
     ),
-    icon="check",
-    template="networks/_test.html",
-    runs_at_once=True,
-    submit=_("Test again"),
-    shows=lambda _report: "networks/_test_result.html",
-    into="#network-test-result",
+    button=Button("check"),
+    dialog=Dialog(submit=_("Test again"), template="networks/_test.html", auto_submit=True),
+    on_success=ShowResult("networks/_test_result.html", "#network-test-result"),
     run=_run,
-    may=lambda own, _row: own.holds("Sys.Audit"),
-    why=_("Requires Sys.Audit on /."),
+    guard=Guard(lambda privs, _row: privs.holds("Sys.Audit"), _("Requires Sys.Audit on /.")),
 )

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask
-from datacenter.pages import load_picture
+from datacenter.pages import load_snapshot
 
 STATES = {
     "waiting": ("plain", _("Waiting")),
@@ -22,7 +22,7 @@ STATES = {
 
 async def context(request: Any, upid: str) -> dict[str, Any]:
     """Of a rollout that this node runs."""
-    node = (await load_picture()).cluster.local_node
+    node = (await load_snapshot()).cluster.local_node
     rows = await ask(request, "GET", "/nodes/{node}/network-rollouts/{upid}", {"node": node, "upid": upid})
     states = {row["status"] for row in rows}
     return {

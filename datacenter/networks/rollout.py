@@ -19,39 +19,40 @@ from datacenter.configs.content import DiffLine, diff_lines
 from datacenter.networks import hosts, progress
 from datacenter.networks.hosts import Host, grouped
 from datacenter.networks.interface_forms import Form
-from datacenter.sheets import forms
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard, ShowResult
+from datacenter.sheets.context import etag_of
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.privileges import Privileges
 
 CONFIRM_S = 120
 NODES_NAMED = 5
-WHY = _("Requires Sys.Modify on the node.")
 _CALLS = {"create": ("POST", ""), "update": ("PUT", "/{iface}"), "delete": ("DELETE", "/{iface}")}
 Builder = Callable[[Sequence[Host], Values], Form]
 
 
-def may(own: Own, row: Values) -> bool:
-    return own.holds("Sys.Modify", f"/nodes/{row['node']}") if row else own.somewhere("Sys.Modify", "/nodes")
+def may(privs: Privileges, row: Values) -> bool:
+    return privs.holds("Sys.Modify", f"/nodes/{row['node']}") if row else privs.holds_within("Sys.Modify", "/nodes")
 
 
-def action(name: str, label: str, title: str, build: Builder, **more: Any) -> Act:
+GUARD = Guard(may, _("Requires Sys.Modify on the node."))
+
+
+def action(name: str, label: str, build: Builder, **more: Any) -> Action:
     """A dialog with the fields of `build`, the nodes and their check results."""
     defaults: dict[str, Any] = {
-        "template": "networks/_change.html",
-        "submit": _("Apply"),
+        "dialog": Dialog(template="networks/_change.html", submit=_("Apply")),
         "run": _submit,
-        "shows": lambda answer: "networks/_progress_dialog.html" if answer else "",
-        "may": may,
-        "why": WHY,
+        "on_success": ShowResult(lambda result: "networks/_progress_dialog.html" if result else ""),
+        "guard": GUARD,
     }
-    return Act(name, label, title, "POST", PATH, prepare=partial(_prepare, build), **defaults | more)
+    return Action(name, label, ApiCall("POST", PATH), prepare=partial(_prepare, build), **defaults | more)
 
 
 def diff(changes: str) -> list[DiffLine]:
     return [line for line in diff_lines(changes.splitlines()) if line.kind != "place"]
 
 
-async def _prepare(build: Builder, request: Any, act: Act, keys: Values) -> Act:
+async def _prepare(build: Builder, request: Any, action: Action, keys: Values) -> Action:
     every = await hosts.load(request)
     if not (usable := [host for host in every if host.may_modify]):
         raise Forbidden(gettext("This requires Sys.Audit and Sys.Modify on a node that is online."))
@@ -60,7 +61,7 @@ async def _prepare(build: Builder, request: Any, act: Act, keys: Values) -> Act:
     nodes = Field(
         "nodes",
         _("Nodes"),
-        "several",
+        "multiple",
         gettext("Unavailable: {nodes}").format(nodes=absent) if absent else "",
         choices=tuple((host.node, host.node) for host in form.hosts),
         value=[host.node for host in form.selected],
@@ -68,8 +69,10 @@ async def _prepare(build: Builder, request: Any, act: Act, keys: Values) -> Act:
     # The digests of the pending changes that existed when the dialog opened. Later ones are refused.
     digests = (Field(f"digest-{host.node}", "", "hidden", value=host.pending_digest) for host in form.hosts)
     fields = (*form.fields, nodes, *form.addresses, *digests)
-    title = gettext(act.title).format(name=keys["iface"]) if act.keys else act.title
-    return replace(act, title=title, fields=fields, given=partial(_changes, form, fields))
+    title = gettext(action.title).format(name=keys["iface"]) if action.keys else action.title
+    return replace(
+        action, title=title, fields=fields, call=replace(action.call, convert=partial(_changes, form, fields))
+    )
 
 
 def _changes(form: Form, fields: Sequence[Field], values: dict[str, Any]) -> dict[str, Any]:
@@ -100,7 +103,7 @@ async def check(request: Any, given: Values) -> dict[str, Any]:
         "errors": _errors(rows, given),
         "with_pending": with_pending,
         "needs_confirmation": any(row["confirm"] for row in rows),
-        "notices": forms.mark_of(notices) if any(notices) else "",
+        "notices": etag_of(notices) if any(notices) else "",
     }
 
 

@@ -13,11 +13,11 @@ from datacenter import gateway
 from datacenter.api.internal_call import ask
 from datacenter.api.sdn import SDN
 from datacenter.networks import labels
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.privileges import Privileges
 
 ALLOCATE, ZONES = "SDN.Allocate", "/sdn/zones"
-WHY = _("Requires SDN.Allocate on the zone or VNet.")
 DIGEST = Field("digest", "", "hidden", optional=True)
 
 
@@ -51,27 +51,25 @@ def name_cell(name: object, row: Values, note: str = "") -> dict[str, Any]:
     return {"template": "networks/_name_cell.html", "name": name, "pending": pending, "note": note}
 
 
-def may(own: Own, row: Values) -> bool:
+def may(privs: Privileges, row: Values) -> bool:
     if not row:
-        return own.somewhere(ALLOCATE, ZONES)
-    return own.holds(ALLOCATE, "/".join([ZONES, *(row[key] for key in ("zone", "vnet") if row.get(key))]))
+        return privs.holds_within(ALLOCATE, ZONES)
+    return privs.holds(ALLOCATE, "/".join([ZONES, *(row[key] for key in ("zone", "vnet") if row.get(key))]))
 
 
-def may_apply(own: Own, _row: Values) -> bool:
-    return own.holds(ALLOCATE, "/sdn")
+def may_apply(privs: Privileges, _row: Values) -> bool:
+    return privs.holds(ALLOCATE, "/sdn")
 
 
-def action(name: str, label: str, title: str, call: str, fields: Sequence[Field] = (), **more: Any) -> Act:
-    """`call` is the method and the path below /cluster/sdn. An update deletes the settings that were left empty."""
-    method, path = call.split()
+def action(name: str, label: str, call: ApiCall, fields: Sequence[Field] = (), **more: Any) -> Action:
+    """The path of `call` is relative to /cluster/sdn. An update deletes the settings that were left empty."""
     defaults: dict[str, Any] = {
-        "may": may,
-        "why": WHY,
-        "dangerous": method == "DELETE",
+        "guard": GUARD,
+        "dangerous": call.method == "DELETE",
         "applies": lambda row: row.get("state") != "deleted",
-        "given": {"POST": without_empty, "PUT": with_deletions}.get(method),
     }
-    return Act(name, label, title, method, SDN + path, tuple(fields), **defaults | more)
+    call = replace(call, convert=call.convert or {"POST": without_empty, "PUT": with_deletions}.get(call.method))
+    return Action(name, label, call.below(SDN), tuple(fields), **defaults | more)
 
 
 def without_empty(values: Values) -> dict[str, Any]:
@@ -85,30 +83,29 @@ def with_deletions(values: Values) -> dict[str, Any]:
     return kept | {"delete": ",".join(key for key in values if key not in kept)}
 
 
-def with_choices(act: Act, **choices: Iterable[tuple[str, str]]) -> Act:
-    fields = (replace(each, choices=tuple(choices[each.name])) if each.name in choices else each for each in act.fields)
-    return replace(act, fields=tuple(fields))
+def with_choices(action: Action, **choices: Iterable[tuple[str, str]]) -> Action:
+    fields = (
+        replace(each, choices=tuple(choices[each.name])) if each.name in choices else each for each in action.fields
+    )
+    return replace(action, fields=tuple(fields))
 
 
-_WHY_APPLY = _("Requires SDN.Allocate on /sdn.")
-APPLY = Act(
+APPLY_GUARD = Guard(may_apply, _("Requires SDN.Allocate on /sdn."))
+GUARD = Guard(may, _("Requires SDN.Allocate on the zone or VNet."))
+APPLY = Action(
     "apply-sdn",
     _("Apply"),
-    _("Apply pending changes"),
-    "PUT",
-    SDN,
-    lead=_("The pending changes to zones, VNets, subnets and port forwards take effect on all nodes."),
-    may=may_apply,
-    why=_WHY_APPLY,
+    ApiCall("PUT", SDN),
+    title=_("Apply pending changes"),
+    dialog=Dialog(intro=_("The pending changes to zones, VNets, subnets and port forwards take effect on all nodes.")),
+    guard=APPLY_GUARD,
 )
-REVERT = Act(
+REVERT = Action(
     "revert-sdn",
     _("Revert"),
-    _("Revert pending changes"),
-    "POST",
-    f"{SDN}/rollback",
-    lead=_("The pending changes are discarded. The running configuration does not change."),
+    ApiCall("POST", f"{SDN}/rollback"),
+    title=_("Revert pending changes"),
+    dialog=Dialog(intro=_("The pending changes are discarded. The running configuration does not change.")),
     dangerous=True,
-    may=may_apply,
-    why=_WHY_APPLY,
+    guard=APPLY_GUARD,
 )

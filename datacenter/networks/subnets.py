@@ -11,7 +11,9 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.networks import sdn
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button
+from datacenter.sheets.fields import INLINE, Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 KEYS = ("vnet", "subnet")
 _NAT = ("type", "simple")
@@ -48,13 +50,13 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-async def _prepare_add(request: Any, act: Act, _keys: Values) -> Act:
+async def _prepare_add(request: Any, action: Action, _keys: Values) -> Action:
     """Only VNets in a NAT zone have SNAT and DHCP."""
     routed = {each["zone"] for each in await sdn.configured(request, "zones") if each["type"] != "simple"}
     vnets = await sdn.configured(request, "vnets")
     when = ("vnet", *(each["vnet"] for each in vnets if each.get("zone") not in routed))
-    fields = tuple(replace(each, when=when) if each.when else each for each in act.fields)
-    return sdn.with_choices(replace(act, fields=fields), vnet=((each["vnet"], each["vnet"]) for each in vnets))
+    fields = tuple(replace(each, when=when) if each.when else each for each in action.fields)
+    return sdn.with_choices(replace(action, fields=fields), vnet=((each["vnet"], each["vnet"]) for each in vnets))
 
 
 def _parameters(values: dict[str, Any]) -> dict[str, Any]:
@@ -67,45 +69,53 @@ def _parameters(values: dict[str, Any]) -> dict[str, Any]:
     return given | {"dhcp-range": [dhcp_range(*each) for each in ranges]}
 
 
-SUBNETS = Sheet(
+SUBNETS = TableView(
     "subnets",
     _("Subnets"),
-    "network",
     (
-        Column("name", _("Subnet"), "drawn"),
+        Column("name", _("Subnet"), "template"),
         Column("vnet", "VNet"),
         Column("gateway", _("Gateway")),
         Column("snat", "SNAT", "flag"),
         Column("ranges", _("DHCP ranges")),
     ),
     _rows,
-    (_("No subnets"), _("A NAT network needs a subnet. In other networks, a subnet only records addresses.")),
-    acts=(
+    EmptyState(
+        "network",
+        _("No subnets"),
+        _("A NAT network needs a subnet. In other networks, a subnet only records addresses."),
+    ),
+    actions=(
         sdn.action(
             "add",
             _("Create subnet"),
-            _("Create subnet"),
-            "POST /vnets/{vnet}/subnets",
+            ApiCall("POST", "/vnets/{vnet}/subnets", convert=lambda values: sdn.without_empty(_parameters(values))),
             (
-                Field("vnet", "VNet", "choice", required=True, beside=True),
-                Field("subnet", _("Subnet"), placeholder="10.10.0.0/24", required=True, beside=True),
+                Field("vnet", "VNet", "choice", required=True, layout=INLINE),
+                Field("subnet", _("Subnet"), placeholder="10.10.0.0/24", required=True, layout=INLINE),
                 *_SETTINGS,
             ),
-            icon="plus",
-            given=lambda values: sdn.without_empty(_parameters(values)),
+            button=Button("plus"),
             prepare=_prepare_add,
         ),
     ),
-    of_row=(
+    row_actions=(
         sdn.action(
             "edit",
             _("Edit"),
-            _("Edit subnet"),
-            "PUT /vnets/{vnet}/subnets/{subnet}",
+            ApiCall(
+                "PUT", "/vnets/{vnet}/subnets/{subnet}", convert=lambda values: sdn.with_deletions(_parameters(values))
+            ),
             (Field("type", "", "hidden"), *_SETTINGS, sdn.DIGEST),
+            title=_("Edit subnet"),
             keys=KEYS,
-            given=lambda values: sdn.with_deletions(_parameters(values)),
         ),
-        sdn.action("delete", _("Delete"), _("Delete subnet"), "DELETE /vnets/{vnet}/subnets/{subnet}", keys=KEYS),
+        sdn.action(
+            "delete",
+            _("Delete"),
+            ApiCall("DELETE", "/vnets/{vnet}/subnets/{subnet}"),
+            title=_("Delete subnet"),
+            keys=KEYS,
+        ),
     ),
 )

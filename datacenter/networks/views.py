@@ -22,22 +22,23 @@ from datacenter.networks.probes import TEST
 from datacenter.networks.subnets import SUBNETS
 from datacenter.networks.vnets import VNETS
 from datacenter.networks.zones import ZONES
-from datacenter.pages import fragment, load_picture, show
+from datacenter.pages import fragment, load_snapshot, show
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Sheet
-from datacenter.sheets.tab import SEEN_AT_ONCE
+from datacenter.sheets.context import bind_action, bind_table, etag_of
+from datacenter.sheets.page import UNFILTERED_ROWS_MAX
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import TableView
 
 OVERVIEW = "overview"
 TABS = {OVERVIEW: _("Overview"), **{each.name: each.title for each in (INTERFACES, VNETS, FORWARDS, ADDRESSES)}}
 # Never shown as a table: it has the dialogs of the page's heading and of the panels above the tables.
-ACTIONS = Sheet("actions", "", "", (), interfaces.nodes, ("", ""), (*interfaces.CHANGES, sdn.APPLY, sdn.REVERT, TEST))
-SHEETS = {each.name: each for each in (INTERFACES, VNETS, SUBNETS, ZONES, FORWARDS, ADDRESSES, ACTIONS)}
+ACTIONS = TableView("actions", "", (), interfaces.nodes, actions=(*interfaces.CHANGES, sdn.APPLY, sdn.REVERT, TEST))
+TABLES = {each.name: each for each in (INTERFACES, VNETS, SUBNETS, ZONES, FORWARDS, ADDRESSES, ACTIONS)}
 
 
-def _address(sheet: Sheet) -> str:
-    return reverse("networks-sheet", args=[sheet.name])
+def _address(table: TableView) -> str:
+    return reverse("networks-sheet", args=[table.name])
 
 
 @require_GET
@@ -46,65 +47,65 @@ async def tab(request: Any, name: str) -> HttpResponse:
     """Returns nothing if the page already shows the current state."""
     if name not in TABS:
         raise NotFound(gettext("Page not found."))
-    own = await Own.of(request)
-    context = await (_host_tab if name in (OVERVIEW, INTERFACES.name) else _sdn_tab)(request, name, own)
-    if request.GET.get("mark") == context["mark"]:
+    privs = await Privileges.of(request)
+    context = await (_host_tab if name in (OVERVIEW, INTERFACES.name) else _sdn_tab)(request, name, privs)
+    if request.GET.get("mark") == context["etag"]:
         return HttpResponse(status=204)
     return await show(
         request,
         "networks/page.html",
-        await load_picture(),
+        await load_snapshot(),
         **context,
         tabs=TABS,
         subtab=name,
         actions=_address(ACTIONS),
-        test=views.offered(TEST, own, {}),
-        is_long=sum(len(each["rows"]) for each in context["sheets"]) > SEEN_AT_ONCE,
+        test=bind_action(TEST, privs, {}),
+        is_long=sum(len(each.rows) for each in context["tables"]) > UNFILTERED_ROWS_MAX,
     )
 
 
-async def _host_tab(request: Any, name: str, own: Own) -> dict[str, Any]:
+async def _host_tab(request: Any, name: str, privs: Privileges) -> dict[str, Any]:
     found = await hosts.load(request, with_usage=name == OVERVIEW)
-    context = {**interfaces.changes(found, own), "sheets": [], "mark": forms.mark_of(found)}
+    context = {**interfaces.changes(found, privs), "tables": [], "etag": etag_of(found)}
     if name == OVERVIEW:
         drawn = await overview.context(request, found)
         creators = ((interfaces.CREATE_BRIDGE, INTERFACES), (new_network.CREATE, VNETS))
-        offers = [(views.offered(act, own, {}), _address(sheet)) for act, sheet in creators]
-        return context | drawn | {"mark": forms.mark_of([found, drawn]), "creators": offers}
+        offers = [(bind_action(action, privs, {}), _address(owner)) for action, owner in creators]
+        return context | drawn | {"etag": etag_of([found, drawn]), "creators": offers}
 
     async def rows(_request: Any) -> list[dict[str, Any]]:
         return interfaces.rows_of(found)
 
-    table = await views.shown(request, replace(INTERFACES, rows=rows), own, _address(INTERFACES))
-    return context | {"sheets": [table], "unavailable": [host.node for host in found if host.error]}
+    table = await bind_table(request, replace(INTERFACES, rows=rows), privs, _address(INTERFACES))
+    return context | {"tables": [table], "unavailable": [host.node for host in found if host.error]}
 
 
-async def _sdn_tab(request: Any, name: str, own: Own) -> dict[str, Any]:
-    sheets = (VNETS, SUBNETS, ZONES) if name == VNETS.name else (SHEETS[name],)
-    shown = [await views.shown(request, each, own, _address(each)) for each in sheets]
+async def _sdn_tab(request: Any, name: str, privs: Privileges) -> dict[str, Any]:
+    tables = (VNETS, SUBNETS, ZONES) if name == VNETS.name else (TABLES[name],)
+    shown = [await bind_table(request, each, privs, _address(each)) for each in tables]
     status = await ask(request, "GET", f"{SDN}/status")
     return {
-        "sheets": shown,
+        "tables": shown,
         "sdn": status,
-        "sdn_acts": [views.offered(act, own, {}) for act in (sdn.APPLY, sdn.REVERT)],
-        "shows_access": name == VNETS.name and own.holds("Sys.Audit", "/access"),
-        "mark": forms.mark_of([status, *(each["mark"] for each in shown)]),
+        "sdn_actions": [bind_action(action, privs, {}) for action in (sdn.APPLY, sdn.REVERT)],
+        "shows_access": name == VNETS.name and privs.holds("Sys.Audit", "/access"),
+        "etag": etag_of([status, *(each.etag for each in shown)]),
     }
 
 
 @require_http_methods(["GET", "POST"])
 @page
-async def dialog(request: Any, name: str, act: str) -> HttpResponse:
-    if name not in SHEETS:
+async def dialog(request: Any, name: str, action: str) -> HttpResponse:
+    if name not in TABLES:
         raise NotFound(gettext("Page not found."))
-    return await views.dialog(request, SHEETS[name], act, _address(SHEETS[name]), changed="sheets/_closed.html")
+    return await views.dialog(request, TABLES[name], action, _address(TABLES[name]), closing="sheets/_closed.html")
 
 
 @require_POST
 @page
-async def check(request: Any, act: str) -> HttpResponse:
+async def check(request: Any, action: str) -> HttpResponse:
     """Each node's check result for the dialog as it is filled in."""
-    found = interfaces.APPLY if act == interfaces.APPLY.name else INTERFACES.act(act)
+    found = interfaces.APPLY if action == interfaces.APPLY.name else INTERFACES.action(action)
     if found is None or found.prepare is None:
         raise NotFound(gettext("This action does not exist."))
     try:
@@ -121,8 +122,8 @@ async def rollout_progress(request: Any, upid: str) -> HttpResponse:
     """A POST confirms the change on a node."""
     if request.method == "POST":
         try:
-            await ask(request, "POST", interfaces.CONFIRM.path, {"node": request.POST.get("node", "")})
+            await ask(request, "POST", interfaces.CONFIRM.call.path, {"node": request.POST.get("node", "")})
         except QuireError as error:
             return fragment(request, "sheets/_errors.html", status=422, error=error)
         return HttpResponse()
-    return fragment(request, "networks/_progress.html", answer=await progress.context(request, upid))
+    return fragment(request, "networks/_progress.html", result=await progress.context(request, upid))

@@ -10,7 +10,9 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.networks import labels, new_network, sdn
 from datacenter.networks.hosts import grouped
-from datacenter.sheets.sheet import Column, Field, Sheet, Values
+from datacenter.sheets.actions import ApiCall, Dialog
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -52,26 +54,28 @@ def _status_cell(states: Sequence[Values]) -> dict[str, Any]:
     }
 
 
-VNETS = Sheet(
+VNETS = TableView(
     "vnets",
     _("Guest networks"),
-    "network",
     (
-        Column("name", "VNet", "drawn"),
+        Column("name", "VNet", "template"),
         Column("kind", _("Type")),
         Column("zone", _("Zone")),
         Column("subnets", _("Subnets"), "tags"),
-        Column("status", _("Status"), "drawn"),
+        Column("status", _("Status"), "template"),
     ),
     _rows,
-    (_("No guest networks"), _("Create a VLAN, NAT or VXLAN network once, and use it for guests on every node.")),
-    acts=(new_network.CREATE,),
-    of_row=(
+    EmptyState(
+        "network",
+        _("No guest networks"),
+        _("Create a VLAN, NAT or VXLAN network once, and use it for guests on every node."),
+    ),
+    actions=(new_network.CREATE,),
+    row_actions=(
         sdn.action(
             "edit",
             _("Edit"),
-            _("Edit guest network"),
-            "PUT /vnets/{vnet}",
+            ApiCall("PUT", "/vnets/{vnet}", convert=lambda values: sdn.with_deletions(values | {"type": "vnet"})),
             (
                 Field("type", "", "hidden"),
                 Field("alias", _("Description")),
@@ -88,17 +92,16 @@ VNETS = Sheet(
                 ),
                 sdn.DIGEST,
             ),
+            title=_("Edit guest network"),
             keys=("vnet",),
-            given=lambda values: sdn.with_deletions(values | {"type": "vnet"}),
         ),
         sdn.action(
             "delete",
             _("Delete"),
-            _("Delete guest network"),
-            "DELETE /vnets/{vnet}",
+            ApiCall("DELETE", "/vnets/{vnet}", convert=lambda values: values | {"purge": "1"}),
+            title=_("Delete guest network"),
             keys=("vnet",),
-            lead=_("Its subnets and port forwards are deleted too."),
-            given=lambda values: values | {"purge": "1"},
+            dialog=Dialog(intro=_("Its subnets and port forwards are deleted too.")),
         ),
     ),
 )

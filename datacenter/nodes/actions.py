@@ -17,32 +17,31 @@ from datacenter.api import internal_call
 from datacenter.api.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
 from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE
-from datacenter.pages import fragment, load_picture, needs
+from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.sheets.privileges import Privileges
 from datacenter.tasks.views import task_window
 
 NODE_AUDIT = perm("/nodes/{name}", "Sys.Audit")
-WORKERS = Field("max-workers", _("Parallel migrations"), "number", optional=True, placeholder=_("auto"), advanced=True)
-TIMEOUT = Field("minutes", _("Timeout (minutes)"), "number", value=60, optional=True, advanced=True)
+WORKERS = Field(
+    "max-workers", _("Parallel migrations"), "number", optional=True, placeholder=_("auto"), layout=ADVANCED
+)
+TIMEOUT = Field("minutes", _("Timeout (minutes)"), "number", value=60, optional=True, layout=ADVANCED)
 
 
-def _may_drain(own: Own, _node: Values) -> bool:
-    return own.holds("Sys.Modify", "/nodes") and own.holds("VM.Migrate", "/vms")
+def _may_power(privs: Privileges, _node: Values) -> bool:
+    return privs.holds_within("VM.PowerMgmt", "/vms") or privs.holds_within("VM.PowerMgmt", "/pool")
 
 
-def _may_power(own: Own, _node: Values) -> bool:
-    return own.somewhere("VM.PowerMgmt", "/vms") or own.somewhere("VM.PowerMgmt", "/pool")
-
-
-def _may_migrate(own: Own, _node: Values) -> bool:
-    return own.somewhere("VM.Migrate", "/vms") or own.somewhere("VM.Migrate", "/pool")
+def _may_migrate(privs: Privileges, _node: Values) -> bool:
+    return privs.holds_within("VM.Migrate", "/vms") or privs.holds_within("VM.Migrate", "/pool")
 
 
 async def _targets(_request: Any, values: Values) -> Values:
-    nodes = (await load_picture()).cluster.guest_nodes
+    nodes = (await load_snapshot()).cluster.guest_nodes
     names = sorted(node.name for node in nodes if node.online and not node.maintenance and node.name != values["node"])
     return {"targets": tuple((name, name) for name in names)}
 
@@ -51,23 +50,26 @@ async def _balancing(request: Any, values: Values) -> Values:
     return {"automatic": (await internal_call.ask(request, "GET", PLACEMENT, {"node": values["node"]}))["automatic"]}
 
 
-ENTER_MAINTENANCE = Act(
+DRAIN_GUARD = Guard(
+    lambda privs, row: privs.holds("Sys.Modify", "/nodes") and privs.holds("VM.Migrate", "/vms"),
+    _("Requires Sys.Modify on /nodes and VM.Migrate on /vms."),
+)
+ENTER_MAINTENANCE = Action(
     "enter-maintenance",
     _("Enter maintenance mode"),
-    _("Enter maintenance mode"),
-    "POST",
-    MAINTENANCE,
+    ApiCall("POST", MAINTENANCE),
     (
         Field("stopped", _("Also migrate stopped guests and templates"), "check"),
         Field("restart", _("Also migrate running containers (restarts them)"), "check"),
         WORKERS,
         TIMEOUT,
     ),
-    lead=_("Running VMs are live-migrated to other nodes, and the node accepts no migrations."),
-    plan="maintenance-plan",
-    icon="wrench",
-    may=_may_drain,
-    why=_("Requires Sys.Modify on /nodes and VM.Migrate on /vms."),
+    dialog=Dialog(
+        intro=_("Running VMs are live-migrated to other nodes, and the node accepts no migrations."),
+        preview="maintenance-plan",
+    ),
+    button=Button("wrench"),
+    guard=DRAIN_GUARD,
 )
 # The same request again, for the guests that are still on a node in maintenance mode.
 DRAIN = replace(
@@ -75,71 +77,52 @@ DRAIN = replace(
     name="drain",
     label=_("Migrate remaining guests"),
     title=_("Migrate remaining guests"),
-    submit=_("Migrate"),
-    lead="",
-    icon="migrate",
+    dialog=replace(ENTER_MAINTENANCE.dialog, intro="", submit=_("Migrate")),
+    button=Button("migrate"),
 )
-EXIT_MAINTENANCE = Act(
+EXIT_MAINTENANCE = Action(
     "exit-maintenance",
     _("Exit maintenance mode"),
-    _("Exit maintenance mode"),
-    "DELETE",
-    MAINTENANCE,
+    ApiCall("DELETE", MAINTENANCE),
     (Field("bring-back", _("Migrate the guests back"), "check", value=True), WORKERS, TIMEOUT),
-    icon="wrench",
-    may=_may_drain,
-    why=ENTER_MAINTENANCE.why,
+    button=Button("wrench"),
+    guard=ENTER_MAINTENANCE.guard,
 )
-BULK_START = Act(
+BULK_START = Action(
     "bulk-start",
     _("Bulk start"),
-    _("Bulk start"),
-    "POST",
-    "/nodes/{node}/startall",
+    ApiCall("POST", "/nodes/{node}/startall"),
     (Field("force", _("Include guests without “Start at boot”"), "check", value=True),),
-    lead=_("Starts the node's guests in their startup order."),
-    submit=_("Start"),
-    icon="play",
-    may=_may_power,
-    why=_("Requires VM.PowerMgmt."),
+    dialog=Dialog(intro=_("Starts the node's guests in their startup order."), submit=_("Start")),
+    button=Button("play"),
+    guard=Guard(_may_power, _("Requires VM.PowerMgmt.")),
 )
-BULK_SHUTDOWN = Act(
+BULK_SHUTDOWN = Action(
     "bulk-shutdown",
     _("Bulk shutdown"),
-    _("Bulk shutdown"),
-    "POST",
-    "/nodes/{node}/stopall",
+    ApiCall("POST", "/nodes/{node}/stopall"),
     (
         Field("timeout", _("Timeout (seconds)"), "number", value=180, optional=True),
         Field("force-stop", _("Force stop after the timeout"), "check", value=True),
     ),
-    lead=_("Shuts down the node's guests in reverse startup order."),
-    submit=_("Shut down"),
-    icon="power",
+    dialog=Dialog(intro=_("Shuts down the node's guests in reverse startup order."), submit=_("Shut down")),
+    button=Button("power"),
     dangerous=True,
-    may=_may_power,
-    why=BULK_START.why,
+    guard=BULK_START.guard,
 )
-BULK_MIGRATE = Act(
+BULK_MIGRATE = Action(
     "bulk-migrate",
     _("Bulk migrate"),
-    _("Bulk migrate"),
-    "POST",
-    "/nodes/{node}/migrateall",
+    ApiCall("POST", "/nodes/{node}/migrateall"),
     (Field("target", _("Target node"), "choice", choices="targets", required=True), WORKERS),
-    lead=_("Migrates all of the node's guests to one other node."),
-    submit=_("Migrate"),
-    icon="migrate",
-    fill=_targets,
-    may=_may_migrate,
-    why=_("Requires VM.Migrate."),
+    dialog=Dialog(intro=_("Migrates all of the node's guests to one other node."), submit=_("Migrate"), load=_targets),
+    button=Button("migrate"),
+    guard=Guard(_may_migrate, _("Requires VM.Migrate.")),
 )
-BALANCING = Act(
+BALANCING = Action(
     "balancing",
     _("Memory balancing"),
-    _("Memory balancing"),
-    "PUT",
-    PLACEMENT,
+    ApiCall("PUT", PLACEMENT),
     (
         Field(
             "automatic",
@@ -148,15 +131,13 @@ BALANCING = Act(
             hint=_("After five minutes above 80 percent memory usage, one VM migrates to a node that stays below 70."),
         ),
     ),
-    submit=_("Save"),
-    icon="memory",
-    fill=_balancing,
-    may=_may_drain,
-    why=ENTER_MAINTENANCE.why,
+    dialog=Dialog(submit=_("Save"), load=_balancing),
+    button=Button("memory"),
+    guard=ENTER_MAINTENANCE.guard,
 )
 ACTIONS = {
-    act.name: act
-    for act in (
+    action.name: action
+    for action in (
         ENTER_MAINTENANCE,
         DRAIN,
         EXIT_MAINTENANCE,
@@ -189,24 +170,26 @@ class Menu:
     more: list[Entry]
 
 
-def menu(cluster: ClusterState, node: NodeState, own: Own) -> Menu:
+def menu(cluster: ClusterState, node: NodeState, privs: Privileges) -> Menu:
     """The actions that apply to the node."""
 
-    def entries(*acts: Act) -> list[Entry]:
+    def entries(*actions: Action) -> list[Entry]:
         offline = "" if node.online else gettext("The node is offline.")
         return [
             Entry(
-                gettext(act.label),
-                act.icon,
-                reverse("node-action", args=[node.name, act.name]),
-                ("" if act is WAKE else offline) if act.may(own, {"node": node.name}) else gettext(act.why),
+                gettext(action.label),
+                action.button.icon,
+                reverse("node-action", args=[node.name, action.name]),
+                ("" if action is WAKE else offline)
+                if action.guard.allows(privs, {"node": node.name})
+                else gettext(action.guard.reason),
             )
-            for act in acts
+            for action in actions
         ]
 
     has_peers = len(cluster.nodes) > 1
     maintenance = entries(EXIT_MAINTENANCE) if node.maintenance else entries(ENTER_MAINTENANCE) if has_peers else []
-    more = (entries(REBOOT, SHUT_DOWN) if node.online else entries(WAKE)) + _membership(cluster, node, own)
+    more = (entries(REBOOT, SHUT_DOWN) if node.online else entries(WAKE)) + _membership(cluster, node, privs)
     if node.is_witness:
         return Menu(maintenance if node.maintenance else [], [], more)
     if not has_peers:
@@ -215,10 +198,10 @@ def menu(cluster: ClusterState, node: NodeState, own: Own) -> Menu:
     return Menu(maintenance, bulk, entries(BALANCING) + more)
 
 
-def _membership(cluster: ClusterState, node: NodeState, own: Own) -> list[Entry]:
+def _membership(cluster: ClusterState, node: NodeState, privs: Privileges) -> list[Entry]:
     if not cluster.in_cluster:
         return []
-    disabled = "" if own.is_root else gettext("Requires root@pam.")
+    disabled = "" if privs.is_root else gettext("Requires root@pam.")
     rename = Entry(gettext("Rename"), "edit", reverse("rename-node", args=[node.name]), disabled)
     if node.local:
         return [rename, Entry(gettext("Leave Cluster"), "trash", reverse("leave"), disabled, dangerous=True)]
@@ -237,22 +220,22 @@ def find_node(cluster: ClusterState, name: str) -> NodeState:
 @require_http_methods(["GET", "POST"])
 @page
 @needs(NODE_AUDIT)
-async def dialog(request: Any, name: str, act: str) -> HttpResponse:
+async def dialog(request: Any, name: str, action: str) -> HttpResponse:
     """The dialog of one action. The API checks the permissions; a task opens its window."""
-    action = ACTIONS.get(act)
-    if action is None:
+    found = ACTIONS.get(action)
+    if found is None:
         raise NotFound(gettext("This action does not exist."))
-    find_node((await load_picture()).cluster, name)
+    find_node((await load_snapshot()).cluster, name)
     if request.method == "GET":
-        titled = replace(action, title=f"{gettext(action.title)}: {name}", template="nodes/_dialog.html")
+        titled = replace(found, title=f"{gettext(found.title)}: {name}").with_dialog(template="nodes/_dialog.html")
         return await views.standalone(request, titled, values={"node": name})
     try:
         result = await internal_call.ask(
-            request, action.method, action.path, forms.read(action, request.POST) | {"node": name}
+            request, found.call.method, found.call.path, forms.read(found, request.POST) | {"node": name}
         )
     except QuireError as error:
-        return views.refusal(request, action, error)
-    if result is None or action is WAKE:
+        return views.error_response(request, found, error)
+    if result is None or found is WAKE:
         return fragment(request, "sheets/_closed.html")
     return await task_window(request, result, replaces_dialog=True)
 

@@ -15,12 +15,14 @@ from cluster.formats.key_values import read_property_string
 from datacenter.api import acme, internal_call
 from datacenter.nodes import tables
 from datacenter.nodes.options import CONFIG
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, OpenTask
+from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 CUSTOM_FILE, CUSTOM = "pveproxy-ssl.pem", "/nodes/{node}/certificates/custom"
 DOMAIN_KEYS = tuple(f"acmedomain{number}" for number in range(6))
-_ON_NODE: dict[str, Any] = {"may": tables.holds("Sys.Modify"), "why": _("Requires Sys.Modify on this node.")}
-_IN_CONFIG: dict[str, Any] = {"may": tables.may_configure, "why": _("Requires Sys.Modify on /.")}
+_ON_NODE = Guard(tables.holds("Sys.Modify"), _("Requires Sys.Modify on this node."))
+_IN_CONFIG = Guard(tables.may_configure, _("Requires Sys.Modify on /."))
 
 
 def _properties(text: str, default_key: str) -> dict[str, str]:
@@ -93,81 +95,71 @@ async def _named(_request: Any, row: Values) -> Values:
     return {"name": row["domain"]}
 
 
-CERTIFICATES = Sheet(
+CERTIFICATES = TableView(
     "certificates",
     _("Certificates"),
-    "lock",
     (
         Column("filename", _("File"), "name"),
         Column("names", _("Names"), "tags"),
         Column("issuer", _("Issuer"), "name"),
-        Column("notafter", _("Valid until"), "moment"),
-        Column("print", _("Fingerprint"), "drawn"),
+        Column("notafter", _("Valid until"), "datetime"),
+        Column("print", _("Fingerprint"), "template"),
     ),
     _certificates,
-    (_("No certificates"), ""),
-    acts=(
-        Act(
+    EmptyState("lock", _("No certificates")),
+    actions=(
+        Action(
             "upload",
             _("Upload certificate"),
-            _("Upload certificate"),
-            "POST",
-            CUSTOM,
+            ApiCall("POST", CUSTOM, fixed={"force": "1"}),
             (
-                Field("certificates", _("Certificate chain (PEM)"), "area", required=True),
-                Field("key", _("Private key (PEM)"), "area", optional=True),
+                Field("certificates", _("Certificate chain (PEM)"), "textarea", required=True),
+                Field("key", _("Private key (PEM)"), "textarea", optional=True),
             ),
-            lead=_("The new certificate replaces any custom certificate of this node."),
-            icon="upload",
-            fixed={"force": "1"},
-            **_ON_NODE,
+            dialog=Dialog(intro=_("The new certificate replaces any custom certificate of this node.")),
+            button=Button("upload"),
+            guard=_ON_NODE,
         ),
     ),
-    of_row=(
-        Act(
+    row_actions=(
+        Action(
             "renew",
             _("Renew"),
-            _("Renew certificate"),
-            "PUT",
-            acme.CERTIFICATE,
-            lead=_("The certificate is also renewed automatically before it expires."),
-            fixed={"force": "1"},
+            ApiCall("PUT", acme.CERTIFICATE, fixed={"force": "1"}),
+            title=_("Renew certificate"),
+            dialog=Dialog(intro=_("The certificate is also renewed automatically before it expires.")),
             applies=lambda row: row["is_acme"],
-            opens_task=True,
-            **_ON_NODE,
+            on_success=OpenTask(),
+            guard=_ON_NODE,
         ),
-        Act(
+        Action(
             "revoke",
             _("Revoke"),
-            _("Revoke certificate"),
-            "DELETE",
-            acme.CERTIFICATE,
-            lead=_("The node returns to the cluster's certificate."),
+            ApiCall("DELETE", acme.CERTIFICATE),
+            title=_("Revoke certificate"),
+            dialog=Dialog(intro=_("The node returns to the cluster's certificate.")),
             dangerous=True,
             applies=lambda row: row["is_acme"],
-            opens_task=True,
-            **_ON_NODE,
+            on_success=OpenTask(),
+            guard=_ON_NODE,
         ),
-        Act(
+        Action(
             "delete",
             _("Delete"),
-            _("Delete certificate"),
-            "DELETE",
-            CUSTOM,
-            lead=_("The node returns to the cluster's certificate."),
+            ApiCall("DELETE", CUSTOM),
+            title=_("Delete certificate"),
+            dialog=Dialog(intro=_("The node returns to the cluster's certificate.")),
             dangerous=True,
             applies=lambda row: row["filename"] == CUSTOM_FILE,
-            **_ON_NODE,
+            guard=_ON_NODE,
         ),
     ),
-    notes=tables.notes,
+    notes=Notes(tables.notes),
 )
-_ADD = Act(
+_ADD = Action(
     "add",
     _("Add domain"),
-    _("Add domain"),
-    "PUT",
-    CONFIG,
+    ApiCall("PUT", CONFIG),
     (
         Field("name", _("Domain"), placeholder="node1.example.com", required=True, parameter=" ".join(DOMAIN_KEYS)),
         Field("plugin", _("Challenge"), "choice", choices="plugins", hint=_("HTTP-01 needs port 80 of this node.")),
@@ -179,51 +171,55 @@ _ADD = Act(
             required=True,
             hint=_("All domains of a node use one account. Register it under Datacenter → ACME."),
         ),
-        Field("alias", _("DNS alias"), hint=_("The domain to which _acme-challenge is delegated."), advanced=True),
+        Field("alias", _("DNS alias"), hint=_("The domain to which _acme-challenge is delegated."), layout=ADVANCED),
     ),
-    icon="plus",
-    fill=_account,
+    button=Button("plus"),
+    dialog=Dialog(load=_account),
     run=_save,
-    **_IN_CONFIG,
+    guard=_IN_CONFIG,
 )
-DOMAINS = Sheet(
+DOMAINS = TableView(
     "acme",
     _("ACME domains"),
-    "shield",
     (
         Column("domain", _("Domain"), "name"),
         Column("plugin", _("Plugin"), "name"),
         Column("account", _("ACME account"), "name"),
     ),
     _domains,
-    (_("No ACME domains"), _("Add a domain to get a trusted certificate, for example from Let's Encrypt.")),
-    acts=(
+    EmptyState(
+        "shield", _("No ACME domains"), _("Add a domain to get a trusted certificate, for example from Let's Encrypt.")
+    ),
+    actions=(
         _ADD,
-        Act(
+        Action(
             "order",
             _("Order certificate"),
-            _("Order certificate"),
-            "POST",
-            acme.CERTIFICATE,
-            lead=_("The new certificate replaces any custom certificate of this node."),
-            fixed={"force": "1"},
-            offered=bool,
-            opens_task=True,
-            **_ON_NODE,
+            ApiCall("POST", acme.CERTIFICATE, fixed={"force": "1"}),
+            dialog=Dialog(intro=_("The new certificate replaces any custom certificate of this node.")),
+            button=Button(visible=bool),
+            on_success=OpenTask(),
+            guard=_ON_NODE,
         ),
     ),
-    of_row=(
-        replace(_ADD, name="edit", label=_("Edit"), title=_("Edit domain"), keys=("domain",), fill=_named),
-        Act(
+    row_actions=(
+        replace(
+            _ADD,
+            name="edit",
+            label=_("Edit"),
+            title=_("Edit domain"),
+            keys=("domain",),
+            dialog=replace(_ADD.dialog, load=_named),
+        ),
+        Action(
             "remove",
             _("Remove"),
-            _("Remove domain"),
-            "PUT",
-            CONFIG,
+            ApiCall("PUT", CONFIG),
+            title=_("Remove domain"),
             keys=("domain",),
             dangerous=True,
             run=_save,
-            **_IN_CONFIG,
+            guard=_IN_CONFIG,
         ),
     ),
     choices=_choices,

@@ -11,7 +11,9 @@ from django.utils.translation import gettext_noop as _
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.nodes import tables
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import ADVANCED_INLINE, Choices, Field, Values
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 from datacenter.templatetags.quire import size
 
 _DISKS = "/nodes/{node}/disks"
@@ -70,13 +72,12 @@ def _confirmed(values: dict[str, Any], expected: str) -> dict[str, Any]:
     return values
 
 
-def _creating(name: str, label: str, title: str, *fields: Field) -> Act:
-    return Act(
+def _creating(name: str, label: str, title: str, *fields: Field) -> Action:
+    return Action(
         f"create-{name}",
         label,
-        title,
-        "POST",
-        f"{_DISKS}/{name}",
+        ApiCall("POST", f"{_DISKS}/{name}", convert=lambda values: _confirmed(values, values["name"])),
+        title=title,
         fields=(
             Field(
                 "name",
@@ -88,48 +89,45 @@ def _creating(name: str, label: str, title: str, *fields: Field) -> Act:
             Field("add_storage", _("Add as storage"), "check", value=True),
             Field("confirm", _("Confirm the name"), hint=_("The selected disks are formatted.")),
         ),
-        lead=_("Only empty disks are listed. Wipe a disk that holds old data first."),
-        given=lambda values: _confirmed(values, values["name"]),
-        menu=_("Create"),
-        submit=_("Create"),
-        may=tables.may_configure,
-        why=_("Requires Sys.Modify on /."),
+        dialog=Dialog(
+            intro=_("Only empty disks are listed. Wipe a disk that holds old data first."), submit=_("Create")
+        ),
+        button=Button(menu=_("Create")),
+        guard=Guard(tables.may_configure, _("Requires Sys.Modify on /.")),
     )
 
 
 _DEVICE = Field("device", _("Disk"), "choice", choices="empty", required=True)
-DISKS = Sheet(
+DISKS = TableView(
     "disks",
     _("Disks"),
-    "storage",
     columns=(
         Column("disk", _("Device"), "name"),
         Column("kind", _("Type")),
         Column("size", _("Size"), "size"),
-        Column("use", _("Usage"), "drawn"),
+        Column("use", _("Usage"), "template"),
         Column("model", _("Model")),
         Column("serial", _("Serial number")),
-        Column("smart", "SMART", "drawn"),
+        Column("smart", "SMART", "template"),
         Column("wear", _("Wear")),
     ),
     rows=_rows,
-    empty=(_("No disks"), _("The node reports no physical disks.")),
-    acts=(
+    empty=EmptyState("storage", _("No disks"), _("The node reports no physical disks.")),
+    actions=(
         _creating(
             "zfs",
             _("ZFS pool"),
             _("Create ZFS pool"),
-            replace(_DEVICE, name="devices", label=_("Disks"), kind="several"),
+            replace(_DEVICE, name="devices", label=_("Disks"), kind="multiple"),
             Field("raidlevel", _("RAID level"), "choice", choices=RAID_LEVELS, value="mirror"),
             Field(
                 "compression",
                 _("Compression"),
                 "choice",
                 choices=tuple((each, each) for each in ("on", "off", "lz4", "zstd")),
-                advanced=True,
-                beside=True,
+                layout=ADVANCED_INLINE,
             ),
-            Field("ashift", "ashift", "number", value="12", advanced=True, beside=True),
+            Field("ashift", "ashift", "number", value="12", layout=ADVANCED_INLINE),
         ),
         _creating("lvmthin", _("LVM thin pool"), _("Create LVM thin pool"), _DEVICE),
         _creating(
@@ -140,34 +138,29 @@ DISKS = Sheet(
             Field("filesystem", _("File system"), "choice", choices=(("ext4", "ext4"), ("xfs", "XFS"))),
         ),
     ),
-    of_row=(
-        Act(
+    row_actions=(
+        Action(
             "smart",
             "SMART",
-            _("SMART values"),
-            "GET",
-            f"{_DISKS}/smart",
+            ApiCall("GET", f"{_DISKS}/smart"),
+            title=_("SMART values"),
             keys=("disk",),
-            template="nodes/_disk_smart.html",
-            fill=_smart,
+            dialog=Dialog(load=_smart, template="nodes/_disk_smart.html"),
             applies=lambda row: row["health"] != "UNKNOWN",
         ),
-        Act(
+        Action(
             "wipe",
             _("Wipe"),
-            _("Wipe disk"),
-            "PUT",
-            f"{_DISKS}/wipedisk",
+            ApiCall("PUT", f"{_DISKS}/wipedisk", convert=lambda values: _confirmed(values, values["disk"])),
+            title=_("Wipe disk"),
             fields=(Field("confirm", _("Type the device name to confirm"), placeholder="/dev/…"),),
             keys=("disk",),
             dangerous=True,
-            template="nodes/_disk_wipe.html",
-            given=lambda values: _confirmed(values, values["disk"]),
+            dialog=Dialog(template="nodes/_disk_wipe.html"),
             applies=lambda row: "used" in row and "in_use" not in row,
-            may=lambda own, row: own.is_root,
-            why=_("Only root@pam can do this."),
+            guard=Guard(lambda privs, row: privs.is_root, _("Only root@pam can do this.")),
         ),
     ),
     choices=_choices,
-    notes=tables.notes,
+    notes=Notes(tables.notes),
 )

@@ -17,7 +17,7 @@ from datacenter.nodes import actions, sections, views
 @topic("node-head", interval_s=30.0)
 async def head(update: Update) -> list[str]:
     node = await _permitted_node(update)
-    context = await views.head_context(update.request, update.picture.cluster, node.name)
+    context = await views.head_context(update.request, update.snapshot.cluster, node.name)
     return [update.render("nodes/_head.html", **context)]
 
 
@@ -25,7 +25,7 @@ async def head(update: Update) -> list[str]:
 async def summary(update: Update) -> list[str]:
     node = await _permitted_node(update)
     if not update.metrics_only:
-        update.state["guests"] = await views.guest_counts(update.request, update.picture.cluster, node.name)
+        update.state["guests"] = await views.guest_counts(update.request, update.snapshot.cluster, node.name)
     templates = ("nodes/_tiles.html", "nodes/_details.html")
     return [update.render(template, node=node, guests=update.state["guests"]) for template in templates]
 
@@ -34,7 +34,7 @@ async def summary(update: Update) -> list[str]:
 async def balancing(update: Update) -> list[str]:
     """The node's proposal to relieve its memory. It comes from the node itself, so it has a topic of its own."""
     node, proposal = await _permitted_node(update), None
-    if node.online and len(update.picture.cluster.nodes) > 1:
+    if node.online and len(update.snapshot.cluster.nodes) > 1:
         with contextlib.suppress(QuireError):  # also without VM.Audit on /vms
             proposal = (await internal_call.ask(update.request, "GET", PLACEMENT, {"node": node.name}))["advice"]
     return [update.render("nodes/_balancing.html", node=node, proposal=proposal)]
@@ -50,7 +50,7 @@ async def section(update: Update) -> list[str]:
 
 
 async def _permitted_node(update: Update) -> NodeState:
-    node = actions.find_node(update.picture.cluster, update.argument.partition("/")[0])
+    node = actions.find_node(update.snapshot.cluster, update.argument.partition("/")[0])
     if not await permitted(Call.of(update.request), actions.NODE_AUDIT.at({"name": node.name})):
         raise Forbidden(f"Permission check failed (/nodes/{node.name}, Sys.Audit)")
     return node

@@ -11,15 +11,17 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.nodes import tables
-from datacenter.pages import load_picture
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Guard
+from datacenter.sheets.fields import Choices, Field
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 CONFIG = "/nodes/{node}/config"
 ROLES: Choices = (("0", _("Full node: runs guests")), ("1", _("Witness node: votes and stores the configuration")))
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
-    name, cluster = tables.node_of(request), (await load_picture()).cluster
+    name, cluster = tables.node_of(request), (await load_snapshot()).cluster
     config, clock, dns = await asyncio.gather(*(tables.read(request, each) for each in ("config", "time", "dns")))
 
     def row(option: str, label: str, text: str, values: dict[str, Any]) -> dict[str, Any]:
@@ -45,31 +47,30 @@ async def _choices(_request: Any) -> dict[str, Choices]:
     return {"zones": tuple((each, each) for each in zones if "/" in each or each == "UTC")}
 
 
-def _editing(option: str, path: str, *fields: Field) -> Act:
-    return Act(
+def _editing(option: str, path: str, *fields: Field) -> Action:
+    return Action(
         f"edit-{option}",
         _("Edit"),
-        _("Edit option"),
-        "PUT",
-        path,
+        ApiCall("PUT", path, convert=lambda values: {key: value for key, value in values.items() if key != "option"}),
         (*fields, *([Field("digest", "", "hidden")] if path == CONFIG else [])),
+        title=_("Edit option"),
         keys=("option",),
-        given=lambda values: {key: value for key, value in values.items() if key != "option"},
         applies=lambda row: row["option"] == option,
-        may=tables.may_configure if path == CONFIG else tables.holds("Sys.Modify"),
-        why=_("Requires Sys.Modify on /.") if path == CONFIG else _("Requires Sys.Modify on this node."),
+        guard=Guard(
+            tables.may_configure if path == CONFIG else tables.holds("Sys.Modify"),
+            _("Requires Sys.Modify on /.") if path == CONFIG else _("Requires Sys.Modify on this node."),
+        ),
     )
 
 
-OPTIONS = Sheet(
+OPTIONS = TableView(
     "options",
     _("Options"),
-    "node",
-    (Column("label", _("Option"), "words"), Column("value", _("Value"), "drawn")),
+    (Column("label", _("Option"), "label"), Column("value", _("Value"), "template")),
     _rows,
-    (_("No options"), ""),
-    of_row=(
-        _editing("notes", CONFIG, Field("description", _("Notes"), "area")),
+    EmptyState("node", _("No options")),
+    row_actions=(
+        _editing("notes", CONFIG, Field("description", _("Notes"), "textarea")),
         _editing(
             "wake",
             CONFIG,
@@ -80,7 +81,7 @@ OPTIONS = Sheet(
                 hint=_("To choose the network, append ,bind-interface=vmbr0 or ,broadcast-address=192.0.2.255."),
             ),
         ),
-        _editing("zone", "/nodes/{node}/time", Field("timezone", _("Time zone"), suggests="zones", required=True)),
+        _editing("zone", "/nodes/{node}/time", Field("timezone", _("Time zone"), suggestions="zones", required=True)),
         _editing(
             "dns",
             "/nodes/{node}/dns",
@@ -91,11 +92,10 @@ OPTIONS = Sheet(
         ),
         replace(
             _editing("role", "/cluster/config/nodes/{node}/role", Field("witness", _("Role"), "choice", choices=ROLES)),
-            may=lambda own, row: own.is_root,
-            why=_("Requires root@pam."),
+            guard=Guard(lambda privs, row: privs.is_root, _("Requires root@pam.")),
         ),
     ),
     choices=_choices,
-    notes=tables.notes,
+    notes=Notes(tables.notes),
     compact=True,
 )

@@ -8,8 +8,9 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api.updates import REFRESH, UPGRADE
 from datacenter.nodes import tables
-from datacenter.pages import load_picture
-from datacenter.sheets.sheet import Act, Column, Sheet
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, OpenTask
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 
 async def _packages(request: Any) -> list[dict[str, Any]]:
@@ -19,58 +20,54 @@ async def _packages(request: Any) -> list[dict[str, Any]]:
 
 async def _versions(request: Any) -> list[dict[str, Any]]:
     """The API's `pveversion` is only the Proxmox VE release that Quire is compatible with."""
-    node, status = (await load_picture()).cluster.node(tables.node_of(request)), await tables.read(request, "status")
+    node, status = (await load_snapshot()).cluster.node(tables.node_of(request)), await tables.read(request, "status")
     return [{"quire": node.version, "kernel": status["kversion"]}] if node and status else []
 
 
-PACKAGES = Sheet(
+PACKAGES = TableView(
     "updates",
     _("Updates"),
-    "download",
     (
-        Column("package", _("Package"), "drawn"),
+        Column("package", _("Package"), "template"),
         Column("OldVersion", _("Installed version"), "name"),
         Column("Version", _("New version"), "name"),
         Column("Origin", _("Origin"), "name"),
     ),
     _packages,
-    (_("No updates listed"), _("Refresh the package lists to check for new ones.")),
-    acts=(
-        Act(
+    EmptyState("download", _("No updates listed"), _("Refresh the package lists to check for new ones.")),
+    actions=(
+        Action(
             "refresh",
             _("Refresh"),
-            _("Refresh package lists"),
-            "POST",
-            REFRESH,
-            lead=_("This installs nothing."),
-            icon="reboot",
-            may=tables.holds("Sys.Modify"),
-            why=_("Requires Sys.Modify on this node."),
-            opens_task=True,
+            ApiCall("POST", REFRESH),
+            title=_("Refresh package lists"),
+            dialog=Dialog(intro=_("This installs nothing.")),
+            button=Button("reboot"),
+            guard=Guard(tables.holds("Sys.Modify"), _("Requires Sys.Modify on this node.")),
+            on_success=OpenTask(),
         ),
-        Act(
+        Action(
             "install",
             _("Install updates"),
-            _("Install updates"),
-            "POST",
-            UPGRADE,
-            lead=_(
-                "Guests stay on the node, and it is not rebooted. Services may restart, which interrupts quorum in a "
-                "two-node cluster."
+            ApiCall("POST", UPGRADE),
+            dialog=Dialog(
+                intro=_(
+                    "Guests stay on the node, and it is not rebooted. Services may restart, which interrupts quorum "
+                    "in a two-node cluster."
+                )
             ),
-            icon="download",
-            may=tables.holds("Sys.Modify", "Sys.PowerMgmt"),
-            why=_("Requires Sys.Modify and Sys.PowerMgmt on this node."),
-            opens_task=True,
+            button=Button("download"),
+            guard=Guard(
+                tables.holds("Sys.Modify", "Sys.PowerMgmt"), _("Requires Sys.Modify and Sys.PowerMgmt on this node.")
+            ),
+            on_success=OpenTask(),
         ),
     ),
-    notes=tables.notes,
+    notes=Notes(tables.notes),
 )
-VERSIONS = Sheet(
+VERSIONS = TableView(
     "versions",
     _("Versions"),
-    "node",
     (Column("quire", _("Quire version"), "name"), Column("kernel", _("Kernel version"), "name")),
     _versions,
-    ("", ""),
 )

@@ -14,20 +14,18 @@ from datacenter.api import internal_call
 from datacenter.nodes import tables
 from datacenter.pages import fragment
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Act, Field
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Field
 
-REBOOT = Act(
+REBOOT = Action(
     "reboot",
     _("Reboot"),
-    _("Reboot"),
-    "POST",
-    "/nodes/{node}/status",
+    ApiCall("POST", "/nodes/{node}/status"),
     (Field("command", "", "hidden", value="reboot"),),
-    plan="power-plan",
-    icon="reboot",
+    dialog=Dialog(preview="power-plan"),
+    button=Button("reboot"),
     dangerous=True,
-    may=tables.holds("Sys.PowerMgmt"),
-    why=_("Requires Sys.PowerMgmt on this node."),
+    guard=Guard(tables.holds("Sys.PowerMgmt"), _("Requires Sys.PowerMgmt on this node.")),
 )
 SHUT_DOWN = replace(
     REBOOT,
@@ -35,19 +33,15 @@ SHUT_DOWN = replace(
     label=_("Shut down"),
     title=_("Shut down"),
     fields=(Field("command", "", "hidden", value="shutdown"),),
-    icon="power",
+    button=Button("power"),
 )
-WAKE = Act(
+WAKE = Action(
     "wake",
     "Wake-on-LAN",
-    "Wake-on-LAN",
-    "POST",
-    "/nodes/{node}/wakeonlan",
-    lead=_("Sends a packet to the MAC address in the node's options."),
-    submit=_("Send"),
-    icon="power",
-    may=REBOOT.may,
-    why=REBOOT.why,
+    ApiCall("POST", "/nodes/{node}/wakeonlan"),
+    dialog=Dialog(intro=_("Sends a packet to the MAC address in the node's options."), submit=_("Send")),
+    button=Button("power"),
+    guard=REBOOT.guard,
 )
 
 

@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.storage.sheets import content_cell
+from datacenter.storage.tables import content_cell
 from datacenter.storage.types import LABELS
 from datacenter.tasks.listing import task_of
 

@@ -8,8 +8,8 @@ from typing import Any
 from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Values
+from datacenter.sheets.fields import Values
+from datacenter.sheets.privileges import Privileges
 
 
 def node_of(request: Any) -> str:
@@ -31,14 +31,14 @@ async def read(request: Any, path: str, given: Values | None = None) -> Any:
     return results[path]
 
 
-async def notes(request: Any, _own: Own) -> list[str]:
+async def notes(request: Any, _privs: Privileges) -> list[str]:
     return list(dict.fromkeys(vars(request).pop("node_errors", ())))
 
 
-def holds(*privileges: str) -> Callable[[Own, Values], bool]:
+def holds(*privileges: str) -> Callable[[Privileges, Values], bool]:
     """On the row's node."""
-    return lambda own, row: all(own.holds(each, f"/nodes/{row['node']}") for each in privileges)
+    return lambda privs, row: all(privs.holds(each, f"/nodes/{row['node']}") for each in privileges)
 
 
-def may_configure(own: Own, _row: Values) -> bool:
-    return own.holds("Sys.Modify", "/")
+def may_configure(privs: Privileges, _row: Values) -> bool:
+    return privs.holds("Sys.Modify", "/")

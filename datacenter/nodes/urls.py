@@ -12,8 +12,8 @@ urlpatterns = [
     path("machines/power-plan", power.plan, name="power-plan"),
     path("nodes/<str:name>", views.node_page, name="node"),
     path("nodes/<str:name>/checks", views.host_checks, name="node-checks"),
-    path("nodes/<str:name>/actions/<str:act>", actions.dialog, name="node-action"),
+    path("nodes/<str:name>/actions/<str:action>", actions.dialog, name="node-action"),
     path("nodes/<str:name>/shell", views.shell_page, name="node-shell"),
-    path("nodes/<str:name>/<str:tab>/<str:act>", views.sheet_dialog),
+    path("nodes/<str:name>/<str:tab>/<str:action>", views.table_dialog),
     path("nodes/<str:name>/<str:tab>", views.node_section, name="node-tab"),
 ]

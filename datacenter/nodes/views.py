@@ -23,31 +23,32 @@ from datacenter.nodes.certificates import CERTIFICATES, DOMAINS
 from datacenter.nodes.disks import DISKS
 from datacenter.nodes.options import OPTIONS
 from datacenter.nodes.packages import PACKAGES, VERSIONS
-from datacenter.pages import compressible, fragment, load_picture, needs, show
+from datacenter.pages import compressible, fragment, load_snapshot, needs, show
 from datacenter.sections import Section, SectionMenu
 from datacenter.session.page import page
-from datacenter.sheets import views as sheet_views
-from datacenter.sheets.own import Own
+from datacenter.sheets import views as table_views
+from datacenter.sheets.context import bind_table
+from datacenter.sheets.privileges import Privileges
 
 # Each page is named after its first table.
-SHEET_PAGES = {each[0].name: each for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS))}
+TABLE_PAGES = {each[0].name: each for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS))}
 MENU = ("network", "storage", "disks", "services", "time", "options", "certificates", "updates", "tasks", "journal")
-SHEETS = {sheet.name: sheet for each in SHEET_PAGES.values() for sheet in each}
+TABLES = {table.name: table for each in TABLE_PAGES.values() for table in each}
 
 
 @require_GET
 @page
 @needs(NODE_AUDIT)
 async def node_page(request: Any, name: str) -> HttpResponse:
-    picture = await load_picture()
-    context = await head_context(request, picture.cluster, name)
-    context["guests"] = await guest_counts(request, picture.cluster, name)
+    snapshot = await load_snapshot()
+    context = await head_context(request, snapshot.cluster, name)
+    context["guests"] = await guest_counts(request, snapshot.cluster, name)
     context["notes"] = (await tables.read(request, "config") or {}).get("description", "").strip()
-    context["guest_table"] = await table.context(request, picture, node=name)
+    context["guest_table"] = await table.context(request, snapshot, node=name)
     return await show(
         request,
         "nodes/summary.html",
-        picture,
+        snapshot,
         holds_no_secret=not context["notes"],
         section_menu=_menu(name),
         **context,
@@ -58,47 +59,47 @@ async def node_page(request: Any, name: str) -> HttpResponse:
 @page
 @needs(NODE_AUDIT)
 async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
-    if tab in SHEET_PAGES:
-        return await _sheet_page(request, name, tab)
-    picture, section = await load_picture(), sections.named(tab)
+    if tab in TABLE_PAGES:
+        return await _table_page(request, name, tab)
+    snapshot, section = await load_snapshot(), sections.named(tab)
     if section is None:
         raise NotFound(gettext("This page does not exist."))
-    context = await head_context(request, picture.cluster, name)
+    context = await head_context(request, snapshot.cluster, name)
     context |= await section_context(request, section, context["node"])
-    return await show(request, "nodes/section.html", picture, section_menu=_menu(name), **context)
+    return await show(request, "nodes/section.html", snapshot, section_menu=_menu(name), **context)
 
 
-async def _sheet_page(request: Any, name: str, tab: str) -> HttpResponse:
+async def _table_page(request: Any, name: str, tab: str) -> HttpResponse:
     """Responds with 204 if the page is already up to date."""
-    picture, own = await load_picture(), await Own.of(request)
-    context = await head_context(request, picture.cluster, name)
-    sheets = [
-        await sheet_views.shown(request, each, own, reverse("node-tab", args=[name, each.name]), {"node": name})
-        for each in SHEET_PAGES[tab]
+    snapshot, privs = await load_snapshot(), await Privileges.of(request)
+    context = await head_context(request, snapshot.cluster, name)
+    tables = [
+        await bind_table(request, each, privs, reverse("node-tab", args=[name, each.name]), {"node": name})
+        for each in TABLE_PAGES[tab]
     ]
-    if request.GET.get("mark") == (mark := "".join(each["mark"] for each in sheets)):
+    if request.GET.get("mark") == (etag := "".join(each.etag for each in tables)):
         return HttpResponse(status=204)
     return await show(
-        request, "nodes/sheets.html", picture, section_menu=_menu(name), sheets=sheets, mark=mark, **context
+        request, "nodes/sheets.html", snapshot, section_menu=_menu(name), tables=tables, etag=etag, **context
     )
 
 
 @require_http_methods(["GET", "POST"])
 @page
 @needs(NODE_AUDIT)
-async def sheet_dialog(request: Any, name: str, tab: str, act: str) -> HttpResponse:
-    if tab not in SHEETS:
+async def table_dialog(request: Any, name: str, tab: str, action: str) -> HttpResponse:
+    if tab not in TABLES:
         raise NotFound(gettext("This page does not exist."))
-    return await sheet_views.dialog(request, SHEETS[tab], act, reverse("node-tab", args=[name, tab]), {"node": name})
+    return await table_views.dialog(request, TABLES[tab], action, reverse("node-tab", args=[name, tab]), {"node": name})
 
 
 @require_GET
 @page
 @needs(NODE_AUDIT)
 async def shell_page(request: Any, name: str) -> HttpResponse:
-    picture, may_open = await load_picture(), (await Own.of(request)).holds("Sys.Console", f"/nodes/{name}")
-    context = await head_context(request, picture.cluster, name)
-    return await show(request, "nodes/shell.html", picture, section_menu=_menu(name), may_open=may_open, **context)
+    snapshot, may_open = await load_snapshot(), (await Privileges.of(request)).holds("Sys.Console", f"/nodes/{name}")
+    context = await head_context(request, snapshot.cluster, name)
+    return await show(request, "nodes/shell.html", snapshot, section_menu=_menu(name), may_open=may_open, **context)
 
 
 @require_GET
@@ -106,11 +107,11 @@ async def shell_page(request: Any, name: str) -> HttpResponse:
 @needs(NODE_AUDIT)
 async def node_menu(request: Any, name: str) -> HttpResponse:
     """The items of the node's context menu, in the tree and in tables."""
-    cluster, own = (await load_picture()).cluster, await Own.of(request)
+    cluster, privs = (await load_snapshot()).cluster, await Privileges.of(request)
     node = actions.find_node(cluster, name)
-    items = actions.menu(cluster, node, own)
+    items = actions.menu(cluster, node, privs)
     return fragment(
-        request, "nodes/_menu.html", node=node, actions=items, may_create=may_create(own), preset={"node": name}
+        request, "nodes/_menu.html", node=node, actions=items, may_create=may_create(privs), preset={"node": name}
     )
 
 
@@ -132,7 +133,7 @@ async def host_checks(request: Any, name: str) -> HttpResponse:
 async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:
     """Raises NotFound."""
     node = actions.find_node(cluster, name)
-    return {"node": node, "actions": actions.menu(cluster, node, await Own.of(request))}
+    return {"node": node, "actions": actions.menu(cluster, node, await Privileges.of(request))}
 
 
 async def guest_counts(request: Any, cluster: ClusterState, name: str) -> dict[str, int]:
@@ -159,7 +160,7 @@ async def section_context(request: Any, section: sections.NodeSection, node: Nod
 
 def _menu(name: str) -> SectionMenu:
     entries = {each.name: (each.label, each.group) for each in sections.SECTIONS}
-    entries |= {tab: (each[0].title, sections.SYSTEM) for tab, each in SHEET_PAGES.items()}
+    entries |= {tab: (each[0].title, sections.SYSTEM) for tab, each in TABLE_PAGES.items()}
     first = [
         Section(_("Summary"), reverse("node", args=[name])),
         Section(_("Shell"), reverse("node-shell", args=[name])),

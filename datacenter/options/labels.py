@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.sheets.sheet import Kind
+from datacenter.sheets.fields import Kind
 
 
 @dataclass(frozen=True, slots=True)
@@ -152,7 +152,7 @@ APPLIED: dict[str, Input | Structured] = {
         _("A node that reaches only part of the majority withdraws until its links are stable."),
     ),
     "setup-checklist": Input(_("Show setup checklist"), _("Yes")),
-    "description": Input(_("Notes"), kind="area"),
+    "description": Input(_("Notes"), kind="textarea"),
 }
 
 # API clients can read and write these, but nothing in Quire acts on them.

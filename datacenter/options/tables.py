@@ -14,7 +14,10 @@ from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.api.option_keys import FLAG, OPTIONS, Check, OneOf, Option
 from datacenter.options.labels import APPLIED, STORED_ONLY, Input, Structured
-from datacenter.sheets.sheet import Act, Column, Field, Sheet
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.fields import Field, Layout
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, TableView
 
 Labels = Mapping[str, Input | Structured]
 _OPTIONS = {**OPTIONS, "description": Option("", lambda _text: True)}
@@ -71,12 +74,12 @@ def _text(value: Any, control: Control) -> str:
 
 
 def _field(name: str, control: Control) -> Field:
-    own = control.input
-    common: dict[str, Any] = {"hint": own.hint, "advanced": own.advanced, "parameter": name}
+    spec = control.input
+    common: dict[str, Any] = {"hint": spec.hint, "layout": Layout(advanced=spec.advanced), "parameter": name}
     if isinstance(control.check, OneOf):
         choices = ((word, control.words.get(word, word)) for word in control.check.words)
-        return Field(control.name, own.label, "choice", choices=(("", _("Default")), *choices), **common)
-    return Field(control.name, own.label, own.kind, placeholder=own.default, **common)
+        return Field(control.name, spec.label, "choice", choices=(("", _("Default")), *choices), **common)
+    return Field(control.name, spec.label, spec.kind, placeholder=spec.default, **common)
 
 
 def _parameters(name: str, controls: list[Control], values: dict[str, Any]) -> dict[str, Any]:
@@ -103,35 +106,29 @@ def _error(control: Control, text: str) -> str:
     return gettext("Commas are not allowed.") if control.key and "," in text else ""
 
 
-def _edit(name: str, labels: Input | Structured, lead: str) -> Act:
+def _edit(name: str, labels: Input | Structured, intro: str) -> Action:
     controls = _controls(name, labels)
-    return Act(
+    return Action(
         f"edit-{name}",
         _("Edit"),
-        labels.label,
-        "PUT",
-        "/cluster/options",
+        ApiCall("PUT", "/cluster/options", convert=partial(_parameters, name, controls)),
+        title=labels.label,
         fields=tuple(_field(name, control) for control in controls),
         keys=("option",),
-        lead=lead,
-        template="options/_dialog.html",
-        given=partial(_parameters, name, controls),
+        dialog=Dialog(intro=intro, template="options/_dialog.html"),
         applies=lambda row: row["option"] == name,
-        may=lambda own, _row: own.holds("Sys.Modify", "/"),
-        why=_("Requires Sys.Modify on /."),
+        guard=Guard(lambda privs, _row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /.")),
     )
 
 
-def _table(name: str, title: str, options: Labels, lead: str = "") -> Sheet:
-    return Sheet(
+def _table(name: str, title: str, options: Labels, intro: str = "") -> TableView:
+    return TableView(
         name,
         title,
-        "edit",
-        columns=(Column("label", _("Option"), "words"), Column("value", _("Value"), "drawn")),
+        columns=(Column("label", _("Option"), "label"), Column("value", _("Value"), "template")),
         rows=partial(_rows, options),
-        empty=("", ""),
-        of_row=tuple(_edit(name, labels, lead) for name, labels in options.items()),
-        lead=lead,
+        row_actions=tuple(_edit(name, labels, intro) for name, labels in options.items()),
+        intro=intro,
         compact=True,
     )
 
@@ -143,3 +140,4 @@ COMPATIBILITY = _table(
     STORED_ONLY,
     _("These options are stored for Proxmox VE API clients. Quire does not apply them."),
 )
+PAGE = TablePage("options", _("Options"), (GENERAL, COMPATIBILITY))

@@ -1,4 +1,4 @@
-"""The sheets of API tokens, realms and second factors: by what somebody gets in, besides a password kept here."""
+"""The tables of API tokens, realms and second factors: by what somebody gets in, besides a password kept here."""
 
 from __future__ import annotations
 
@@ -8,8 +8,10 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.permissions import people
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Link, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import Choices, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Link, TableView
 
 
 def once(_answer: Any) -> str:
@@ -19,7 +21,6 @@ def once(_answer: Any) -> str:
 
 _TOKEN, _TOKENS_OF = "/access/users/{userid}/token/{tokenid}", ("userid", "tokenid")
 CONFIRMATION = "confirmation-password"
-_OVER = _("Requires User.Modify on /access/groups or on one of the user's groups.")
 
 
 async def tokens(request: Any) -> list[dict[str, Any]]:
@@ -34,16 +35,17 @@ async def _choices(request: Any) -> dict[str, Choices]:
     return {"users": tuple((one["userid"], one["userid"]) for one in await people.users(request))}
 
 
-def may_over(own: Own, row: Values) -> bool:
+def may_over(privs: Privileges, row: Values) -> bool:
     """One's own, or over the user."""
-    if row.get("userid") == own.user:
+    if row.get("userid") == privs.user:
         return True
     in_groups = [f"/access/groups/{each}" for each in str(row.get("groups", "")).split(",") if each]
     return row.get("userid") != "root@pam" and any(
-        own.holds("User.Modify", path) for path in ("/access/groups", *in_groups)
+        privs.holds("User.Modify", path) for path in ("/access/groups", *in_groups)
     )
 
 
+USER_GUARD = Guard(may_over, _("Requires User.Modify on /access/groups or on one of the user's groups."))
 ABOUT_TOKEN = (
     Field(
         "privsep",
@@ -52,7 +54,7 @@ ABOUT_TOKEN = (
         _("The token gets only the permissions that are granted to the token itself."),
         value=True,
     ),
-    Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
+    Field("expire", _("Expires"), "datetime", _("In UTC. Default: never.")),
     Field("comment", _("Comment")),
 )
 NAME_OF_TOKEN = Field(
@@ -60,38 +62,41 @@ NAME_OF_TOKEN = Field(
 )
 TOKEN_COLUMNS = (
     Column("full", _("Token"), "name"), Column("privsep", _("Privilege separation"), "flag"),
-    Column("expire", _("Expires"), "moment"), Column("comment", _("Comment")),
+    Column("expire", _("Expires"), "datetime"), Column("comment", _("Comment")),
 )  # fmt: skip
-TOKEN_ACTS = (
-    Act("edit", _("Edit"), _("Edit API token"), "PUT", _TOKEN, ABOUT_TOKEN, _TOKENS_OF, may=may_over, why=_OVER,
-        confirms=CONFIRMATION,
+TOKEN_ACTIONS = (
+    Action("edit", _("Edit"), ApiCall("PUT", _TOKEN), ABOUT_TOKEN, _TOKENS_OF, title=_("Edit API token"),
+           guard=USER_GUARD,
+        dialog=Dialog(password=CONFIRMATION),
     ),
-    Act(
-        "regenerate", _("Regenerate secret"), _("Regenerate secret"), "PUT", _TOKEN, (), _TOKENS_OF,
-        fixed={"regenerate": "1"}, confirms=CONFIRMATION,
-        lead=_("The current secret stops working immediately."), shows=once, may=may_over, why=_OVER,
+    Action(
+        "regenerate", _("Regenerate secret"), ApiCall("PUT", _TOKEN, fixed={"regenerate": "1"}),
+        keys=_TOKENS_OF,
+        dialog=Dialog(intro=_("The current secret stops working immediately."), password=CONFIRMATION),
+        on_success=ShowResult(once), guard=USER_GUARD,
     ),
-    Act(
-        "remove", _("Remove"), _("Remove API token"), "DELETE", _TOKEN, (), _TOKENS_OF, dangerous=True, may=may_over,
-        why=_OVER,
-        lead=_("Clients that use this token lose access immediately."),
+    Action(
+        "remove", _("Remove"), ApiCall("DELETE", _TOKEN), keys=_TOKENS_OF, title=_("Remove API token"), dangerous=True,
+        guard=USER_GUARD, dialog=Dialog(intro=_("Clients that use this token lose access immediately.")),
     ),
 )  # fmt: skip
-NO_TOKENS = (
+NO_TOKENS = EmptyState(
+    "invite",
     _("No API tokens"),
     _("API tokens give scripts and tools access without a password."),
 )
 
-TOKENS = Sheet(
-    "tokens", _("API tokens"), "invite", TOKEN_COLUMNS, tokens, NO_TOKENS,
-    (
-        Act(
-            "add", _("Add token"), _("Add API token"), "POST", _TOKEN,
-            (Field("userid", _("User"), "choice", choices="users"), NAME_OF_TOKEN, *ABOUT_TOKEN), shows=once,
-            confirms=CONFIRMATION, icon="plus",
+TOKENS = TableView(
+    "tokens", _("API tokens"), TOKEN_COLUMNS, tokens, NO_TOKENS,
+    actions=(
+        Action(
+            "add", _("Add token"), ApiCall("POST", _TOKEN),
+            (Field("userid", _("User"), "choice", choices="users"), NAME_OF_TOKEN, *ABOUT_TOKEN),
+            title=_("Add API token"),
+            on_success=ShowResult(once), dialog=Dialog(password=CONFIRMATION), button=Button("plus"),
         ),
     ),
-    TOKEN_ACTS, _choices,
+    row_actions=TOKEN_ACTIONS, choices=_choices,
     links=(Link(_("Effective permissions"), "/datacenter/permissions/rights?userid=", "full"),),
 )  # fmt: skip
 
@@ -118,34 +123,36 @@ async def factors(request: Any) -> list[dict[str, Any]]:
 
 _FACTOR, _FACTOR_OF = "/access/tfa/{userid}/{id}", ("userid", "id")
 FACTOR_COLUMNS = (
-    Column("kind", _("Type"), "words"), Column("description", _("Description")), Column("enable", _("Enabled"), "flag"),
-    Column("created", _("Created"), "moment"),
+    Column("kind", _("Type"), "label"), Column("description", _("Description")), Column("enable", _("Enabled"), "flag"),
+    Column("created", _("Created"), "datetime"),
 )  # fmt: skip
-FACTOR_ACTS = (
-    Act(
-        "edit", _("Edit"), _("Edit second factor"), "PUT", _FACTOR,
+FACTOR_ACTIONS = (
+    Action(
+        "edit", _("Edit"), ApiCall("PUT", _FACTOR),
         (Field("description", _("Description")), Field("enable", _("Enabled"), "check")),
-        _FACTOR_OF,
-        confirms="password", applies=lambda row: row["type"] not in ("recovery", "unread"), may=may_over, why=_OVER,
+        _FACTOR_OF, title=_("Edit second factor"),
+        dialog=Dialog(password="password"), applies=lambda row: row["type"] not in ("recovery", "unread"),
+        guard=USER_GUARD,
     ),
-    Act(
-        "remove", _("Remove"), _("Remove second factor"), "DELETE", _FACTOR, (), _FACTOR_OF, dangerous=True,
-        confirms="password", may=may_over, why=_OVER, lead=_("This factor can no longer be used to sign in."),
+    Action(
+        "remove", _("Remove"), ApiCall("DELETE", _FACTOR), keys=_FACTOR_OF, title=_("Remove second factor"),
+        dangerous=True, guard=USER_GUARD,
+        dialog=Dialog(intro=_("This factor can no longer be used to sign in."), password="password"),
     ),
 )  # fmt: skip
 
-FACTORS = Sheet(
-    "two-factor", _("2FA"), "lock",
+FACTORS = TableView(
+    "two-factor", _("2FA"),
     (Column("userid", _("User"), "name"), *FACTOR_COLUMNS, Column("locked", _("Locked"), "flag")),
     factors,
-    (_("No second factors"), _("Users set up two-factor authentication under My account.")),
-    (),
-    (
-        *FACTOR_ACTS,
-        Act(
-            "unlock", _("Unlock"), _("Unlock two-factor authentication"), "PUT",
-            "/access/users/{userid}/unlock-tfa",
-            (), ("userid",), applies=lambda row: bool(row["locked"]), may=may_over, why=_OVER,
+    EmptyState("lock", _("No second factors"), _("Users set up two-factor authentication under My account.")),
+    row_actions=(
+        *FACTOR_ACTIONS,
+        Action(
+            "unlock", _("Unlock"),
+            ApiCall("PUT", "/access/users/{userid}/unlock-tfa"),
+            keys=("userid",), title=_("Unlock two-factor authentication"), applies=lambda row: bool(row["locked"]),
+            guard=USER_GUARD,
         ),
     ),
 )  # fmt: skip

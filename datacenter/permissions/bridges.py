@@ -11,12 +11,14 @@ from django.utils.translation import gettext_noop as _
 from cluster.errors import Forbidden
 from datacenter.api import internal_call
 from datacenter.api.sdn_access import PATH
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 ZONES, HOST_BRIDGES = "/sdn/zones", "/sdn/zones/localnetwork"
 AFFECTED_SHOWN = 20
 _WHY = _("Requires Permissions.Modify on /sdn/zones/localnetwork.")
+GUARD = Guard(lambda privs, row: privs.holds("Permissions.Modify", HOST_BRIDGES), _WHY)
 _RESTRICTED = _("Users with SDN.Use")
 
 
@@ -48,52 +50,42 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-async def _with_affected(request: Any, act: Act, _row: Values) -> Act:
+async def _with_affected(request: Any, action: Action, _row: Values) -> Action:
     names = (await internal_call.ask(request, "GET", PATH))["affected"]
     if not names:
-        return act
+        return action
     hint = gettext("Grants PVESDNUser on the host bridges to {names}. You can remove these permissions later.")
     shown = ", ".join(names[:AFFECTED_SHOWN]) + (", …" if len(names) > AFFECTED_SHOWN else "")
     keep = Field("keep-access", _("Keep existing access"), "check", hint.format(names=shown), value=True)
-    return replace(act, fields=(keep,))
+    return replace(action, fields=(keep,))
 
 
-def _may(own: Own, _row: Values) -> bool:
-    return own.holds("Permissions.Modify", HOST_BRIDGES)
-
-
-ACCESS = Sheet(
+ACCESS = TableView(
     "bridges",
     _("Bridge access"),
-    "lock",
-    (Column("networks", _("Networks"), "words"), Column("who", _("Usable by"), "words"), Column("path", _("Path"))),
+    (Column("networks", _("Networks"), "label"), Column("who", _("Usable by"), "label"), Column("path", _("Path"))),
     _rows,
-    (_("Bridge access"), _("Requires Sys.Audit on /access.")),
-    of_row=(
-        Act(
+    EmptyState("lock", _("Bridge access"), _("Requires Sys.Audit on /access.")),
+    row_actions=(
+        Action(
             "restrict",
             _("Restrict"),
-            _("Restrict host bridges"),
-            "PUT",
-            PATH,
-            lead=_("Attaching a NIC to a host bridge will require SDN.Use. Existing NICs keep working."),
-            fixed={"restrict": "1"},
+            ApiCall("PUT", PATH, fixed={"restrict": "1"}),
+            title=_("Restrict host bridges"),
+            dialog=Dialog(
+                intro=_("Attaching a NIC to a host bridge will require SDN.Use. Existing NICs keep working.")
+            ),
             applies=lambda row: row["open"] is True,
-            may=_may,
-            why=_WHY,
+            guard=GUARD,
             prepare=_with_affected,
         ),
-        Act(
+        Action(
             "unrestrict",
             _("Remove restriction"),
-            _("Remove restriction"),
-            "PUT",
-            PATH,
-            lead=_("Everyone who may configure a guest's NICs will be able to use every host bridge."),
-            fixed={"restrict": "0"},
+            ApiCall("PUT", PATH, fixed={"restrict": "0"}),
+            dialog=Dialog(intro=_("Everyone who may configure a guest's NICs will be able to use every host bridge.")),
             applies=lambda row: row["open"] is False,
-            may=_may,
-            why=_WHY,
+            guard=GUARD,
         ),
     ),
 )

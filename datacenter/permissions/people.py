@@ -1,4 +1,4 @@
-"""The sheets of users and groups. Who may is decided by the API; here it is only foreseen."""
+"""The tables of users and groups. Who may is decided by the API; here it is only foreseen."""
 
 from __future__ import annotations
 
@@ -7,13 +7,15 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.sheets.own import ROOT, Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Link, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import INLINE, Choices, Field, Values
+from datacenter.sheets.privileges import ROOT, Privileges
+from datacenter.sheets.tables import Column, EmptyState, Link, TableView
 
 GROUPS, REALM = "/access/groups", "/access/realm"
-_OVER = _("Requires User.Modify on /access/groups or on one of the user's groups.")
 _ADD = _("Requires Realm.AllocateUser on a realm and User.Modify on a group.")
 _ALLOCATE = _("Requires Group.Allocate on /access/groups.")
+GROUPS_GUARD = Guard(lambda privs, row: privs.holds("Group.Allocate", GROUPS), _ALLOCATE)
 
 
 async def users(request: Any) -> list[dict[str, Any]]:
@@ -46,51 +48,55 @@ def _full_name(given: dict[str, Any]) -> dict[str, Any]:
     return {**given, "userid": name if "@" in name or not name else f"{name}@{realm}"}
 
 
-def _may_over(own: Own, row: Values) -> bool:
+def _may_over(privs: Privileges, row: Values) -> bool:
     """Users may change one another's affairs, but nobody root@pam's."""
-    if row.get("userid") == ROOT and not own.is_root:
+    if row.get("userid") == ROOT and not privs.is_root:
         return False
     in_groups = [f"{GROUPS}/{group}" for group in str(row.get("groups", "")).split(",") if group]
-    return any(own.holds("User.Modify", path) for path in (GROUPS, *in_groups))
+    return any(privs.holds("User.Modify", path) for path in (GROUPS, *in_groups))
 
 
-def _may_remove(own: Own, row: Values) -> bool:
+def _may_remove(privs: Privileges, row: Values) -> bool:
     realm = str(row["userid"]).rpartition("@")[2]
-    return _may_over(own, row) and own.holds("Realm.AllocateUser", f"{REALM}/{realm}")
+    return _may_over(privs, row) and privs.holds("Realm.AllocateUser", f"{REALM}/{realm}")
 
 
+USER_GUARD = Guard(_may_over, _("Requires User.Modify on /access/groups or on one of the user's groups."))
 _ABOUT = (
-    Field("firstname", _("First name"), beside=True),
-    Field("lastname", _("Last name"), beside=True),
+    Field("firstname", _("First name"), layout=INLINE),
+    Field("lastname", _("Last name"), layout=INLINE),
     Field("email", _("Email")),
-    Field("groups", _("Groups"), "several", choices="groups"),
-    Field("expire", _("Expires"), "moment", _("In UTC. Default: never.")),
+    Field("groups", _("Groups"), "multiple", choices="groups"),
+    Field("expire", _("Expires"), "datetime", _("In UTC. Default: never.")),
     Field("enable", _("Enabled"), "check", value=True),
     Field("comment", _("Comment")),
 )
+ACCOUNT_GUARD = Guard(
+    _may_remove,
+    _("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
+)
 _ROW = "/access/users/{userid}"
 
-USERS = Sheet(
+USERS = TableView(
     "users",
     _("Users"),
-    "user",
     (
         Column("userid", _("User"), "name"),
         Column("enable", _("Enabled"), "flag"),
         Column("name", _("Name")),
         Column("groups", _("Groups"), "tags"),
-        Column("expire", _("Expires"), "moment"),
+        Column("expire", _("Expires"), "datetime"),
         Column("comment", _("Comment")),
     ),
     users,
-    (_("No users"), _("Viewing a user requires User.Modify or Sys.Audit on one of the user's groups.")),
-    (
-        Act(
+    EmptyState(
+        "user", _("No users"), _("Viewing a user requires User.Modify or Sys.Audit on one of the user's groups.")
+    ),
+    actions=(
+        Action(
             "add",
             _("Add user"),
-            _("Add user"),
-            "POST",
-            "/access/users",
+            ApiCall("POST", "/access/users", convert=_full_name),
             (
                 Field("userid", _("User name"), hint=_("No spaces, @ or slashes.")),
                 Field("realm", _("Realm"), "choice", choices="realms", value="pve"),
@@ -104,20 +110,21 @@ USERS = Sheet(
                 ),
                 *_ABOUT,
             ),
-            given=_full_name,
-            why=_ADD,
-            may=lambda own, row: own.somewhere("Realm.AllocateUser", REALM) and own.somewhere("User.Modify", GROUPS),
-            icon="plus",
+            guard=Guard(
+                lambda privs, row: (
+                    privs.holds_within("Realm.AllocateUser", REALM) and privs.holds_within("User.Modify", GROUPS)
+                ),
+                _ADD,
+            ),
+            button=Button("plus"),
         ),
     ),
-    (
-        Act("edit", _("Edit"), _("Edit user"), "PUT", _ROW, _ABOUT, ("userid",), may=_may_over, why=_OVER),
-        Act(
+    row_actions=(
+        Action("edit", _("Edit"), ApiCall("PUT", _ROW), _ABOUT, ("userid",), title=_("Edit user"), guard=USER_GUARD),
+        Action(
             "password",
             _("Change password"),
-            _("Change password"),
-            "PUT",
-            "/access/password",
+            ApiCall("PUT", "/access/password"),
             (
                 Field(
                     "password",
@@ -128,42 +135,37 @@ USERS = Sheet(
                 ),
             ),
             ("userid",),
-            confirms="confirmation-password",
-            may=_may_remove,
-            why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
+            dialog=Dialog(password="confirmation-password"),
+            guard=ACCOUNT_GUARD,
             applies=lambda row: str(row["userid"]).endswith("@pve"),
         ),
-        Act(
+        Action(
             "unlock",
             _("Unlock"),
-            _("Unlock two-factor authentication"),
-            "PUT",
-            f"{_ROW}/unlock-tfa",
-            (),
-            ("userid",),
+            ApiCall("PUT", f"{_ROW}/unlock-tfa"),
+            keys=("userid",),
+            title=_("Unlock two-factor authentication"),
             applies=lambda row: bool(row["locked"]),
-            may=_may_over,
-            why=_OVER,
+            guard=USER_GUARD,
         ),
-        Act(
+        Action(
             "remove",
             _("Remove"),
-            _("Remove user"),
-            "DELETE",
-            _ROW,
-            (),
-            ("userid",),
+            ApiCall("DELETE", _ROW),
+            keys=("userid",),
+            title=_("Remove user"),
             dangerous=True,
-            lead=_(
-                "Also removes the user's API tokens, second factors, group memberships and permissions, and ends"
-                " all of the user's sessions."
+            dialog=Dialog(
+                intro=_(
+                    "Also removes the user's API tokens, second factors, group memberships and permissions, and ends"
+                    " all of the user's sessions."
+                )
             ),
             applies=lambda row: row["userid"] != ROOT,
-            may=_may_remove,
-            why=_("Requires Realm.AllocateUser on the user's realm and User.Modify on one of the user's groups."),
+            guard=ACCOUNT_GUARD,
         ),
     ),
-    _choices,
+    choices=_choices,
     links=(Link(_("Effective permissions"), "/datacenter/permissions/rights?userid=", "userid"),),
 )
 
@@ -171,27 +173,25 @@ _COMMENT = (Field("comment", _("Comment")),)
 _GROUP = "/access/groups/{groupid}"
 
 
-def _may_groups(own: Own, _row: Values) -> bool:
-    return own.holds("Group.Allocate", GROUPS)
-
-
-GROUPS_SHEET = Sheet(
-    "groups", _("Groups"), "user",
+GROUPS_TABLE = TableView(
+    "groups", _("Groups"),
     (Column("groupid", _("Group"), "name"), Column("users", _("Members"), "tags"), Column("comment", _("Comment"))),
     groups,
-    (_("No groups"), _("A group's permissions apply to all of its members. Edit a user to assign groups.")),
-    (
-        Act(
-            "add", _("Add group"), _("Add group"), "POST", "/access/groups", (Field("groupid", _("Name")), *_COMMENT),
-            may=_may_groups, why=_ALLOCATE, icon="plus",
+    EmptyState("user", _("No groups"),
+               _("A group's permissions apply to all of its members. Edit a user to assign groups.")),
+    actions=(
+        Action(
+            "add", _("Add group"), ApiCall("POST", "/access/groups"),
+            (Field("groupid", _("Name")), *_COMMENT), guard=GROUPS_GUARD, button=Button("plus"),
         ),
     ),
-    (
-        Act("edit", _("Edit"), _("Edit group"), "PUT", _GROUP, _COMMENT, ("groupid",), may=_may_groups,
-        why=_ALLOCATE),
-        Act(
-            "remove", _("Remove"), _("Remove group"), "DELETE", _GROUP, (), ("groupid",), dangerous=True,
-            lead=_("The group's permissions are removed. Its users are kept."), may=_may_groups, why=_ALLOCATE,
+    row_actions=(
+        Action("edit", _("Edit"), ApiCall("PUT", _GROUP), _COMMENT, ("groupid",), title=_("Edit group"),
+               guard=GROUPS_GUARD),
+        Action(
+            "remove", _("Remove"), ApiCall("DELETE", _GROUP), keys=("groupid",), title=_("Remove group"),
+            dangerous=True, dialog=Dialog(intro=_("The group's permissions are removed. Its users are kept.")),
+            guard=GROUPS_GUARD,
         ),
     ),
 )  # fmt: skip

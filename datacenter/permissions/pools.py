@@ -1,4 +1,4 @@
-"""The sheet of pools: guests and storages under one name, on which roles are given together."""
+"""The table of pools: guests and storages under one name, on which roles are given together."""
 
 from __future__ import annotations
 
@@ -8,10 +8,12 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
-WHY = _("Requires Pool.Allocate on the pool.")
+DENIED = _("Requires Pool.Allocate on the pool.")
 _ONE = "/pools/{poolid}"
 _NAME = Field("poolid", _("Name"), hint=_("Use a slash for nested pools. Example: office/lab"))
 _COMMENT = Field("comment", _("Comment"))
@@ -29,8 +31,10 @@ async def pools(request: Any) -> list[dict[str, Any]]:
     return rows
 
 
-def _may(own: Own, row: Values) -> bool:
-    return own.holds("Pool.Allocate", f"/pool/{row['poolid']}") if row else own.somewhere("Pool.Allocate", "/pool")
+def _may(privs: Privileges, row: Values) -> bool:
+    return (
+        privs.holds("Pool.Allocate", f"/pool/{row['poolid']}") if row else privs.holds_within("Pool.Allocate", "/pool")
+    )
 
 
 async def _candidates(request: Any, pool: Values) -> Values:
@@ -44,72 +48,60 @@ async def _candidates(request: Any, pool: Values) -> Values:
     }
 
 
-def _given(values: dict[str, Any]) -> dict[str, Any]:
+def _without_empty(values: dict[str, Any]) -> dict[str, Any]:
     return {key: value for key, value in values.items() if value != ""}
 
 
 _MEMBERS = (
-    Field("vms", _("Guests"), "several", choices="guest_choices"),
-    Field("storage", _("Storage"), "several", choices="storage_choices"),
+    Field("vms", _("Guests"), "multiple", choices="guest_choices"),
+    Field("storage", _("Storage"), "multiple", choices="storage_choices"),
 )
 
-_pool_act = partial(Act, may=_may, why=WHY)
-POOLS = Sheet(
+_pool_action = partial(Action, guard=Guard(_may, DENIED))
+POOLS = TableView(
     "pools",
     _("Pools"),
-    "folder",
     (Column("poolid", _("Pool"), "name"), Column("comment", _("Comment")), Column("members", _("Members"), "tags")),
     pools,
-    (_("No pools"), _("A permission on a pool applies to all of its guests and storages.")),
-    (
-        _pool_act(
+    EmptyState("folder", _("No pools"), _("A permission on a pool applies to all of its guests and storages.")),
+    actions=(
+        _pool_action(
             "add",
             _("Add pool"),
-            _("Add pool"),
-            "POST",
-            "/pools",
+            ApiCall("POST", "/pools", convert=_without_empty),
             (_NAME, _COMMENT),
-            given=_given,
-            icon="plus",
+            button=Button("plus"),
         ),
     ),
-    (
-        _pool_act("edit", _("Edit"), _("Edit pool"), "PUT", _ONE, (_COMMENT,), ("poolid",)),
-        _pool_act(
+    row_actions=(
+        _pool_action("edit", _("Edit"), ApiCall("PUT", _ONE), (_COMMENT,), ("poolid",), title=_("Edit pool")),
+        _pool_action(
             "put-in",
             _("Add members"),
-            _("Add pool members"),
-            "PUT",
-            _ONE,
+            ApiCall("PUT", _ONE, convert=_without_empty),
             _MEMBERS,
             ("poolid",),
-            given=_given,
-            fill=_candidates,
-            submit=_("Add"),
+            title=_("Add pool members"),
+            dialog=Dialog(submit=_("Add"), load=_candidates),
         ),
-        _pool_act(
+        _pool_action(
             "take-out",
             _("Remove members"),
-            _("Remove pool members"),
-            "PUT",
-            _ONE,
+            ApiCall("PUT", _ONE, fixed={"delete": "1"}, convert=_without_empty),
             _MEMBERS,
             ("poolid",),
-            fixed={"delete": "1"},
-            given=_given,
-            submit=_("Remove"),
+            title=_("Remove pool members"),
+            dialog=Dialog(submit=_("Remove")),
             applies=lambda row: bool(row["members"]),
         ),
-        _pool_act(
+        _pool_action(
             "remove",
             _("Remove"),
-            _("Remove pool"),
-            "DELETE",
-            _ONE,
-            (),
-            ("poolid",),
+            ApiCall("DELETE", _ONE),
+            keys=("poolid",),
+            title=_("Remove pool"),
             dangerous=True,
-            lead=_("Only an empty pool can be removed."),
+            dialog=Dialog(intro=_("Only an empty pool can be removed.")),
         ),
     ),
 )

@@ -1,4 +1,4 @@
-"""The sheet of realms: where passwords are checked. Which settings a kind of realm has is the API's to say.
+"""The table of realms: where passwords are checked. Which settings a kind of realm has is the API's to say.
 
 Lines of the file that were passed over are named above the list, to whoever may read the file.
 """
@@ -14,14 +14,17 @@ from cluster.errors import NotFound
 from cluster.formats import sections
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import INLINE, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 # What the realms that are always there are called until somebody writes another comment.
 BUILT_IN = (_("Linux PAM standard authentication"), _("Quire authentication server"))
 
 FILE = "domains.cfg"
-WHY = _("Requires Realm.Allocate on /access/realm.")
+DENIED = _("Requires Realm.Allocate on /access/realm.")
+GUARD = Guard(lambda privs, row: privs.holds("Realm.Allocate", "/access/realm"), DENIED)
 _MODES = (("ldap", _("Unencrypted")), ("ldaps", "TLS"), ("ldap+starttls", "STARTTLS"))
 _ONE = "/access/domains/{realm}"
 
@@ -40,8 +43,8 @@ _DEMAND = (
 _HAD_DEMAND = "had-tfa"
 _DEMANDED = {"oath": _("TOTP required")}
 _SERVER = (
-    Field("server1", _("Server"), beside=True),
-    Field("server2", _("Fallback server"), optional=True, beside=True),
+    Field("server1", _("Server"), layout=INLINE),
+    Field("server2", _("Fallback server"), optional=True, layout=INLINE),
     Field("port", _("Port"), "number", _("Default: 389, or 636 with TLS."), optional=True),
     Field("mode", _("Encryption"), "choice", choices=_MODES, value="ldaps"),
     Field("verify", _("Verify certificate"), "check", value=True),
@@ -80,8 +83,8 @@ async def realms(request: Any) -> list[dict[str, Any]]:
     return [{**row, "tfa": _DEMANDED.get(row.get("tfa", ""), row.get("tfa", ""))} for row in found]
 
 
-async def _notes(request: Any, own: Own) -> list[str]:
-    if not own.holds("Sys.Audit"):
+async def _notes(request: Any, privs: Privileges) -> list[str]:
+    if not privs.holds("Sys.Audit"):
         return []
     try:
         file = await gateway.call(StoreRead(FILE, user=request.quire_user.username))
@@ -127,7 +130,7 @@ _SYNC = (
     ),
     Field("enable-new", _("Enable new users"), "check", value=True),
     Field(
-        "remove-vanished", _("Remove when deleted from the directory"), "several",
+        "remove-vanished", _("Remove when deleted from the directory"), "multiple",
         choices=(
             ("entry", _("Users and groups")), ("acl", _("Permissions")), ("properties", _("User properties")),
         ),
@@ -140,13 +143,9 @@ def _wanted(values: dict[str, Any]) -> dict[str, Any]:
     return {**values, "remove-vanished": values["remove-vanished"].replace(",", ";") or "none"}
 
 
-def _may_sync(own: Own, row: Values) -> bool:
-    allocates = own.holds("Realm.AllocateUser", f"/access/realm/{row['realm']}")
-    return allocates and own.holds("User.Modify", "/access/groups")
-
-
-def _may(own: Own, _row: Values) -> bool:
-    return own.holds("Realm.Allocate", "/access/realm")
+def _may_sync(privs: Privileges, row: Values) -> bool:
+    allocates = privs.holds("Realm.AllocateUser", f"/access/realm/{row['realm']}")
+    return allocates and privs.holds("User.Modify", "/access/groups")
 
 
 _ADD = {
@@ -156,45 +155,47 @@ _ADD = {
 }
 
 
-def _add(kind: str) -> Act:
-    return Act(
-        f"add-{kind}", _WORDS[kind], _ADD[kind], "POST", "/access/domains",
-        (Field("realm", _("Name"), hint=_("Users sign in as user@name.")), *_FIELDS[kind], *_COMMON),
-        fixed={"type": kind}, menu=_("Add realm"), submit=_("Add"), given=_added, may=_may, why=WHY,
+def _add(kind: str) -> Action:
+    return Action(
+        f"add-{kind}", _WORDS[kind],
+        ApiCall("POST", "/access/domains", fixed={"type": kind}, convert=_added),
+        (Field("realm", _("Name"), hint=_("Users sign in as user@name.")), *_FIELDS[kind], *_COMMON), title=_ADD[kind],
+        button=Button(menu=_("Add realm")), dialog=Dialog(submit=_("Add")), guard=GUARD,
     )  # fmt: skip
 
 
-def _edit(kind: str) -> Act:
-    return Act(
-        f"edit-{kind}", _("Edit"), _("Edit realm"), "PUT", _ONE,
+def _edit(kind: str) -> Action:
+    return Action(
+        f"edit-{kind}", _("Edit"), ApiCall("PUT", _ONE, convert=_changed(kind)),
         (*_FIELDS[kind], *_COMMON, Field("digest", "", "hidden"), Field(_HAD_DEMAND, "", "hidden")), ("realm",),
-        fill=_settings, given=_changed(kind),
-        applies=lambda row: row["type"] == kind, may=_may, why=WHY,
+        title=_("Edit realm"), dialog=Dialog(load=_settings),
+        applies=lambda row: row["type"] == kind, guard=GUARD,
     )  # fmt: skip
 
 
-REALMS = Sheet(
-    "realms", _("Realms"), "folder",
+REALMS = TableView(
+    "realms", _("Realms"),
     (
         Column("realm", _("Realm"), "name"), Column("type", _("Type")), Column("default", _("Default"), "flag"),
-        Column("tfa", _("Two-factor authentication"), "words"), Column("comment", _("Comment"), "words"),
+        Column("tfa", _("Two-factor authentication"), "label"), Column("comment", _("Comment"), "label"),
     ),
     realms,
-    (_("No realms"), _("The pam and pve realms are built in.")),
-    tuple(_add(kind) for kind in _WORDS),
-    (
-        Act(
-            "sync", _("Sync"), _("Sync users and groups"), "POST", f"{_ONE}/sync", _SYNC,
-            ("realm",), given=_wanted, applies=lambda row: row["type"] in ("ldap", "ad"), may=_may_sync,
-            why=_("Requires Realm.AllocateUser on the realm and User.Modify on /access/groups."),
-            lead=_("The realm name is appended to synced group names."),
+    EmptyState("folder", _("No realms"), _("The pam and pve realms are built in.")),
+    actions=tuple(_add(kind) for kind in _WORDS),
+    row_actions=(
+        Action(
+            "sync", _("Sync"), ApiCall("POST", f"{_ONE}/sync", convert=_wanted), _SYNC,
+            ("realm",), title=_("Sync users and groups"), applies=lambda row: row["type"] in ("ldap", "ad"),
+            guard=Guard(_may_sync, _("Requires Realm.AllocateUser on the realm and User.Modify on /access/groups.")),
+            dialog=Dialog(intro=_("The realm name is appended to synced group names.")),
         ),
         *(_edit(kind) for kind in _FIELDS),
-        Act(
-            "remove", _("Remove"), _("Remove realm"), "DELETE", _ONE, (), ("realm",), dangerous=True, may=_may,
-            why=WHY,
-            applies=lambda row: row["type"] in _WORDS, lead=_("The realm's users are kept but can no longer sign in."),
+        Action(
+            "remove", _("Remove"), ApiCall("DELETE", _ONE), keys=("realm",), title=_("Remove realm"), dangerous=True,
+            guard=GUARD,
+            applies=lambda row: row["type"] in _WORDS,
+            dialog=Dialog(intro=_("The realm's users are kept but can no longer sign in.")),
         ),
     ),
-    notes=_notes, noted=_("domains.cfg contains invalid entries:"),
+    notes=Notes(_notes, _("domains.cfg contains invalid entries:")),
 )  # fmt: skip

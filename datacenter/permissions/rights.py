@@ -1,4 +1,4 @@
-"""The sheets of roles and of who has which role where; and what somebody may, with the reasons."""
+"""The tables of roles and of who has which role where; and what somebody may, with the reasons."""
 
 from __future__ import annotations
 
@@ -13,14 +13,16 @@ from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.permissions import bridges, people
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Choices, Field
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 PATHS = ("/", "/access", "/access/groups", "/access/realm", "/nodes", "/pool", "/storage", "/vms", "/sdn", "/mapping")
 SUBJECTS = {"user": _("User"), "group": _("Group"), "token": _("API token")}
 FILE = "user.cfg"
 NOTES_MAX = 20
-_SYS = _("Requires Sys.Modify on /access.")
+ROLES_GUARD = Guard(lambda privs, row: privs.holds("Sys.Modify", "/access"), _("Requires Sys.Modify on /access."))
 _GIVE = _("Requires Permissions.Modify on the path.")
 
 
@@ -35,61 +37,51 @@ async def _privileges(request: Any) -> dict[str, Choices]:
     return {"privileges": tuple((one, one) for one in sorted(every))}
 
 
-def _may_roles(own: Own, _row: Values) -> bool:
-    return own.holds("Sys.Modify", "/access")
-
-
-_PRIVILEGES = Field("privs", _("Privileges"), "several", choices="privileges")
+_PRIVILEGES = Field("privs", _("Privileges"), "multiple", choices="privileges")
 _ROLE = "/access/roles/{roleid}"
 
-_role_act = partial(Act, may=_may_roles, why=_SYS)
-ROLES = Sheet(
+_role_action = partial(Action, guard=ROLES_GUARD)
+ROLES = TableView(
     "roles",
     _("Roles"),
-    "lock",
     (
         Column("roleid", _("Role"), "name"),
         Column("special", _("Built-in"), "flag"),
-        Column("list", _("Privileges"), "drawn"),
+        Column("list", _("Privileges"), "template"),
     ),
     roles,
-    (_("No roles"), _("A role is a named set of privileges.")),
-    (
-        _role_act(
+    EmptyState("lock", _("No roles"), _("A role is a named set of privileges.")),
+    actions=(
+        _role_action(
             "add",
             _("Add role"),
-            _("Add role"),
-            "POST",
-            "/access/roles",
+            ApiCall("POST", "/access/roles"),
             (Field("roleid", _("Name")), _PRIVILEGES),
-            icon="plus",
+            button=Button("plus"),
         ),
     ),
-    (
-        _role_act(
+    row_actions=(
+        _role_action(
             "edit",
             _("Edit"),
-            _("Edit role"),
-            "PUT",
-            _ROLE,
+            ApiCall("PUT", _ROLE),
             (_PRIVILEGES,),
             ("roleid",),
+            title=_("Edit role"),
             applies=lambda row: not row["special"],
         ),
-        _role_act(
+        _role_action(
             "remove",
             _("Remove"),
-            _("Remove role"),
-            "DELETE",
-            _ROLE,
-            (),
-            ("roleid",),
+            ApiCall("DELETE", _ROLE),
+            keys=("roleid",),
+            title=_("Remove role"),
             dangerous=True,
             applies=lambda row: not row["special"],
-            lead=_("A role that is in use cannot be removed."),
+            dialog=Dialog(intro=_("A role that is in use cannot be removed.")),
         ),
     ),
-    _privileges,
+    choices=_privileges,
 )
 
 
@@ -124,9 +116,9 @@ def role_given(given: dict[str, Any]) -> dict[str, Any]:
     return {**given, "path": given["path"] or None, **({f"{kind}s": name} if name else {})}
 
 
-async def _notes(request: Any, own: Own) -> list[str]:
+async def _notes(request: Any, privs: Privileges) -> list[str]:
     """Invalid entries, and those that a deleted guest may have left behind."""
-    if not own.holds("Sys.Audit"):
+    if not privs.holds("Sys.Audit"):
         return []
     user = request.quire_user.username
     try:
@@ -137,66 +129,56 @@ async def _notes(request: Any, own: Own) -> list[str]:
     return [each["sentence"] for each in found["warnings"][:NOTES_MAX]]
 
 
-LISTS = Sheet(
+LISTS = TableView(
     "acl",
     _("Permissions"),
-    "lock",
     (
         Column("path", _("Path"), "name"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "label"),
         Column("ugid", _("Name"), "name"),
         Column("roleid", _("Role"), "name"),
         Column("propagate", _("Propagate"), "flag"),
     ),
     lists,
-    (
+    EmptyState(
+        "lock",
         _("No permissions"),
         _("Only root@pam has access. Add a permission to grant a role to a user, group or API token."),
     ),
-    (
-        Act(
+    actions=(
+        Action(
             "add",
             _("Add permission"),
-            _("Add permission"),
-            "PUT",
-            "/access/acl",
+            ApiCall("PUT", "/access/acl", convert=role_given),
             (
                 Field(
                     "path",
                     _("Path"),
                     hint=_("Examples: / (everything), /nodes/alpha, /vms/100"),
                     value="/",
-                    suggests="paths",
+                    suggestions="paths",
                 ),
                 Field("who", _("User, group or API token"), "choice", choices="subjects"),
                 Field("roleid", _("Role"), "choice", choices="roles", value="PVEAuditor"),
                 Field("propagate", _("Propagate"), "check", value=True),
             ),
-            given=role_given,
-            why=_GIVE,
-            may=lambda own, row: own.somewhere("Permissions.Modify"),
-            icon="plus",
+            guard=Guard(lambda privs, row: privs.holds_within("Permissions.Modify"), _GIVE),
+            button=Button("plus"),
         ),
     ),
-    (
-        Act(
+    row_actions=(
+        Action(
             "remove",
             _("Remove"),
-            _("Remove permission"),
-            "PUT",
-            "/access/acl",
-            (),
-            ("path", "who", "roleid"),
+            ApiCall("PUT", "/access/acl", fixed={"delete": "1"}, convert=role_given),
+            keys=("path", "who", "roleid"),
+            title=_("Remove permission"),
             dangerous=True,
-            fixed={"delete": "1"},
-            given=role_given,
-            why=_GIVE,
-            may=lambda own, row: own.holds("Permissions.Modify", row["path"]),
+            guard=Guard(lambda privs, row: privs.holds("Permissions.Modify", row["path"]), _GIVE),
         ),
     ),
-    role_choices,
-    notes=_notes,
-    noted=_("Review these entries in user.cfg:"),
+    choices=role_choices,
+    notes=Notes(_notes, _("Review these entries in user.cfg:")),
 )
 
 

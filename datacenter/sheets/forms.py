@@ -1,9 +1,8 @@
-"""What a sheet's dialog sent, as parameters of the API; and an error, as sentences beside fields. Pure."""
+"""Converts between a dialog's form and the API: initial values, submitted parameters and field errors."""
 
 from __future__ import annotations
 
 import calendar
-import hashlib
 import time
 from collections.abc import Callable, Iterable, Mapping, Sequence
 from typing import Any
@@ -11,31 +10,31 @@ from typing import Any
 from django.http import QueryDict
 from django.utils.translation import gettext
 
-from cluster import codec
 from cluster.errors import InvalidInput
 from cluster.message import Message, joined
-from datacenter.sheets.sheet import Act, Field, Values
+from datacenter.sheets.actions import Action
+from datacenter.sheets.fields import Field, Values
 
 VALUE_CHARS_MAX = 65536
-MOMENT = "%Y-%m-%dT%H:%M"
+DATETIME_FORMAT = "%Y-%m-%dT%H:%M"
 
 
-def read(act: Act, form: QueryDict) -> dict[str, Any]:
-    """Raises InvalidInput naming the field, for what has no way of writing it in the API."""
-    given: dict[str, Any] = dict(act.fixed or {})
-    given.update({key: form.get(key, "")[:VALUE_CHARS_MAX] for key in act.keys})
-    values = shown_values(act.fields, lambda field: _value(field, form))
-    if missing := [field.name for field in act.fields if field.required and values.get(field.name) == ""]:
+def read(action: Action, form: QueryDict) -> dict[str, Any]:
+    """The API parameters for a submitted form. Raises InvalidInput with the fields that are missing or malformed."""
+    params: dict[str, Any] = dict(action.call.fixed or {})
+    params.update({key: form.get(key, "")[:VALUE_CHARS_MAX] for key in action.keys})
+    values = visible_values(action.fields, lambda field: _submitted_value(field, form))
+    if missing := [field.name for field in action.fields if field.required and values.get(field.name) == ""]:
         raise InvalidInput("missing input", fields=dict.fromkeys(missing, gettext("This field is required.")))
-    for field in act.fields:
+    for field in action.fields:
         if field.kind != "info" and field.name in values and (values[field.name] != "" or not field.optional):
-            given[field.name] = values[field.name]
-    if act.confirms and form.get(act.confirms):
-        given[act.confirms] = form[act.confirms]
-    return act.given(given) if act.given else given
+            params[field.name] = values[field.name]
+    if action.dialog.password and form.get(action.dialog.password):
+        params[action.dialog.password] = form[action.dialog.password]
+    return action.call.convert(params) if action.call.convert else params
 
 
-def shown_values(fields: Iterable[Field], value_of: Callable[[Field], str]) -> dict[str, str]:
+def visible_values(fields: Iterable[Field], value_of: Callable[[Field], str]) -> dict[str, str]:
     """The values of the fields whose `when` holds. static/js/forms.js applies the same rule while the user types."""
     values: dict[str, str] = {}
     for field in fields:
@@ -70,35 +69,33 @@ def _split(text: str, separator: str) -> list[str]:
     return list(text.params.values()) if is_joined else [text]
 
 
-def _value(field: Field, form: QueryDict) -> str:
+def _submitted_value(field: Field, form: QueryDict) -> str:
     text = form.get(field.name, "")[:VALUE_CHARS_MAX]
     if field.kind == "check":
         return "1" if text else "0"
-    if field.kind in ("several", "order"):
+    if field.kind in ("multiple", "order"):
         return ",".join(form.getlist(field.name))
-    if field.kind == "moment":
-        return _seconds(field, text)
-    return text if field.kind in ("password", "area", "hidden") else text.strip()
+    if field.kind == "datetime":
+        return _unix_time(field, text)
+    return text if field.kind in ("password", "textarea", "hidden") else text.strip()
 
 
-def _seconds(field: Field, text: str) -> str:
-    """What the browser's own field for a day and a time sends, in UTC; nothing is never."""
+def _unix_time(field: Field, text: str) -> str:
+    """Parse a datetime-local input as UTC. The API takes 0 for "never"."""
     try:
-        return str(calendar.timegm(time.strptime(text, MOMENT))) if text else "0"
+        return str(calendar.timegm(time.strptime(text, DATETIME_FORMAT))) if text else "0"
     except (ValueError, OverflowError):
         raise InvalidInput("no time", fields={field.name: gettext("Enter a date and a time.")}) from None
 
 
-def filled(field: Field, values: Values) -> Any:
-    """The field's value to begin with."""
+def initial_value(field: Field, values: Values) -> Any:
     value = values.get(field.name, field.value)
-    if field.kind == "moment":
-        return time.strftime(MOMENT, time.gmtime(int(value))) if value else ""
-    if field.kind in ("several", "order"):
+    if field.kind == "datetime":
+        return time.strftime(DATETIME_FORMAT, time.gmtime(int(value))) if value else ""
+    if field.kind in ("multiple", "order"):
         return [each for each in value.split(",") if each] if isinstance(value, str) else list(value)
     return value
 
 
-def mark_of(rows: Any) -> str:
-    """Tells one state of what a page shows from another."""
-    return hashlib.sha256(codec.to_json(rows)).hexdigest()[:16]
+def keys_of(action: Action, values: Values) -> Values:
+    return {key: values.get(key, "") for key in action.keys}

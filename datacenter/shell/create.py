@@ -12,7 +12,7 @@ from datacenter.networks.interfaces import INTERFACES
 from datacenter.networks.vnets import VNETS
 from datacenter.permissions.people import USERS
 from datacenter.permissions.pools import POOLS
-from datacenter.sheets.own import Own
+from datacenter.sheets.privileges import Privileges
 from datacenter.storage.library import DOWNLOAD, LIBRARY, UPLOAD
 
 # Label, icon, URL name of the page, its table, and the table's action.
@@ -35,11 +35,11 @@ class Entry:
     dialog: str
 
 
-def entries(own: Own) -> list[Entry]:
+def entries(privs: Privileges) -> list[Entry]:
     """Those that the user has the permissions for."""
     found = []
-    for label, icon, view, sheet, name in ENTRIES:
-        act, page = sheet.act(name), reverse(view, args=[sheet.name])
-        if act is not None and act.may(own, {}):
+    for label, icon, view, table, name in ENTRIES:
+        action, page = table.action(name), reverse(view, args=[table.name])
+        if action is not None and action.guard.allows(privs, {}):
             found.append(Entry(label, icon, page, f"{page}/{name}"))
     return found

@@ -15,7 +15,7 @@ from datacenter.shell import resources, tree
 @topic("tree", interval_s=5.0)
 async def resource_tree(update: Update) -> list[str]:
     """The list of branches, then the items of each. A branch is rendered again only when it has changed."""
-    state, cluster, request = update.state, update.picture.cluster, update.request
+    state, cluster, request = update.state, update.snapshot.cluster, update.request
     if update.metrics_only:
         return list(state["fragments"].values())
     may_look = await permitted(Call.of(request), AUDIT)
@@ -43,7 +43,7 @@ async def resource_tree(update: Update) -> list[str]:
 @topic("own-tasks", interval_s=0.25)
 async def tasks_of_user(update: Update) -> list[str]:
     """The task bar for users without Sys.Audit, who do not receive the broadcast of all tasks."""
-    tasks = own_tasks(update.picture, update.request.quire_user.username)
+    tasks = own_tasks(update.snapshot, update.request.quire_user.username)
     if update.before is not None and tasks == update.state.get("tasks"):
         return []
     update.state["tasks"] = tasks

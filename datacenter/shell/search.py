@@ -18,8 +18,8 @@ from datacenter.guest_forms.create import may_create
 from datacenter.machines import listed
 from datacenter.machines.actions import ACTIONS
 from datacenter.nodes.sections import SECTIONS
-from datacenter.pages import load_picture
-from datacenter.sheets.own import Own
+from datacenter.pages import load_snapshot
+from datacenter.sheets.privileges import Privileges
 from datacenter.shell import resources, tree
 from datacenter.templatetags.components import icon_parts
 
@@ -34,7 +34,7 @@ class Command:
 
 
 async def index(request: Any) -> dict[str, Any]:
-    own, cluster = await Own.of(request), (await load_picture()).cluster
+    privs, cluster = await Privileges.of(request), (await load_snapshot()).cluster
     commands: dict[Command, int] = {}
 
     def entry(item: tree.Item, note: str, offered: list[Command]) -> dict[str, Any]:
@@ -55,7 +55,7 @@ async def index(request: Any) -> dict[str, Any]:
         guest = tree.Item(
             row["type"], row["name"], row["node"], row["status"], "", row["vmid"], row["pool"], tuple(row["tags"])
         )
-        entries.append(entry(guest, guest.node, _guest_commands(row, own)))
+        entries.append(entry(guest, guest.node, _guest_commands(row, privs)))
     entries += [entry(storage, storage.node, []) for storage in await resources.storage_items(request)]
     dialogs = [
         (gettext("Create VM"), reverse("create-vm")),
@@ -65,14 +65,16 @@ async def index(request: Any) -> dict[str, Any]:
     return {
         "resources": entries,
         "commands": [asdict(command) for command in commands],
-        "dialogs": dialogs if may_create(own) else [],
+        "dialogs": dialogs if may_create(privs) else [],
     }
 
 
-def _guest_commands(row: dict[str, Any], own: Own) -> list[Command]:
-    has_console = row["status"] != "template" and own.holds("VM.Console", f"/vms/{row['vmid']}")
-    actions = [act for act in ACTIONS[row["type"]].values() if act.applies(row) and act.may(own, row)]
+def _guest_commands(row: dict[str, Any], privs: Privileges) -> list[Command]:
+    has_console = row["status"] != "template" and privs.holds("VM.Console", f"/vms/{row['vmid']}")
+    actions = [
+        action for action in ACTIONS[row["type"]].values() if action.applies(row) and action.guard.allows(privs, row)
+    ]
     return [
         *([Command(gettext("Console"), "/console")] if has_console else []),
-        *(Command(gettext(act.label), f"/life/{act.name}", is_dialog=True) for act in actions),
+        *(Command(gettext(action.label), f"/life/{action.name}", is_dialog=True) for action in actions),
     ]

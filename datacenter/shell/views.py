@@ -11,7 +11,7 @@ from datacenter.guest_forms.create import may_create
 from datacenter.pages import compressible, fragment
 from datacenter.sections import datacenter_menu
 from datacenter.session.page import page
-from datacenter.sheets.own import Own
+from datacenter.sheets.privileges import Privileges
 from datacenter.shell import create, search
 
 
@@ -30,5 +30,5 @@ async def palette_index(request: Any) -> HttpResponse:
 @require_GET
 @page
 async def create_menu(request: Any) -> HttpResponse:
-    own = await Own.of(request)
-    return fragment(request, "shell/_create_menu.html", may_create=may_create(own), entries=create.entries(own))
+    privs = await Privileges.of(request)
+    return fragment(request, "shell/_create_menu.html", may_create=may_create(privs), entries=create.entries(privs))

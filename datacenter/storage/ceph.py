@@ -14,9 +14,9 @@ from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.api.permission import AUDIT
-from datacenter.pages import load_picture, needs, show
+from datacenter.pages import load_snapshot, needs, show
 from datacenter.session.page import page
-from datacenter.sheets.forms import mark_of
+from datacenter.sheets.context import etag_of
 
 Row = dict[str, Any]
 REPORTS = ("status", "osd", "pool", "mon")
@@ -37,10 +37,10 @@ async def ceph_page(request: Any) -> HttpResponse:
     names = sorted({each["storage"] for each in states})
     chosen = request.GET.get("storage") if request.GET.get("storage") in names else next(iter(names), "")
     context = await _cluster(request, [each for each in states if each["storage"] == chosen]) if chosen else {}
-    if request.GET.get("mark") == (mark := mark_of([names, context])):
+    if request.GET.get("mark") == (etag := etag_of([names, context])):
         return HttpResponse(status=204)
     return await show(
-        request, "storage/ceph.html", await load_picture(), names=names, chosen=chosen, mark=mark, **context
+        request, "storage/ceph.html", await load_snapshot(), names=names, chosen=chosen, etag=etag, **context
     )
 
 

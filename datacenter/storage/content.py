@@ -15,12 +15,12 @@ from cluster import codec
 from cluster.errors import NotFound, QuireError
 from cluster.storage.kinds import DISKS
 from datacenter.api import internal_call
-from datacenter.pages import load_picture, show
+from datacenter.pages import load_snapshot, show
 from datacenter.session.page import page
 from datacenter.sheets import views
-from datacenter.sheets.forms import mark_of
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Column, Sheet
+from datacenter.sheets.context import bind_table, etag_of
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 from datacenter.storage import library
 from datacenter.storage.types import LABELS
 from datacenter.storage.usage import usage
@@ -84,7 +84,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
+async def _notes(request: Any, _privs: Privileges) -> list[str]:
     volumes, error = await _listing(request)
     if len(volumes) > ROWS_MAX:
         message = gettext("Showing the newest {shown} of {total} volumes.")
@@ -109,28 +109,26 @@ DELETE_DISK = replace(
     library.DELETE,
     name="delete-disk",
     title=_("Delete volume"),
-    lead=_("No guest refers to this volume. Its data is deleted permanently."),
+    dialog=replace(library.DELETE.dialog, intro=_("No guest refers to this volume. Its data is deleted permanently.")),
     applies=lambda row: "unreferenced" in row,
 )
-VOLUMES = Sheet(
+VOLUMES = TableView(
     "volumes",
     _("Content"),
-    "storage",
     columns=(
         Column("name", _("Name"), "name"),
-        Column("type", _("Type"), "words"),
-        Column("guest", _("Guest"), "drawn"),
+        Column("type", _("Type"), "label"),
+        Column("guest", _("Guest"), "template"),
         Column("format", _("Format")),
         Column("size", _("Size"), "size"),
         Column("used", _("Used"), "size"),
-        Column("ctime", _("Date"), "moment"),
+        Column("ctime", _("Date"), "datetime"),
     ),
     rows=_rows,
-    empty=(_("No volumes"), _("Disks, images and backups on this storage appear here.")),
-    of_row=(library.DELETE, DELETE_DISK),
-    notes=_notes,
+    empty=EmptyState("storage", _("No volumes"), _("Disks, images and backups on this storage appear here.")),
+    row_actions=(library.DELETE, DELETE_DISK),
+    notes=Notes(_notes, _("This list is incomplete:")),
     sortable=True,
-    noted=_("This list is incomplete:"),
 )
 
 
@@ -139,25 +137,27 @@ VOLUMES = Sheet(
 async def content_page(request: Any, node: str, storage: str) -> HttpResponse:
     """Responds with 204 if the page is already up to date."""
     status = await _status(request)
-    volumes = await views.shown(request, VOLUMES, await Own.of(request), reverse("node-storage", args=[node, storage]))
-    mark = mark_of([status, volumes["mark"]])
-    if request.GET.get("mark") == mark:
+    volumes = await bind_table(
+        request, VOLUMES, await Privileges.of(request), reverse("node-storage", args=[node, storage])
+    )
+    etag = etag_of([status, volumes.etag])
+    if request.GET.get("mark") == etag:
         return HttpResponse(status=204)
     return await show(
         request,
         "storage/content.html",
-        await load_picture(),
+        await load_snapshot(),
         section_url=reverse("storage"),
         storage=status,
         kind=LABELS.get(status["plugintype"], status["plugintype"]),
         usage=usage([status], shared=False),
         volumes=volumes,
         capacity=_capacity((await _listing(request))[0], status),
-        mark=mark,
+        etag=etag,
     )
 
 
 @require_http_methods(["GET", "POST"])
 @page
-async def act(request: Any, node: str, storage: str, act: str) -> HttpResponse:
-    return await views.dialog(request, VOLUMES, act, reverse("node-storage", args=[node, storage]))
+async def action(request: Any, node: str, storage: str, action: str) -> HttpResponse:
+    return await views.dialog(request, VOLUMES, action, reverse("node-storage", args=[node, storage]))

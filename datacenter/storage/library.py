@@ -17,9 +17,12 @@ from cluster import codec
 from cluster.errors import InvalidInput, QuireError
 from cluster.message import joined
 from datacenter.api import internal_call
-from datacenter.pages import load_picture
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import Choices, Field
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 CONTENT = "/nodes/{node}/storage/{storage}/content"
 KINDS = {"import": _("Cloud image"), "iso": _("ISO image"), "vztmpl": _("Container template")}
@@ -71,8 +74,8 @@ async def files(request: Any) -> list[dict[str, Any]]:
     return (await _listing(request))[0]
 
 
-async def _notes(request: Any, _own: Own) -> list[str]:
-    is_simulated = (await load_picture()).cluster.engine == "simulated"  # its other nodes have no API
+async def _notes(request: Any, _privs: Privileges) -> list[str]:
+    is_simulated = (await load_snapshot()).cluster.engine == "simulated"  # its other nodes have no API
     return [] if is_simulated else (await _listing(request))[1]
 
 
@@ -125,82 +128,70 @@ def algorithm_of(checksum: str) -> str:
     return ALGORITHMS[len(checksum)]
 
 
-def _may_fetch(own: Own, _row: Values) -> bool:
-    return own.somewhere("Datastore.AllocateTemplate", "/storage")
-
-
-def _may_remove(own: Own, row: Values) -> bool:
-    return own.holds("Datastore.Allocate", f"/storage/{row['storage']}")
-
-
-WHY = _("Requires Datastore.AllocateTemplate on a storage.")
+REMOVE_GUARD = Guard(
+    lambda privs, row: privs.holds("Datastore.Allocate", f"/storage/{row['storage']}"),
+    _("Requires Datastore.Allocate on the storage."),
+)
+DENIED = _("Requires Datastore.AllocateTemplate on a storage.")
+FETCH_GUARD = Guard(lambda privs, row: privs.holds_within("Datastore.AllocateTemplate", "/storage"), DENIED)
 _STORAGE = Field("place", _("Storage"), "choice", choices="places")
-_fetch_act = partial(Act, may=_may_fetch, why=WHY)
-DOWNLOAD = _fetch_act(
+_fetch_action = partial(Action, guard=FETCH_GUARD)
+DOWNLOAD = _fetch_action(
     "fetch",
     _("Download from URL"),
-    _("Download from URL"),
-    "POST",
-    "/nodes/{node}/storage/{storage}/download-url",
+    ApiCall("POST", "/nodes/{node}/storage/{storage}/download-url", convert=_wanted),
     fields=(
         Field("url", _("URL"), hint=_("A cloud image (.qcow2, .img), an ISO image, an OVA or a container template.")),
         Field("checksum", _("Checksum"), optional=True, hint=_("Optional. MD5, SHA-1 or SHA-2.")),
         _STORAGE,
     ),
-    given=_wanted,
-    submit=_("Download"),
-    icon="download",
+    dialog=Dialog(submit=_("Download")),
+    button=Button("download"),
 )
-PULL = _fetch_act(
+PULL = _fetch_action(
     "pull",
     _("Pull OCI image"),
-    _("Pull OCI image"),
-    "POST",
-    "/nodes/{node}/storage/{storage}/oci-registry-pull",
+    ApiCall("POST", "/nodes/{node}/storage/{storage}/oci-registry-pull", convert=_pulled),
     fields=(Field("reference", _("Image reference"), hint=_("Example: docker.io/library/nginx:latest")), _STORAGE),
-    given=_pulled,
 )
-UPLOAD = _fetch_act(
+UPLOAD = _fetch_action(
     "upload",
     _("Upload"),
-    _("Upload image"),
-    "POST",
-    "/nodes/{node}/storage/{storage}/upload",
+    ApiCall("POST", "/nodes/{node}/storage/{storage}/upload"),
+    title=_("Upload image"),
     fields=(_STORAGE,),
-    template="storage/_upload.html",
-    icon="upload",
+    dialog=Dialog(template="storage/_upload.html"),
+    button=Button("upload"),
 )
-DELETE = Act(
+DELETE = Action(
     "remove",
     _("Delete"),
-    _("Delete image"),
-    "DELETE",
-    f"{CONTENT}/{{volume}}",
+    ApiCall("DELETE", f"{CONTENT}/{{volume}}", fixed={"delay": "5"}),
+    title=_("Delete image"),
     keys=("node", "storage", "volume"),
     dangerous=True,
-    fixed={"delay": "5"},
-    lead=_("Guests created from this image are not affected."),
+    dialog=Dialog(intro=_("Guests created from this image are not affected.")),
     applies=lambda row: row["content"] in KINDS,
-    may=_may_remove,
-    why=_("Requires Datastore.Allocate on the storage."),
+    guard=REMOVE_GUARD,
 )
-LIBRARY = Sheet(
+LIBRARY = TableView(
     "library",
     _("Images"),
-    "disc",
     columns=(
         Column("file", _("Name"), "name"),
-        Column("kind", _("Type"), "words"),
+        Column("kind", _("Type"), "label"),
         Column("size", _("Size"), "size"),
         Column("where", _("Storage"), "name"),
-        Column("made", _("Date"), "moment"),
+        Column("made", _("Date"), "datetime"),
     ),
     rows=files,
-    empty=(_("No images"), _("Download or upload an ISO image, a cloud image or a container template.")),
-    acts=(DOWNLOAD, UPLOAD, PULL),
-    of_row=(DELETE,),
+    empty=EmptyState(
+        "disc", _("No images"), _("Download or upload an ISO image, a cloud image or a container template.")
+    ),
+    actions=(DOWNLOAD, UPLOAD, PULL),
+    row_actions=(DELETE,),
     choices=_choices,
-    notes=_notes,
-    noted=_("This list is incomplete:"),
+    notes=Notes(_notes, _("This list is incomplete:")),
     sortable=True,
 )
+PAGE = TablePage("images", _("Images"), (LIBRARY,), reload_on="@storages")

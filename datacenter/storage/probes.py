@@ -16,7 +16,7 @@ from datacenter.api import internal_call
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets import forms
-from datacenter.storage.sheets import STORAGES
+from datacenter.storage.tables import STORAGES
 from datacenter.storage.types import TYPES
 
 _SCAN = "/nodes/{node}/scan"
@@ -42,12 +42,12 @@ async def scan(request: Any, kind: str) -> HttpResponse:
 @require_POST
 @page
 async def test(request: Any, kind: str) -> HttpResponse:
-    if (act := STORAGES.act(f"add-{kind}")) is None:
+    if (action := STORAGES.action(f"add-{kind}")) is None:
         raise NotFound(gettext("Page not found."))
     form = request.POST.copy()
     form["storage"] = "untitled"  # the test needs no name
     try:
-        given = {key: value for key, value in forms.read(act, form).items() if key != "storage"}
+        given = {key: value for key, value in forms.read(action, form).items() if key != "storage"}
     except InvalidInput as error:
         return fragment(request, "sheets/_errors.html", error=error)
     results = await _on_each(

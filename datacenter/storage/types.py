@@ -7,7 +7,7 @@ from dataclasses import dataclass
 from django.utils.translation import gettext_noop as _
 
 from cluster.storage.kinds import DISKS, KINDS
-from datacenter.sheets.sheet import Field, Values
+from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,15 +21,15 @@ class StorageType:
     connection: tuple[Field, ...] = ()  # editable, and needed before a scan
     scanned: str = ""
     content: str = "images,rootdir"
-    lead: str = ""
+    intro: str = ""
 
 
-_SERVER = Field("server", _("Server"), hint=_("Host name or IP address."), beside=True)
-_OPTIONS = Field("options", _("Mount options"), optional=True, advanced=True)
-_SUBDIRECTORY = Field("subdir", _("Subdirectory"), placeholder="/", optional=True, advanced=True)
+_SERVER = Field("server", _("Server"), hint=_("Host name or IP address."), layout=INLINE)
+_OPTIONS = Field("options", _("Mount options"), optional=True, layout=ADVANCED)
+_SUBDIRECTORY = Field("subdir", _("Subdirectory"), placeholder="/", optional=True, layout=ADVANCED)
 _CEPH = (
-    Field("monhost", _("Monitors"), hint=_("Addresses, separated by spaces or commas."), beside=True),
-    Field("username", _("User"), placeholder="admin", beside=True),
+    Field("monhost", _("Monitors"), hint=_("Addresses, separated by spaces or commas."), layout=INLINE),
+    Field("username", _("User"), placeholder="admin", layout=INLINE),
     Field("keyring", _("Key"), "password", _("The output of ceph auth get-key client.USER, or a whole keyring.")),
 )
 _MOUNTED = _("Each node mounts the share at /mnt/pve/NAME.")
@@ -52,44 +52,44 @@ TYPES = {
     "nfs": StorageType(
         "NFS",
         _("Add NFS storage"),
-        (_SERVER, Field("export", _("Export"), hint=_("Example: /srv/nfs"), beside=True)),
-        (Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True, advanced=True),),
+        (_SERVER, Field("export", _("Export"), hint=_("Example: /srv/nfs"), layout=INLINE)),
+        (Field("options", _("Mount options"), hint=_("Example: vers=4.2"), optional=True, layout=ADVANCED),),
         scanned="export",
-        lead=_MOUNTED,
+        intro=_MOUNTED,
     ),
     "cifs": StorageType(
         "SMB/CIFS",
         _("Add SMB/CIFS storage"),
-        (_SERVER, Field("share", _("Share"), beside=True), _SUBDIRECTORY),
+        (_SERVER, Field("share", _("Share"), layout=INLINE), _SUBDIRECTORY),
         (_OPTIONS,),
         (
-            Field("username", _("User"), placeholder=_("Guest access"), beside=True),
-            Field("password", _("Password"), "password", autocomplete="new-password", beside=True),
-            Field("domain", _("Domain"), beside=True),
+            Field("username", _("User"), placeholder=_("Guest access"), layout=INLINE),
+            Field("password", _("Password"), "password", autocomplete="new-password", layout=INLINE),
+            Field("domain", _("Domain"), layout=INLINE),
         ),
         scanned="share",
         content="iso,vztmpl,backup",
-        lead=_MOUNTED,
+        intro=_MOUNTED,
     ),
     "cephfs": StorageType(
         "CephFS",
         _("Add CephFS storage"),
         (Field("fs-name", _("File system"), placeholder=_("Default")), _SUBDIRECTORY),
-        (Field("fuse", _("Mount with FUSE"), "check", advanced=True), _OPTIONS),
+        (Field("fuse", _("Mount with FUSE"), "check", layout=ADVANCED), _OPTIONS),
         _CEPH,
         scanned="fs-name",
         content="iso,vztmpl,backup",
-        lead=_MOUNTED,
+        intro=_MOUNTED,
     ),
     "rbd": StorageType(
         "Ceph RBD",
         _("Add Ceph RBD storage"),
-        (Field("pool", _("Pool"), placeholder="rbd"), Field("namespace", _("Namespace"), advanced=True)),
+        (Field("pool", _("Pool"), placeholder="rbd"), Field("namespace", _("Namespace"), layout=ADVANCED)),
         (
             Field(
-                "data-pool", _("Data pool"), hint=_("An erasure-coded pool for the data of new disks."), advanced=True
+                "data-pool", _("Data pool"), hint=_("An erasure-coded pool for the data of new disks."), layout=ADVANCED
             ),
-            Field("krbd", _("Use the kernel client for VMs"), "check", advanced=True),
+            Field("krbd", _("Use the kernel client for VMs"), "check", layout=ADVANCED),
         ),
         _CEPH,
         scanned="pool",
@@ -100,17 +100,17 @@ TYPES = {
         (Field("pool", _("Pool or dataset")),),
         (
             Field("sparse", _("Thin provisioning"), "check", value=True),
-            Field("blocksize", _("Block size"), placeholder=_("Default"), advanced=True),
+            Field("blocksize", _("Block size"), placeholder=_("Default"), layout=ADVANCED),
         ),
         scanned="pool",
-        lead=_("To create a pool on empty disks, open a node's Disks page."),
+        intro=_("To create a pool on empty disks, open a node's Disks page."),
     ),
     "lvmthin": StorageType(
         "LVM-thin",
         _("Add LVM-thin storage"),
         (Field("thinpool", _("Thin pool"), hint=_("Volume group and pool, like pve/data.")),),
         scanned="thinpool",
-        lead=_("To create a pool on empty disks, open a node's Disks page."),
+        intro=_("To create a pool on empty disks, open a node's Disks page."),
     ),
 }
 LABELS = {name: each.label for name, each in TYPES.items()}

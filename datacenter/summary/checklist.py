@@ -30,7 +30,7 @@ class Step:
 
 async def steps(request: Any, cluster: ClusterState, facts: Facts) -> list[Step]:
     """Empty once all are done or the list is dismissed, and for users who may not change the datacenter's options."""
-    if not facts.own.holds("Sys.Modify"):
+    if not facts.privs.holds("Sys.Modify"):
         return []
     if (await internal_call.ask(request, "GET", "/cluster/options")).get(OPTION) == "0":
         return []

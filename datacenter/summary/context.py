@@ -59,7 +59,7 @@ def build(cluster: ClusterState, facts: Facts, failed: str = "", preview: Previe
         "map_rows": rows,
         "map_nodes": [(row, cluster.node(row.node)) for row in rows],
         "map_loads": guest_map.loads(guests, rows),
-        "may_drag": len(rows) > 1 and not preview and facts.own.somewhere("VM.Migrate"),
+        "may_drag": len(rows) > 1 and not preview and facts.privs.holds_within("VM.Migrate"),
         "preview": preview,
         "failure": failure,
         "sampled": cluster,

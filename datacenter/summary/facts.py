@@ -11,7 +11,7 @@ from cluster.errors import QuireError
 from datacenter import gateway
 from datacenter.machines import inventory
 from datacenter.machines.inventory import Guest
-from datacenter.sheets.own import Own
+from datacenter.sheets.privileges import Privileges
 
 
 @dataclass(frozen=True, slots=True)
@@ -21,7 +21,7 @@ class Facts:
     `storages` maps each enabled (node, storage) to whether it is shared. `next_backup_s` is Unix time.
     If the daemon refused a request, `problem` has its message and the rest is empty."""
 
-    own: Own
+    privs: Privileges
     guests: list[Guest]
     storages: dict[tuple[str, str], bool]
     has_backup_job: bool
@@ -34,7 +34,7 @@ async def load(request: Any) -> Facts:
     try:
         return await _load(request)
     except QuireError as error:
-        return Facts(Own(request.quire_user.username), [], {}, False, None, problem=error.message)
+        return Facts(Privileges(request.quire_user.username, {}), [], {}, False, None, problem=error.message)
 
 
 async def _load(request: Any) -> Facts:
@@ -42,7 +42,7 @@ async def _load(request: Any) -> Facts:
     storages = await gateway.call(StorageStates(user))
     jobs = (await gateway.call(BackupJobs(user=user)))["jobs"]
     return Facts(
-        own=await Own.of(request),
+        privs=await Privileges.of(request),
         guests=await inventory.configured(user),
         storages={(row["node"], row["storage"]): row["shared"] for row in storages if row["here"] and row["enabled"]},
         has_backup_job=bool(jobs),

@@ -30,7 +30,7 @@ async def summary(update: Update) -> list[str]:
     await _refresh(update)
     if state["stale"]:
         update.run_again()
-    values = context.build(update.picture.cluster, state["facts"], update.argument, state["preview"])
+    values = context.build(update.snapshot.cluster, state["facts"], update.argument, state["preview"])
     fragments = [update.render(template, **values) for template in FRAGMENTS]
     is_root = await permitted(Call.of(update.request), ROOT)
     fragments.append(update.render("summary/_membership.html", is_root=is_root))
@@ -39,7 +39,7 @@ async def summary(update: Update) -> list[str]:
 
 async def _refresh(update: Update) -> None:
     """Reload the configuration after a change. A reload that has to wait is made with a later update."""
-    state, cluster, began_s = update.state, update.picture.cluster, time.monotonic()
+    state, cluster, began_s = update.state, update.snapshot.cluster, time.monotonic()
     if not update.metrics_only or began_s > state["loaded_s"] + RELOAD_S:
         state["stale"] = True
     if not state["stale"] or began_s < state.get("rested_s", 0.0):
@@ -58,7 +58,7 @@ def _map(update: Update, values: dict[str, Any]) -> list[str]:
     state, preview, failure = update.state, values["preview"], values["failure"]
     down = failure and {reason: [(one.vmid, one.name) for one in guests] for reason, guests in failure.down.items()}
     nodes = [(row.node, row.state) for row in values["map_rows"]]
-    outline = (nodes, update.picture.cluster.in_cluster, values["may_drag"], preview, down, failure and failure.moved)
+    outline = (nodes, update.snapshot.cluster.in_cluster, values["may_drag"], preview, down, failure and failure.moved)
     was_outline, were_rows = state.get("map", (None, ()))
     state["map"] = (outline, values["map_rows"])
     if outline != was_outline:

@@ -19,7 +19,7 @@ from datacenter.api.permission import AUDIT, ROOT, permitted
 from datacenter.charts import catalog
 from datacenter.charts.rows import SUMMED, total_history
 from datacenter.events.moments import moments
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.summary import checklist, context, facts
 
@@ -44,16 +44,16 @@ async def summary_page(request: Any) -> HttpResponse:
 
 
 async def _show(request: Any) -> HttpResponse:
-    picture, loaded = await load_picture(), await facts.load(request)
+    snapshot, loaded = await load_snapshot(), await facts.load(request)
     return await show(
         request,
         "summary/summary.html",
-        picture,
+        snapshot,
         holds_no_secret=True,
         section_url=reverse("summary"),
         is_root=await permitted(Call.of(request), ROOT),
-        steps=await checklist.steps(request, picture.cluster, loaded),
-        **context.build(picture.cluster, loaded),
+        steps=await checklist.steps(request, snapshot.cluster, loaded),
+        **context.build(snapshot.cluster, loaded),
     )
 
 
@@ -62,7 +62,7 @@ async def _show(request: Any) -> HttpResponse:
 @needs(AUDIT)
 async def guest_map(request: Any) -> HttpResponse:
     """With `failed`, the map as it would be after that node's failure."""
-    cluster = (await load_picture()).cluster
+    cluster = (await load_snapshot()).cluster
     preview = await context.load_preview(request, cluster, request.GET.get("failed", ""))
     values = context.build(cluster, await facts.load(request), preview.node if preview else "", preview)
     return fragment(request, "summary/_map_slot.html", cluster=cluster, **values)
@@ -102,6 +102,6 @@ async def history(request: Any) -> HttpResponse:
             {"time": row["time"]} | {name: row[key] for name, key in HISTORY_FIELDS.items() if key in row}
             for row in await gateway.call(NodeHistory(node.name, timeframe))
         ]
-        for node in (await load_picture()).cluster.guest_nodes
+        for node in (await load_snapshot()).cluster.guest_nodes
     ]
     return JsonResponse({"data": total_history(histories)})

@@ -17,9 +17,9 @@ from cluster.control.task_requests import TaskLog, TaskStatus
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.pages import fragment, load_picture, show, shown
+from datacenter.pages import cluster_context, fragment, load_snapshot, show
 from datacenter.session.page import page
-from datacenter.sheets.forms import mark_of
+from datacenter.sheets.context import etag_of
 from datacenter.tasks.listing import FILTERS, STATUSES, chosen, task_of, types_of
 from datacenter.tasks.log import read_log
 
@@ -34,8 +34,8 @@ async def tasks_page(request: Any) -> HttpResponse:
     every = [task_of(row) for row in await internal_call.ask(request, "GET", "/cluster/tasks")]
     wanted = {name: request.GET.get(name, "")[:FILTER_CHARS_MAX] for name in FILTERS}
     found = chosen(every, wanted)
-    mark = mark_of(found)
-    if request.GET.get("mark") == mark:
+    etag = etag_of(found)
+    if request.GET.get("mark") == etag:
         return HttpResponse(status=204)
     offered: dict[str, Any] = {
         "nodes": sorted({task.node for task in every}),
@@ -46,10 +46,10 @@ async def tasks_page(request: Any) -> HttpResponse:
         "found": found,
         "chosen": wanted,
         "any": bool(every),
-        "mark": mark,
+        "etag": etag,
         **offered,
     }
-    return await show(request, "tasks/tasks.html", await load_picture(), holds_no_secret=True, **context)
+    return await show(request, "tasks/tasks.html", await load_snapshot(), holds_no_secret=True, **context)
 
 
 @require_GET
@@ -58,7 +58,7 @@ async def task(request: Any, upid: str) -> HttpResponse:
     """htmx opens a dialog; the same address by itself is a page."""
     if request.htmx and not request.htmx.history_restore_request:
         return await task_window(request, upid)
-    return await show(request, "tasks/task.html", await load_picture(), **await _task_and_log(request, upid))
+    return await show(request, "tasks/task.html", await load_snapshot(), **await _task_and_log(request, upid))
 
 
 @require_POST
@@ -78,7 +78,7 @@ async def follow(request: Any, upid: str) -> HttpResponse:
 
 async def task_window(request: Any, upid: str, replaces_dialog: bool = False) -> HttpResponse:
     """The window as it is now; from then on the live socket keeps it up to date."""
-    context = {**shown(await load_picture()), **await _task_and_log(request, upid)}
+    context = {**cluster_context(await load_snapshot()), **await _task_and_log(request, upid)}
     response = fragment(request, "tasks/_window.html", **context)
     if replaces_dialog:
         response.headers["HX-Retarget"] = "#dialog-slot"
@@ -103,8 +103,8 @@ async def _task_and_log(request: Any, upid: str) -> dict[str, Any]:
 
 async def _elsewhere(request: Any, upid: str) -> dict[str, Any]:
     node = _node_of(upid)
-    picture = await load_picture()
-    if picture.cluster.node(node) is None or node == picture.cluster.local_node:
+    snapshot = await load_snapshot()
+    if snapshot.cluster.node(node) is None or node == snapshot.cluster.local_node:
         raise NotFound(gettext("This task does not exist."))
     asked = {"node": node, "upid": upid}
     row = await internal_call.ask(request, "GET", f"{ONE}/status", asked)

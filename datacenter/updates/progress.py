@@ -11,9 +11,9 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.update_requests import RollingUpdate, Turn
 from datacenter.api import internal_call
 from datacenter.api.updates import ROLLING
-from datacenter.sheets.own import Own
-from datacenter.sheets.views import offered
-from datacenter.updates.sheets import CANCEL, PAUSE, REFRESH_ALL, RESUME, START
+from datacenter.sheets.context import bind_action
+from datacenter.sheets.privileges import Privileges
+from datacenter.updates.tables import CANCEL, PAUSE, REFRESH_ALL, RESUME, START
 
 # The level, the label and the actions.
 STATES = {
@@ -41,13 +41,13 @@ STEPS = {
 async def context(request: Any) -> dict[str, Any]:
     run: RollingUpdate | None = await internal_call.ask(request, "GET", ROLLING)
     is_scheduled = run is not None and run.state == "running" and not run.is_working and run.start > time.time()
-    level, label, acts = STATES["scheduled" if is_scheduled else run.state if run else "done"]
-    own = await Own.of(request)
+    level, label, actions = STATES["scheduled" if is_scheduled else run.state if run else "done"]
+    privs = await Privileges.of(request)
     return {
         "run": run,
         "level": level,
         "label": label,
-        "acts": [offered(each, own, {}) for each in acts],
+        "actions": [bind_action(each, privs, {}) for each in actions],
         "address": reverse("updates"),
         "turns": [_row(each, level) for each in run.nodes] if run else [],
     }

@@ -12,27 +12,27 @@ from cluster.errors import NotFound, QuireError
 from datacenter.api import internal_call
 from datacenter.api.permission import AUDIT
 from datacenter.api.updates import PLAN
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.sheets import views
-from datacenter.sheets.own import Own
-from datacenter.updates import progress, sheets
+from datacenter.sheets.context import bind_table
+from datacenter.sheets.privileges import Privileges
+from datacenter.updates import progress, tables
 
 
 @require_GET
 @page
 @needs(AUDIT)
 async def updates_page(request: Any) -> HttpResponse:
-    return await show(request, "updates/page.html", await load_picture(), **await progress.context(request))
+    return await show(request, "updates/page.html", await load_snapshot(), **await progress.context(request))
 
 
 @require_GET
 @page
 @needs(AUDIT)
 async def nodes(request: Any) -> HttpResponse:
-    return fragment(
-        request, "sheets/_sheet.html", **await views.shown(request, sheets.NODES, await Own.of(request), "")
-    )
+    table = await bind_table(request, tables.NODES, await Privileges.of(request), "")
+    return fragment(request, "sheets/_table.html", table=table)
 
 
 @require_GET
@@ -55,7 +55,7 @@ async def plan(request: Any) -> HttpResponse:
 @require_http_methods(["GET", "POST"])
 @page
 @needs(AUDIT)
-async def dialog(request: Any, act: str) -> HttpResponse:
-    if act not in sheets.ACTIONS:
+async def dialog(request: Any, action: str) -> HttpResponse:
+    if action not in tables.ACTIONS:
         raise NotFound(gettext("This action does not exist."))
-    return await views.standalone(request, sheets.ACTIONS[act])
+    return await views.standalone(request, tables.ACTIONS[action])

@@ -1,4 +1,5 @@
-"""The web server of a node: daphne inside our own process, with TLS whose certificate can change while it runs.
+"""A node's HTTPS server: daphne, embedded in the process's own event loop.
 
-Knows no page, no API and no daemon; it serves whatever ASGI application it is given. Begin at `server.py`.
+`site.py` starts `server.py` with the Django application. A connection passes `tls_or_redirect.py` and `tls.py`, then
+`channel.py` (HTTP) or `websocket.py`, and reaches the application through `serving.py` and `compression.py`.
 """

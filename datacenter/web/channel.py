@@ -66,7 +66,7 @@ class Exchange(WebRequest):
                         for value in values if name.lower() not in (b"accept-encoding", b"content-length")],
         }  # fmt: skip
         assert upload is not None
-        refusal = await upload.begin(server.application, scope)
+        refusal = await upload.authorize(server.application, scope)
         if refusal is not None and self.channel is not None:
             upload.close()
             self.channel.refuse_file(refusal)
@@ -75,7 +75,7 @@ class Exchange(WebRequest):
 
     async def _process_file(self) -> None:
         assert self.upload is not None
-        if await self.upload.arrived():
+        if await self.upload.finish():
             super().process()
         elif self.channel is not None:
             self.basic_error(507, b"Insufficient Storage", "The file could not be kept.")
@@ -241,7 +241,7 @@ class Connection(HTTPChannel):
     def _respondToBadRequestAndDisconnect(self) -> None:
         self.refuse(b"400 Bad Request")
 
-    def refuse_file(self, answer: uploads.Answer) -> None:
+    def refuse_file(self, answer: uploads.Response) -> None:
         """The application's own words, before the file has come. Most clients listen only once they have sent all:
         who is signed in may go on, and it is dropped."""
         if answer.status != 401:

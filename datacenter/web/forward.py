@@ -1,8 +1,6 @@
-"""Carries changes from the daemon to the channel layer, for the open pages to hear of them.
+"""Forwards the daemon's changes to the channel layer, in order and without blocking the daemon.
 
-The daemon hands a change over and goes on; here it waits in a bounded queue. When the layer (Redis) does not take
-changes, the oldest are dropped: a page that sees a gap in the numbers asks for a new snapshot. A failing layer is
-tried again for ever, and said once in the log. What a page does with a change is `datacenter/live/`.
+While Redis is down, sends are retried and the oldest changes are dropped. `live/feed.py` detects the gap and resyncs.
 """
 
 from __future__ import annotations
@@ -20,19 +18,19 @@ from cluster.model import Change
 logger = logging.getLogger(__name__)
 
 GROUP = "live"
-WAITING_MAX = 1000
-SEND_SECONDS_MAX = 2.0
-RETRY_SECONDS_FIRST = 0.1
-RETRY_SECONDS_MAX = 1.0
+PENDING_MAX = 1000
+SEND_TIMEOUT_S = 2.0
+RETRY_S_FIRST = 0.1
+RETRY_S_MAX = 1.0
 
 
 class Forwarder:
-    """`offer` changes to it; it sends them to the group in order while it runs. `source` names the daemon's life."""
+    """`source` identifies the run of the daemon that numbered the changes."""
 
     def __init__(self, layer: Any, source: str = "") -> None:
         self.layer = layer
         self.source = source
-        self._waiting: deque[dict[str, Any]] = deque(maxlen=WAITING_MAX)
+        self._pending: deque[dict[str, Any]] = deque(maxlen=PENDING_MAX)
         self._offered = asyncio.Event()
         self._failing = False
         self._task: asyncio.Task[None] | None = None
@@ -41,7 +39,7 @@ class Forwarder:
         self._task = asyncio.get_running_loop().create_task(self._run(), name="forward changes")
 
     async def stop(self) -> None:
-        """Send no more. What waits is dropped: who reconnects starts from a snapshot."""
+        """Pending changes are dropped: a page that reconnects starts from a snapshot."""
         task, self._task = self._task, None
         if task is not None:
             task.cancel()
@@ -49,34 +47,33 @@ class Forwarder:
                 await task
 
     def offer(self, change: Change | dict[str, Any]) -> None:
-        """Take a change, as the daemon has it or as its control socket sends it. Returns at once."""
-        self._waiting.append(codec.pack(change))
+        """Queue a change, either as an object or as decoded from the control socket."""
+        self._pending.append(codec.pack(change))
         self._offered.set()
 
     async def _run(self) -> None:
-        pause_s = RETRY_SECONDS_FIRST
+        backoff_s = RETRY_S_FIRST
         while True:
             await self._offered.wait()
-            while self._waiting:
-                change = self._waiting.popleft()
-                if await self._sent(change):
-                    pause_s = RETRY_SECONDS_FIRST
+            while self._pending:
+                change = self._pending.popleft()
+                if await self._try_send(change):
+                    backoff_s = RETRY_S_FIRST
                     continue
-                if len(self._waiting) < WAITING_MAX:
-                    self._waiting.appendleft(change)
-                await asyncio.sleep(pause_s)
-                pause_s = min(pause_s * 2, RETRY_SECONDS_MAX)
+                if len(self._pending) < PENDING_MAX:
+                    self._pending.appendleft(change)
+                await asyncio.sleep(backoff_s)
+                backoff_s = min(backoff_s * 2, RETRY_S_MAX)
             self._offered.clear()
 
-    async def _sent(self, change: dict[str, Any]) -> bool:
+    async def _try_send(self, change: dict[str, Any]) -> bool:
         message = {"type": "live.change", "change": change, "source": self.source}
         try:
-            # Not wait_for, which in Python 3.11 can swallow a cancellation that comes just as the layer is done.
-            async with time_limit(SEND_SECONDS_MAX):
+            async with time_limit(SEND_TIMEOUT_S):
                 await self.layer.group_send(GROUP, message)
-        except Exception as error:  # a layer raises what its transport raises
+        except Exception as error:  # a channel layer passes on its transport's exceptions
             if not self._failing:
-                logger.warning("live updates are paused, the channel layer does not take them: %s", _name(error))
+                logger.warning("live updates are paused, the channel layer does not take them: %s", _describe(error))
             self._failing = True
             return False
         if self._failing:
@@ -85,5 +82,5 @@ class Forwarder:
         return True
 
 
-def _name(error: Exception) -> str:
+def _describe(error: Exception) -> str:
     return f"{type(error).__name__}: {error}" if str(error) else type(error).__name__

@@ -1,7 +1,6 @@
-"""What a service's garbage collector need not look through: all that was loaded, which stays to the end.
+"""Excludes the objects created during start-up from garbage collection.
 
-`manage.py` begins with the collector off, since what an import makes is none. Looking through everything that a node
-has loaded takes a tenth of a second of its processor each time, and Python does so several times before a process ends.
+They live until the process exits, and each scan of them costs 0.1 s of CPU time. `manage.py` disables the collector.
 """
 
 from __future__ import annotations
@@ -9,7 +8,7 @@ from __future__ import annotations
 import gc
 
 
-def collect_only_what_comes() -> None:
-    """Whatever there is by now is kept; what is made from here on is collected."""
+def freeze_heap() -> None:
+    """Exempt all existing objects, and enable collection for new ones."""
     gc.freeze()
     gc.enable()

@@ -1,7 +1,6 @@
-"""Makes Twisted run on the asyncio loop that is already running. Must come before anything that imports Twisted.
+"""Runs Twisted on the current asyncio loop.
 
-Twisted picks its event loop at the first import of `twisted.internet.reactor`, for the life of the process. So this
-module imports nothing of Twisted at its top, and every module that does is imported after `install` was called.
+The first import of `twisted.internet.reactor` fixes its loop for good, so `install` must precede all Twisted imports.
 """
 
 from __future__ import annotations
@@ -24,15 +23,15 @@ def install() -> None:
     from twisted.internet import asyncioreactor
 
     asyncioreactor.install(loop)
-    _log_failures_only()
+    _forward_warnings()
     from twisted.internet import reactor
 
     reactor.startRunning(installSignalHandlers=False)
-    _forget_the_loop_daphne_makes(loop)
+    _close_daphne_loop(loop)
 
 
-def _log_failures_only() -> None:
-    """Twisted's own log, from warnings up, into Python's logging; its chatter about ports and timeouts is not kept."""
+def _forward_warnings() -> None:
+    """Send Twisted's warnings and errors to Python's logging."""
     from twisted.logger import (
         FilteringLogObserver,
         LogLevel,
@@ -41,14 +40,14 @@ def _log_failures_only() -> None:
         globalLogBeginner,
     )
 
-    enough = LogLevelFilterPredicate(defaultLogLevel=LogLevel.warn)
+    threshold = LogLevelFilterPredicate(defaultLogLevel=LogLevel.warn)
     globalLogBeginner.beginLoggingTo(
-        [FilteringLogObserver(STDLibLogObserver("twisted"), [enough])], redirectStandardIO=False, discardBuffer=True
+        [FilteringLogObserver(STDLibLogObserver("twisted"), [threshold])], redirectStandardIO=False, discardBuffer=True
     )
 
 
-def _forget_the_loop_daphne_makes(loop: asyncio.AbstractEventLoop) -> None:
-    """`daphne.server` makes an event loop when it is imported, in case nobody else has; ours is here already."""
+def _close_daphne_loop(loop: asyncio.AbstractEventLoop) -> None:
+    """Importing `daphne.server` creates a second event loop, which is never used."""
     import daphne.server
 
     if daphne.server.twisted_loop is not loop:

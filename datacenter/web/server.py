@@ -1,52 +1,47 @@
-"""The web server as one object: start it on an address with an ASGI application, stop it without cutting answers short.
-
-It runs on the event loop of its caller, beside whatever else runs there. Knows no signals and no process: who starts it
-decides when it ends. Twisted is imported in `start`, once the loop is known (see `reactor.py`).
-"""
+"""Starts and gracefully stops an HTTPS server for an ASGI application, on the caller's event loop."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 import resource
+from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
 
 from cluster.deadline import within
 from cluster.errors import Unavailable
-from datacenter.web.bodies import Application, with_bodies_finished
+from datacenter.web.compression import Application, compression_middleware
 
 logger = logging.getLogger(__name__)
 
 BACKLOG = 128
 OPEN_FILES_WANTED = 8192
-REQUEST_SECONDS_MAX = 300  # for one answer; the slowest is a newcomer fetching the store's history
-DRAIN_SECONDS_MAX = 5.0
-GOODBYE_SECONDS_MAX = 1.0
+RESPONSE_TIMEOUT_S = 300  # the slowest request is a joining node's download of the store's history
+DRAIN_TIMEOUT_S = 5.0
+CLOSE_TIMEOUT_S = 1.0
 
 
 def prepare() -> None:
-    """Load what serving takes, which is half a second's work, before the loop has anything urgent to do."""
+    """Import Twisted and daphne (see `reactor.py`). Call it early: it blocks the loop for half a second."""
     from datacenter.web import reactor
 
     reactor.install()
     from datacenter.web import serving, tls, tls_or_redirect  # noqa: F401
 
 
+@dataclass
 class WebServer:
-    """Serves `application` with TLS at `address`:`port`."""
-
-    def __init__(self, application: Application, address: str, port: int, certificate: Path, key: Path) -> None:
-        self.application = application
-        self.address = address
-        self.port = port
-        self.certificate = certificate
-        self.key = key
-        self._listener: Any = None
-        self._served: Any = None
+    application: Application
+    address: str
+    port: int
+    certificate: Path
+    key: Path
+    _listener: Any = field(default=None, init=False)
+    _serving: Any = field(default=None, init=False)
 
     async def start(self) -> None:
-        """Listen. Raises `Unavailable` when the certificate cannot be used or the port cannot be had."""
+        """Raises `Unavailable` if the certificate is unusable or the port cannot be bound."""
         prepare()
         from twisted.internet import reactor as running_reactor
         from twisted.internet.error import CannotListenError
@@ -58,8 +53,8 @@ class WebServer:
 
         _raise_open_files_limit()
         certificates = CertificateFiles(self.certificate, self.key)
-        self._served = Serving(with_bodies_finished(self.application), REQUEST_SECONDS_MAX)
-        tls = TLSMemoryBIOFactory(certificates, False, self._served.http_factory)
+        self._serving = Serving(compression_middleware(self.application), RESPONSE_TIMEOUT_S)
+        tls = TLSMemoryBIOFactory(certificates, False, self._serving.http_factory)
         try:
             self._listener = running_reactor.listenTCP(
                 self.port, TlsOrRedirectFactory(tls), backlog=BACKLOG, interface=self.address
@@ -67,29 +62,29 @@ class WebServer:
         except CannotListenError as error:
             raise Unavailable(f"cannot listen on {self.address} port {self.port}: {error.socketError}") from None
 
-    async def stop(self, drain_s: float = DRAIN_SECONDS_MAX) -> None:
-        """Take no more connections, let running requests end for at most `drain_s`, then close. Never raises."""
+    async def stop(self, drain_s: float = DRAIN_TIMEOUT_S) -> None:
+        """Stop accepting connections, give running requests `drain_s` to finish, and close. Never raises."""
         if self._listener is None:
             return
         listener, self._listener = self._listener, None
-        await _settled(listener.stopListening())
-        served = self._served
-        served.refuse_more()
-        await _all_done(served.running_requests(), drain_s)
-        served.close()
-        await served.closed(GOODBYE_SECONDS_MAX)
+        await _wait_closed(listener.stopListening())
+        serving = self._serving
+        serving.refuse_more()
+        await _drain(serving.running_requests(), drain_s)
+        serving.close()
+        await serving.closed(CLOSE_TIMEOUT_S)
 
 
-async def _settled(deferred: Any) -> None:
+async def _wait_closed(deferred: Any) -> None:
     if deferred is None:
         return
     try:
-        await within(deferred.asFuture(asyncio.get_running_loop()), GOODBYE_SECONDS_MAX)
+        await within(deferred.asFuture(asyncio.get_running_loop()), CLOSE_TIMEOUT_S)
     except Exception as error:
         logger.warning("the listening socket did not close cleanly: %s", error)
 
 
-async def _all_done(running: list[asyncio.Future[Any]], timeout_s: float) -> None:
+async def _drain(running: list[asyncio.Future[Any]], timeout_s: float) -> None:
     if not running:
         return
     _, late = await asyncio.wait(running, timeout=timeout_s)
@@ -98,7 +93,7 @@ async def _all_done(running: list[asyncio.Future[Any]], timeout_s: float) -> Non
 
 
 def _raise_open_files_limit() -> None:
-    """Every browser page holds a socket; the usual soft limit of 1024 is our own bound on connections, with no room."""
+    """With the usual soft limit of 1024, `CONNECTIONS_MAX` sockets would leave too few descriptors for files."""
     soft, hard = resource.getrlimit(resource.RLIMIT_NOFILE)
     wanted = OPEN_FILES_WANTED if hard == resource.RLIM_INFINITY else min(OPEN_FILES_WANTED, hard)
     if soft != resource.RLIM_INFINITY and soft < wanted:

@@ -15,8 +15,8 @@ from twisted.internet import reactor
 
 from cluster.deadline import within
 from datacenter.consoles.socket_line import WRITABLE
-from datacenter.web.bodies import Application
 from datacenter.web.channel import IDLE_SECONDS_MAX, ConnectionFactory
+from datacenter.web.compression import Application
 from datacenter.web.uploads import UPLOAD
 from datacenter.web.websocket import (
     HANDSHAKE_SECONDS_MAX,
@@ -53,7 +53,7 @@ class Serving(Server):
         upload = getattr(protocol, "upload", None)
         if isinstance(protocol, LiveSocket):
             scope = {**scope, WRITABLE: protocol.writable}
-        return super().create_application(protocol, {**scope, UPLOAD: upload.told()} if upload else scope)
+        return super().create_application(protocol, {**scope, UPLOAD: upload.location()} if upload else scope)
 
     async def handle_reply(self, protocol: Any, message: dict[str, Any]) -> None:
         """A download waits for its client, or all of it would lie in memory."""

@@ -1,8 +1,6 @@
-"""TLS for the web server, with certificate files that may change while it runs.
+"""TLS contexts that reload the certificate without a restart, after a join or a renewal.
 
-A node's certificate changes when it joins a cluster and when it is renewed. Each new connection looks at the two files'
-times and reads them again when they moved; open connections keep what they began with. Files that cannot be used leave
-the certificate before in place, and say so once in the log.
+Each new connection checks whether the files have changed. If they are unusable, the loaded certificate stays in use.
 """
 
 from __future__ import annotations
@@ -25,42 +23,42 @@ logger = logging.getLogger(__name__)
 CIPHERS = b"ECDHE+AESGCM:ECDHE+CHACHA20:!aNULL:!PSK"
 OPTIONS = SSL.OP_NO_COMPRESSION | SSL.OP_CIPHER_SERVER_PREFERENCE | SSL.OP_NO_RENEGOTIATION | SSL.OP_NO_TICKET
 
-Stamp = tuple[tuple[int, int, int], ...]
+Stamp = tuple[tuple[int, int, int], ...]  # the mtime, inode and size of each file
 
 
 @implementer(IOpenSSLServerConnectionCreator)
 class CertificateFiles:
-    """Makes the server side of TLS connections from a certificate chain and its key, both PEM files."""
+    """Creates server-side TLS connections from the PEM files of a certificate chain and its key."""
 
     def __init__(self, certificate: Path, key: Path) -> None:
         self.certificate = certificate
         self.key = key
-        self._stamp = self._stamp_now()
-        self._refused: Stamp | None = None
+        self._stamp = self._stat()
+        self._rejected: Stamp | None = None
         try:
             self._context = self._load()
         except (SSL.Error, OSError) as error:
-            raise Unavailable(f"the certificate in {certificate} cannot be used: {_words(error)}") from None
+            raise Unavailable(f"the certificate in {certificate} cannot be used: {_describe(error)}") from None
 
     def serverConnectionForTLS(self, protocol: object) -> SSL.Connection:  # noqa: N802  (Twisted's name)
         self.reload_if_changed()
         return SSL.Connection(self._context, None)
 
     def reload_if_changed(self) -> bool:
-        """Read the files again when they changed. True when the new ones are in use."""
+        """Returns whether a new certificate was loaded. Unusable files are logged only once."""
         try:
-            stamp = self._stamp_now()
+            stamp = self._stat()
         except Unavailable:
-            return False  # being replaced this moment, or gone: what is in memory stays good
-        if stamp in (self._stamp, self._refused):
+            return False  # missing or being replaced: keep the loaded certificate
+        if stamp in (self._stamp, self._rejected):
             return False
         try:
             context = self._load()
         except (SSL.Error, OSError) as error:
-            self._refused = stamp
-            logger.warning("keeping the former certificate; %s cannot be used: %s", self.certificate, _words(error))
+            self._rejected = stamp
+            logger.warning("keeping the former certificate; %s cannot be used: %s", self.certificate, _describe(error))
             return False
-        self._context, self._stamp, self._refused = context, stamp, None
+        self._context, self._stamp, self._rejected = context, stamp, None
         return True
 
     def _load(self) -> SSL.Context:
@@ -77,12 +75,12 @@ class CertificateFiles:
         context.set_tlsext_servername_callback(select)
         return context
 
-    def _stamp_now(self) -> Stamp:
+    def _stat(self) -> Stamp:
         try:
-            seen = [os.stat(path) for path in (self.certificate, self.key)]
+            stats = [os.stat(path) for path in (self.certificate, self.key)]
         except OSError as error:
             raise Unavailable(f"the certificate cannot be read: {error}") from None
-        return tuple((status.st_mtime_ns, status.st_ino, status.st_size) for status in seen)
+        return tuple((status.st_mtime_ns, status.st_ino, status.st_size) for status in stats)
 
 
 def _context(certificate: Path, key: Path) -> SSL.Context:
@@ -93,7 +91,7 @@ def _context(certificate: Path, key: Path) -> SSL.Context:
     context.set_session_cache_mode(SSL.SESS_CACHE_OFF)
     context.use_certificate_chain_file(str(certificate))
     context.use_privatekey_file(str(key))
-    context.check_privatekey()  # raises when the two do not belong together: half of a replacement was seen
+    context.check_privatekey()  # fails if only one of the two files has been replaced so far
     context.set_alpn_select_callback(_choose_http11)
     return context
 
@@ -102,8 +100,8 @@ def _choose_http11(_connection: SSL.Connection, offered: list[bytes]) -> Any:
     return b"http/1.1" if b"http/1.1" in offered else SSL.NO_OVERLAPPING_PROTOCOLS
 
 
-def _words(error: Exception) -> str:
-    """OpenSSL's errors are lists of triples; the last part of each is for people."""
+def _describe(error: Exception) -> str:
+    """OpenSSL reports a list of (library, function, reason)."""
     if isinstance(error, SSL.Error) and error.args and isinstance(error.args[0], list):
         return "; ".join(str(part[-1]) for part in error.args[0]) or "OpenSSL gives no reason"
     return str(error)

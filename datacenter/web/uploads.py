@@ -1,8 +1,7 @@
-"""A file on its way in, which may be larger than memory: asked about first, then written as fast as the disk takes it.
+"""Streams an upload to disk with backpressure, after the application has authorized it.
 
-When the headers of such a request are there, reading stops, and the application is asked as if the request had no body:
-may this caller, and where to? Only then does the file arrive. In the end the application hears where it lies. What is
-asked and told is the API's (`datacenter/api/uploads.py`); here it is `scope[UPLOAD]`.
+The API's upload endpoint receives two requests without a body. In the preflight `scope[UPLOAD]` is empty, and
+it returns the path to write to. In the final request, `scope[UPLOAD]` names the written file.
 """
 
 from __future__ import annotations
@@ -12,38 +11,37 @@ import contextlib
 import json
 import os
 import re
-from collections.abc import Awaitable, Callable
+from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
+
+from datacenter.web.compression import Application, Message
 
 UPLOAD = "quire.upload"
 PATH = re.compile(rb"/api2/(?:json|extjs)/nodes/[^/]+/storage/[^/]+/upload/?")
 BYTES_MAX = 1 << 42
-PIECE_BYTES = 1 << 20
-
-Application = Callable[[dict[str, Any], Any, Any], Awaitable[None]]
+CHUNK_BYTES = 1 << 20
 
 
 @dataclass(frozen=True, slots=True)
-class Answer:
+class Response:
     status: int
     headers: list[tuple[bytes, bytes]]
     body: bytes
 
 
-async def ask(application: Application, scope: dict[str, Any]) -> Answer:
-    """What the application answers to a request without a body."""
-    told = iter([{"type": "http.request", "body": b"", "more_body": False}])
+async def _preflight(application: Application, scope: dict[str, Any]) -> Response:
+    messages = iter([{"type": "http.request", "body": b"", "more_body": False}])
     started: dict[str, Any] = {"status": 500, "headers": []}
     body = b""
 
     async def receive() -> dict[str, Any]:
-        for message in told:
+        for message in messages:
             return message
-        await asyncio.Event().wait()  # it ends this wait itself, once it has answered
+        await asyncio.Event().wait()  # Django cancels this wait once it has responded
         return {"type": "http.disconnect"}
 
-    async def send(message: dict[str, Any]) -> None:
+    async def send(message: Message) -> None:
         nonlocal body
         if message["type"] == "http.response.start":
             started.update(message)
@@ -51,83 +49,82 @@ async def ask(application: Application, scope: dict[str, Any]) -> Answer:
             body += message.get("body", b"")
 
     await application(scope, receive, send)
-    return Answer(started["status"], list(started["headers"]), body)
+    return Response(started["status"], list(started["headers"]), body)
 
 
 class Upload:
-    """Takes the place of the body's own buffer. `pause` and `resume` stop and go on reading from the network."""
+    """Replaces Twisted's body buffer. `pause` and `resume` control reading from the socket."""
 
     def __init__(self, pause: Callable[[], None], resume: Callable[[], None]) -> None:
         self._pause, self._resume = pause, resume
-        self._held, self._size = bytearray(), 0
+        self._buffer, self._size = bytearray(), 0
         self._path, self._file = "", -1
         self._writing: asyncio.Future[None] | None = None
-        self._is_over = False
+        self._is_complete = False
         self.ready: asyncio.Future[bool] = asyncio.get_running_loop().create_future()
         self.closed = False
         pause()
 
-    async def begin(self, application: Application, scope: dict[str, Any]) -> Answer | None:
-        """→ what to answer at once; None when the file may come."""
-        answer = await ask(application, {**scope, UPLOAD: {}})
-        if answer.status != 200:
-            return answer
-        self._path = json.loads(answer.body)["data"]
+    async def authorize(self, application: Application, scope: dict[str, Any]) -> Response | None:
+        """Returns the application's refusal, or None after opening the file and resuming the transfer."""
+        response = await _preflight(application, {**scope, UPLOAD: {}})
+        if response.status != 200:
+            return response
+        self._path = json.loads(response.body)["data"]
         self._file = os.open(self._path, os.O_WRONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
         if not self.ready.done():
             self.ready.set_result(True)
         self._flush()
         return None
 
-    def told(self) -> dict[str, Any]:
-        """What the application hears in the end."""
+    def location(self) -> dict[str, Any]:
         return {"file": os.path.basename(self._path), "path": self._path}
 
-    async def arrived(self) -> bool:
-        """Once all of it is written: whether it was, for the client may have left."""
+    async def finish(self) -> bool:
+        """Write the remaining data. Returns False if the client disconnected or a write failed."""
         if not await self.ready:
             return False
-        while not self.closed and (self._held or self._writing is not None):
+        while not self.closed and (self._buffer or self._writing is not None):
             if self._writing is None:
                 self._flush()
             if self._writing is not None:
                 await asyncio.wait([self._writing])
-        self._is_over = not self.closed
-        self._let_go()
-        return self._is_over
+        self._is_complete = not self.closed
+        self._close_file()
+        return self._is_complete
 
     def _flush(self) -> None:
-        """In a thread: a disk that is behind must not hold up the node."""
-        if not self._held:
+        """Writes in a thread so that a slow disk cannot block the loop. Reading pauses, which bounds the buffer."""
+        if not self._buffer:
             self._resume()
             return
-        piece, self._held = bytes(self._held), bytearray()
+        chunk, self._buffer = bytes(self._buffer), bytearray()
         self._pause()
-        self._writing = asyncio.get_running_loop().run_in_executor(None, _write, self._file, piece)
-        self._writing.add_done_callback(self._written)
+        self._writing = asyncio.get_running_loop().run_in_executor(None, _write, self._file, chunk)
+        self._writing.add_done_callback(self._on_written)
 
-    def _written(self, writing: asyncio.Future[None]) -> None:
+    def _on_written(self, writing: asyncio.Future[None]) -> None:
         self._writing = None
         if writing.cancelled() or writing.exception() is not None:
-            self.close()  # the disk is full, say: the application finds less than was announced
+            self.close()  # for example on a full disk; `finish` reports the failure
         if self.closed:
-            self._let_go()
+            self._close_file()
         else:
             self._resume()
 
-    # --- as a file, for Twisted -------------------------------------------------------------------------------------
+    # The file interface that Twisted expects of a request body.
 
     def write(self, data: bytes) -> None:
-        self._held += data
+        self._buffer += data
         self._size += len(data)
-        if self._file >= 0 and self._writing is None and len(self._held) >= PIECE_BYTES:
+        if self._file >= 0 and self._writing is None and len(self._buffer) >= CHUNK_BYTES:
             self._flush()
 
     def tell(self) -> int:
         return self._size
 
-    def seek(self, _place: int, _whence: int = 0) -> None:
-        """The application is given no body."""
+    def seek(self, _offset: int, _whence: int = 0) -> None:
+        """The application receives an empty body."""
 
     def read(self, _size: int = -1) -> bytes:
         return b""
@@ -137,14 +134,14 @@ class Upload:
         if not self.ready.done():
             self.ready.set_result(False)
         if self._writing is None:
-            self._let_go()
+            self._close_file()
 
-    def _let_go(self) -> None:
-        """What came only in part is of no use."""
+    def _close_file(self) -> None:
+        """An incomplete file is deleted."""
         if self._file >= 0:
             os.close(self._file)
             self._file = -1
-            if not self._is_over:
+            if not self._is_complete:
                 with contextlib.suppress(OSError):
                     os.unlink(self._path)
 

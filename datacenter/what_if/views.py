@@ -13,9 +13,9 @@ from cluster.model import NodeState
 from datacenter import gateway
 from datacenter.api.permission import AUDIT
 from datacenter.language.translation import translate
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.membership.topology import supposed
-from datacenter.pages import fragment, load_picture, needs, show
+from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.what_if import failover
 from datacenter.what_if.scenario import GROUPS, Scenario, read
@@ -26,24 +26,24 @@ from datacenter.what_if.scenario import GROUPS, Scenario, read
 @needs(AUDIT)
 async def what_if_page(request: Any) -> HttpResponse:
     """The whole page or, for the form's own request, only the result and the URL of that scenario."""
-    picture = await load_picture()
-    scenario = read(request.GET, picture.cluster.nodes)
+    snapshot = await load_snapshot()
+    scenario = read(request.GET, snapshot.cluster.nodes)
     context = {
         "scenario": scenario,
         "groups": GROUPS,
-        "nodes": _nodes(picture, scenario),
-        **await _result(request, picture, scenario),
+        "nodes": _nodes(snapshot, scenario),
+        **await _result(request, snapshot, scenario),
     }
     if request.headers.get("HX-Target") != "supposed":
-        return await show(request, "what_if/what_if.html", picture, holds_no_secret=True, **context)
+        return await show(request, "what_if/what_if.html", snapshot, holds_no_secret=True, **context)
     response = fragment(request, "what_if/_result.html", **context)
     query = scenario.query()
     response.headers["HX-Replace-Url"] = reverse("what-if") + (f"?{query}" if query else "")
     return response
 
 
-async def _result(request: Any, picture: Picture, scenario: Scenario) -> dict[str, Any]:
-    if not picture.cluster.in_cluster:
+async def _result(request: Any, snapshot: Snapshot, scenario: Scenario) -> dict[str, Any]:
+    if not snapshot.cluster.in_cluster:
         return {}
     try:
         result = await gateway.call(scenario.request())
@@ -52,11 +52,13 @@ async def _result(request: Any, picture: Picture, scenario: Scenario) -> dict[st
         return {"problem": " ".join(reasons) or translate(error.message)}
     return {
         "result": result,
-        "drawing": supposed(picture.cluster, result),
-        "fates": await failover.fates(request, picture.cluster, result),
+        "drawing": supposed(snapshot.cluster, result),
+        "fates": await failover.fates(request, snapshot.cluster, result),
     }
 
 
-def _nodes(picture: Picture, scenario: Scenario) -> list[tuple[NodeState, str]]:
+def _nodes(snapshot: Snapshot, scenario: Scenario) -> list[tuple[NodeState, str]]:
     """Each with its partition in the scenario."""
-    return [(node, scenario.group_of(node.name)) for node in sorted(picture.cluster.nodes, key=lambda one: one.node_id)]
+    return [
+        (node, scenario.group_of(node.name)) for node in sorted(snapshot.cluster.nodes, key=lambda one: one.node_id)
+    ]

@@ -16,13 +16,13 @@ import pytest
 from django.template.loader import render_to_string
 from playwright.sync_api import Browser, Page, Route, expect
 
-from datacenter.account import sheets as account
-from datacenter.alerts import views as alerts
+from datacenter.account import tables as account
+from datacenter.alerts import tables as alerts
 from datacenter.machines import views as machines
 from datacenter.nodes.actions import ACTIONS
-from datacenter.options import views as options
+from datacenter.options import tables as options
 from datacenter.permissions import views as permissions
-from datacenter.storage import views as storage
+from datacenter.storage import tables as storage
 from demo.browser import visitor_context
 from tests.browser.conftest import Visitor
 from tests.browser.furnished import CHARLIE, add_authenticator, administrator, furnish_accounts, furnished_node
@@ -80,7 +80,7 @@ def test_the_dialogs_of_every_list(node: Services, browser: Browser) -> None:
     for name, became in seen.items():
         print(f"{became:10} {name}")
     assert keyed.problems == [], "\n".join(keyed.problems)
-    assert sorted(acts() - OF_A_NODE - set(seen)) == [], "these were not offered"
+    assert sorted(declared_dialogs() - OF_A_NODE - set(seen)) == [], "these were not offered"
     assert set(DIALOGS["lists"].values()) - keyed.walked == set()
 
 
@@ -124,16 +124,14 @@ def sign_in_by_keys(page: Page, password: str) -> None:
     page.keyboard.press("Enter")
 
 
-def acts() -> set[str]:
-    """The dialogs that sheets describe."""
-    rooms = [
-        (f"/datacenter/{one.ROOM.tab}", one.ROOM.sheets) for one in (permissions, options, alerts, machines, storage)
-    ]
+def declared_dialogs() -> set[str]:
+    modules = (permissions, options, alerts, machines, storage)
+    tabs = [(f"/datacenter/{module.PAGE.name}", module.PAGE.tabs) for module in modules]
     return {
-        dialog_of(f"{start}/{sheet.name}/{act.name}")
-        for start, sheets in [*rooms, ("/account", account.SHEETS)]
-        for sheet in sheets.values()
-        for act in (*sheet.acts, *sheet.of_row)
+        dialog_of(f"{prefix}/{table.name}/{action.name}")
+        for prefix, tables in [*tabs, ("/account", account.TABLES.values())]
+        for table in tables
+        for action in (*table.actions, *table.row_actions)
     }
 
 

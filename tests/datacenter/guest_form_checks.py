@@ -15,8 +15,10 @@ from datacenter.guest_forms import boot
 from datacenter.guest_forms.form import Form
 from datacenter.guest_forms.inputs import options_of
 from datacenter.guest_forms.sections import FORMS
-from datacenter.sheets import forms, views
-from datacenter.sheets.sheet import Act, Field
+from datacenter.sheets import forms
+from datacenter.sheets.actions import Action, ApiCall
+from datacenter.sheets.context import bind_fields
+from datacenter.sheets.fields import Field
 from tests.datacenter.dialog_form import form_values
 
 # What an edit may change besides its own option: a static address with its gateway, the size of the previous ISO
@@ -33,16 +35,18 @@ def dialogs(kind: Kind, config: Mapping[str, str]) -> Iterator[tuple[Form, str]]
 def check_round_trip(kind: Kind, form: Form, key: str, config: Mapping[str, str]) -> int:
     """Saving the unchanged dialog changes nothing, and editing one field changes one option. Returns the edits made."""
     inputs = form.bind(kind, key, config)
-    act = Act("edit", "", "", "PUT", "", tuple(each.field({"boot": boot.choices(config)}) for each in inputs))
-    unchanged = form_values(render_to_string("sheets/_fields.html", {"fields": views.field_contexts(act, {}, {})}))
+    action = Action(
+        "edit", "", ApiCall("PUT", ""), tuple(each.field({"boot": boot.choices(config)}) for each in inputs)
+    )
+    unchanged = form_values(render_to_string("sheets/_fields.html", {"fields": bind_fields(action, {}, {})}))
 
     def changes(values: Mapping[str, list[str]]) -> dict[str, str]:
-        return form.changes(kind, key, config, forms.read(act, QueryDict(urlencode(values, doseq=True))))
+        return form.changes(kind, key, config, forms.read(action, QueryDict(urlencode(values, doseq=True))))
 
     assert changes(unchanged) == {}, (key, config.get(key))
     assert form.summary(kind, key, config).headline or not inputs
     edits = 0
-    for bound, field in zip(inputs, act.fields, strict=True):
+    for bound, field in zip(inputs, action.fields, strict=True):
         try:
             changed = changes(unchanged | {field.name: _other_value(field, unchanged.get(field.name, []))})
         except InvalidInput:
@@ -64,6 +68,6 @@ def _encodes_smbios(key: str, config: Mapping[str, str]) -> bool:
 def _other_value(field: Field, values: list[str]) -> list[str]:
     if field.kind == "check":
         return [] if values else ["1"]
-    if field.kind in ("choice", "several", "order"):
+    if field.kind in ("choice", "multiple", "order"):
         return [value for value, _label in field.choices if value not in values][:1] or values[:-1]
     return ["33"]

@@ -26,18 +26,18 @@ PAGES_CLOSED_S = 30.0
 
 async def main(folder: Path, port: int) -> None:
     from datacenter.web import site
-    from datacenter.web.garbage import collect_only_what_comes
-    from datacenter.web.running import stop_requested
+    from datacenter.web.garbage import freeze_heap
+    from datacenter.web.shutdown import stop_requested
 
     stop = stop_requested()
-    site.adopt(folder / "control.sock", os.environ.get("QUIRE_REDIS_URL", ""))
+    site.configure(folder / "control.sock", os.environ.get("QUIRE_REDIS_URL", ""))
     site.load()
     from channels.layers import get_channel_layer
     from django.conf import settings
 
     from datacenter.web.forward import Forwarder
 
-    collect_only_what_comes()
+    freeze_heap()
     settings.QUIRE_LOGIN_DELAY_S = 0
     forwarder = Forwarder(get_channel_layer())
     forwarder.start()
@@ -74,7 +74,7 @@ class ScriptedDaemon:
         from datacenter.live import feed
 
         async with time_limit(PAGES_CLOSED_S):
-            while feed.feed()._outlets:  # noqa: ASYNC110 - there is no event for it
+            while feed.feed()._queues:  # noqa: ASYNC110 - there is no event for it
                 await asyncio.sleep(0.01)
         await self.current.stop()
         feed._feeds.clear()

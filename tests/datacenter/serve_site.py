@@ -81,17 +81,17 @@ def pages() -> Any:
 
 async def main(folder: Path, port: int) -> None:
     from datacenter.web import site as web_site
-    from datacenter.web.garbage import collect_only_what_comes
-    from datacenter.web.running import stop_requested
+    from datacenter.web.garbage import freeze_heap
     from datacenter.web.server import WebServer
+    from datacenter.web.shutdown import stop_requested
     from tests.api.fake_node import FakeNode
 
     stop = stop_requested()
-    web_site.adopt(folder / "control.sock", "")
+    web_site.configure(folder / "control.sock", "")
     node = FakeNode(folder / "control.sock")
     await node.start()
     pages()
-    collect_only_what_comes()
+    freeze_heap()
     server = WebServer(site, "127.0.0.1", port, folder / "cert.pem", folder / "key.pem")
     await server.start()
     print("ready", flush=True)

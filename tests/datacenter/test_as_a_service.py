@@ -1,4 +1,4 @@
-"""What systemd and the host's network tell a service, and what it tells them."""
+"""The default route's address, and systemd's watchdog."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 from datacenter.web.address import of_default_route
-from datacenter.web.notify import keep_watchdog
+from datacenter.web.systemd import feed_watchdog
 
 HEAD = "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\n"
 
@@ -24,21 +24,19 @@ def test_a_host_s_address_is_that_of_its_default_route(tmp_path: Path) -> None:
     assert of_default_route(routes) == "127.0.0.1"
 
 
-async def test_systemd_s_watchdog_hears_of_a_service_more_often_than_it_asks_for(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+async def test_the_watchdog_is_fed_before_its_timeout(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as systemd:
         systemd.bind(str(tmp_path / "notify"))
         systemd.setblocking(False)
         monkeypatch.setenv("NOTIFY_SOCKET", str(tmp_path / "notify"))
         monkeypatch.setenv("WATCHDOG_USEC", "100000")
         monkeypatch.delenv("WATCHDOG_PID", raising=False)
-        kept = asyncio.create_task(keep_watchdog())
+        kept = asyncio.create_task(feed_watchdog())
         heard = [await asyncio.get_running_loop().sock_recv(systemd, 100) for _ in range(3)]
         kept.cancel()
     assert heard == [b"WATCHDOG=1"] * 3
 
 
-async def test_where_no_watchdog_listens_nothing_is_kept_up(monkeypatch: pytest.MonkeyPatch) -> None:
+async def test_feeding_returns_without_a_watchdog(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("WATCHDOG_USEC", raising=False)
-    await asyncio.wait_for(keep_watchdog(), 5)
+    await asyncio.wait_for(feed_watchdog(), 5)

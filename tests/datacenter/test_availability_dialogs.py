@@ -5,12 +5,12 @@ import pytest
 from cluster.errors import InvalidInput
 from datacenter.availability import fence_devices, rules, views
 
-ADD_NODE_RULE = rules.RULES.act("add-nodes")
+ADD_NODE_RULE = rules.RULES.action("add-nodes")
 
 
 def test_selected_nodes_and_their_priorities_become_one_parameter():
     values = {"rule": "near", "nodes": "alpha,beta", "priority-alpha": "2", "priority-beta": "", "priority-gamma": ""}
-    assert ADD_NODE_RULE.given(values) == {"rule": "near", "nodes": "alpha:2,beta"}
+    assert ADD_NODE_RULE.call.convert(values) == {"rule": "near", "nodes": "alpha:2,beta"}
 
 
 @pytest.mark.parametrize(
@@ -23,7 +23,7 @@ def test_selected_nodes_and_their_priorities_become_one_parameter():
 )
 def test_invalid_nodes_are_reported_at_their_field(values, field):
     with pytest.raises(InvalidInput) as raised:
-        ADD_NODE_RULE.given(values)
+        ADD_NODE_RULE.call.convert(values)
     assert list(raised.value.fields) == [field]
 
 
@@ -43,7 +43,7 @@ async def test_a_decision_stored_with_other_wording_replays_as_the_same(monkeypa
             return {"situation": {"hosts": {}, "guests": {}}, "moves": [move], "again": [move | changes]}
 
         monkeypatch.setattr(views.internal_call, "ask", ask)
-        return (await views.DECISIONS.act("replay").fill(None, {"serial": 1}))["is_same"]
+        return (await views.DECISIONS.action("replay").dialog.load(None, {"serial": 1}))["is_same"]
 
     assert await replay(reason="new")
     assert not await replay(target="gamma")

@@ -35,7 +35,7 @@ def test_three_months_are_drawn_and_what_is_kept_of_those_before_is_named() -> N
 
 def test_a_changed_job_loses_what_was_emptied_and_the_choices_that_are_hidden() -> None:
     typed = "id=nightly&schedule=21:00&which=tag&tag=gold&vmid=100&pool=lab&keep-daily=7&enabled=1"
-    given = forms.read(jobs.JOBS.act("edit"), QueryDict(typed))
+    given = forms.read(jobs.JOBS.action("edit"), QueryDict(typed))
     assert {"all", "vmid", "pool", "node", "cluster-store"} <= set(given.pop("delete").split(","))
     assert given == {
         "id": "nightly",
@@ -48,7 +48,7 @@ def test_a_changed_job_loses_what_was_emptied_and_the_choices_that_are_hidden() 
 
 def test_a_job_for_chosen_guests_needs_one() -> None:
     with pytest.raises(InvalidInput) as refused:
-        forms.read(jobs.JOBS.act("add"), QueryDict("schedule=21:00&which=vmid&cluster-store=1"))
+        forms.read(jobs.JOBS.action("add"), QueryDict("schedule=21:00&which=vmid&cluster-store=1"))
     assert list(refused.value.fields) == ["vmid"]
 
 
@@ -56,5 +56,5 @@ def test_a_job_for_chosen_guests_needs_one() -> None:
     ("where", "more"), [("new", {"unique": "1"}), ("former", {"vmid": "100"}), ("over", {"vmid": "100", "force": "1"})]
 )
 def test_a_restore_overwrites_a_guest_only_when_that_is_chosen(where: str, more: dict) -> None:
-    given = forms.read(archives.ACTS[0], QueryDict(f"node=alpha&volume={VOLUME}&where={where}"))
+    given = forms.read(archives.ACTIONS[0], QueryDict(f"node=alpha&volume={VOLUME}&where={where}"))
     assert given == {"node": "alpha", "archive": VOLUME, **more}

@@ -6,7 +6,7 @@ from cluster.control import check_requests as looking
 from cluster.errors import Busy, Conflict
 from cluster.model import Change
 from datacenter.live import render
-from datacenter.live.picture import picture_of
+from datacenter.live.snapshot import parse_status
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import ROOT, FakeDaemon
 
@@ -34,8 +34,8 @@ async def test_a_finding_has_its_reason_its_code_and_its_button(visitor: Visitor
     daemon.find([["key-present", "error", "A key is left.", "remove-leftovers"], ["cpu", "ok", "One processor.", ""]])
     daemon.find([["address-not-local", "warning", "Not here.", "choose-address"]], done=True)
     other = Change(8, "check", {**daemon.check, "id": "other", "findings": []}, 1.0)
-    picture = picture_of(daemon.status())
-    shown = " ".join(render.difference(picture, picture, [other, Change(9, "check", daemon.check, 1.0)]).messages)
+    snapshot = parse_status(daemon.status())
+    shown = " ".join(render.difference(snapshot, snapshot, [other, Change(9, "check", daemon.check, 1.0)]).messages)
     for words in ("1 error", "A key is left.", "This is why. Do that.", "key-present",
                   "Clean up", "Choose another address", 'hx-swap-oob=true'):  # fmt: skip
         assert words in shown

@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 
 from cluster.model import Change
-from datacenter.live.picture import after, picture_of
 from datacenter.live.render import difference
+from datacenter.live.snapshot import apply_change, parse_status
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
@@ -49,8 +49,8 @@ async def test_no_cluster_can_be_created_there(visitor: Visitor, daemon: FakeDae
 async def test_open_pages_are_told_when_it_begins(daemon: FakeDaemon) -> None:
     heard: list[Change] = []
     daemon.form(3)
-    before = picture_of(daemon.status())
+    before = parse_status(daemon.status())
     daemon.listener = heard.append
     daemon.show(replace(daemon.cluster, configuration_fault=FAULT))
-    messages = difference(before, after(before, heard[-1]), [heard[-1]]).messages
+    messages = difference(before, apply_change(before, heard[-1]), [heard[-1]]).messages
     assert any("section totem is not closed" in bar(each) for each in messages if 'id="configuration-fault"' in each)

@@ -1,17 +1,17 @@
-"""The garbage collector of a service: it looks through what is new, and leaves alone what was loaded."""
+"""Objects from start-up are excluded from garbage collection."""
 
 from __future__ import annotations
 
 import gc
 
-from datacenter.web.garbage import collect_only_what_comes
+from datacenter.web.garbage import freeze_heap
 
 
-def test_only_what_comes_is_collected() -> None:
+def test_only_new_objects_are_collected() -> None:
     gc.disable()
     loaded: list[object] = []
     try:
-        collect_only_what_comes()
+        freeze_heap()
         came: list[object] = []
         assert gc.isenabled()
         looked_through = {id(thing) for thing in gc.get_objects()}

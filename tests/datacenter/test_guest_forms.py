@@ -185,7 +185,7 @@ def test_every_refusal_of_a_typed_value_has_a_translation() -> None:
         for form, key in dialogs(kind, config):
             for each in form.bind(kind, key, config):
                 for rubbish in ('§ " # ' + "x" * 130, "hosst"):
-                    if each.kind in ("text", "number", "area") and not each.setting.options:
+                    if each.kind in ("text", "number", "textarea") and not each.setting.options:
                         reasons |= {problem.reason for problem in each.setting.read(rubbish)[1]}
     assert len(reasons) > 40
     with translation.override("de"):

@@ -14,7 +14,7 @@ from cluster.model import Change
 from datacenter.language import catalogue, marked
 from datacenter.language.words import script_messages
 from datacenter.live.feed import Feed
-from datacenter.live.send_queue import Everything, Fragments
+from datacenter.live.send_queue import Fragments, Resync
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
@@ -113,9 +113,11 @@ async def test_a_change_is_rendered_once_for_each_language_that_a_page_is_in(dae
     outlets = [await feed.open("en"), await feed.open("de"), await feed.open("de")]
     try:
         for outlet in outlets:
-            assert isinstance(await outlet.take(), Everything)
-        assert "Arbeitsspeicher" in "".join(feed.snapshot("de")) and "Memory" in "".join(feed.snapshot("en"))
-        before = feed.picture
+            assert isinstance(await outlet.take(), Resync)
+        assert "Arbeitsspeicher" in "".join(feed.render_snapshot("de")) and "Memory" in "".join(
+            feed.render_snapshot("en")
+        )
+        before = feed.snapshot
         assert before is not None
         gone = Change(before.number + 1, "node", {**daemon.status()["cluster"]["nodes"][2], "online": False}, 1.0)
         feed._advance(before, gone)

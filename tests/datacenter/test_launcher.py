@@ -1,4 +1,4 @@
-"""The web server over a real socket: TLS, what it refuses, what it adds to answers, and how it ends."""
+"""The web server over a real socket: TLS, request limits, compression and shutdown."""
 
 from __future__ import annotations
 
@@ -236,7 +236,7 @@ def test_t46_a_host_that_is_none_is_refused_at_the_door_and_fills_no_log(server:
 
 
 @pytest.mark.parametrize("host", [b"a", b"a.b-c", b"A.example.", b"10.0.0.1:8006", b"[::1]:8006", b"[fd00::1]"])
-def test_a_host_that_is_one_is_served(server: Served, host: bytes) -> None:
+def test_a_valid_host_header_is_accepted(server: Served, host: bytes) -> None:
     answer = raw(server, b"GET /test/headers HTTP/1.1\r\nHost: " + host + b"\r\nConnection: close\r\n\r\n")
     assert answer.startswith(b"HTTP/1.1 200")
 
@@ -266,13 +266,13 @@ def test_t67_answers_do_not_say_who_made_the_server(server: Served) -> None:
     assert answers[1].startswith(b"HTTP/1.1 500") and b"on purpose" not in answers[1]
 
 
-def test_answers_tell_the_time_of_this_node_s_clock(server: Served) -> None:
+def test_responses_have_a_date_header(server: Served) -> None:
     before_s = int(time.time())
     response, _ = server.request("GET", "/")
     assert before_s <= parsedate_to_datetime(response.headers["Date"]).timestamp() <= time.time()
 
 
-def test_a_large_text_is_compressed_for_who_can_read_it(server: Served) -> None:
+def test_large_text_is_compressed_if_the_client_accepts_gzip(server: Served) -> None:
     response, body = server.request("GET", "/test/large", headers={"Accept-Encoding": "gzip, br"})
     assert response.getheader("Content-Encoding") == "gzip" and gzip.decompress(body) == LARGE
     assert response.getheader("Content-Length") == str(len(body)) and response.getheader("Vary") == "Accept-Encoding"
@@ -281,7 +281,7 @@ def test_a_large_text_is_compressed_for_who_can_read_it(server: Served) -> None:
     assert response.getheader("Vary") == "Accept-Encoding"
 
 
-def test_a_page_that_says_it_holds_no_secret_is_compressed_and_its_size_blurred(server: Served) -> None:
+def test_a_page_marked_as_secret_free_is_compressed_and_padded(server: Served) -> None:
     sizes = set()
     for _ in range(20):
         response, body = server.request("GET", "/test/public", headers={"Accept-Encoding": "gzip"})
@@ -311,7 +311,7 @@ def test_one_connection_serves_many_requests(server: Served) -> None:
 # --- the end ----------------------------------------------------------------------------------------------------------
 
 
-def test_a_request_under_way_is_answered_before_the_server_ends(own_server: Served) -> None:
+def test_shutdown_drains_running_requests(own_server: Served) -> None:
     answers: list[int] = []
     asking = threading.Thread(target=lambda: answers.append(own_server.request("GET", "/test/slow")[0].status))
     asking.start()
@@ -323,13 +323,13 @@ def test_a_request_under_way_is_answered_before_the_server_ends(own_server: Serv
     assert own_server.process.wait(10) == 0
 
 
-def test_idle_connections_do_not_hold_up_the_end(own_server: Served) -> None:
+def test_idle_connections_do_not_delay_shutdown(own_server: Served) -> None:
     with own_server.line(), own_server.plain_line():
         own_server.terminate()
         assert own_server.process.wait(5) == 0
 
 
-def test_an_occupied_port_is_said_in_words(server: Served, tmp_path: Path) -> None:
+def test_a_port_in_use_is_reported(server: Served, tmp_path: Path) -> None:
     write_certificate(tmp_path)
     command = [sys.executable, "-m", "tests.datacenter.serve_site", str(tmp_path), str(PORT)]
     ended = subprocess.run(command, capture_output=True, text=True, timeout=30, env=os.environ)

@@ -1,4 +1,4 @@
-"""The web server among many clients, honest and not: nobody gets another's answer, and nobody is kept waiting."""
+"""The web server under many concurrent clients, including slow and half-open ones."""
 
 from __future__ import annotations
 

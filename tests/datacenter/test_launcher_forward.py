@@ -1,4 +1,4 @@
-"""Carrying changes to the channel layer: in order, without holding up the daemon, and on through a Redis that dies."""
+"""Forwarding changes to the channel layer: order, bounds and recovery from a Redis outage."""
 
 from __future__ import annotations
 
@@ -13,7 +13,7 @@ from channels.layers import InMemoryChannelLayer
 
 from cluster.model import Change
 from datacenter.web import forward
-from datacenter.web.forward import GROUP, WAITING_MAX, Forwarder
+from datacenter.web.forward import GROUP, PENDING_MAX, Forwarder
 from tests import redis_server
 from tests.places import own_port
 
@@ -49,7 +49,7 @@ async def until(holds: Callable[[], bool]) -> None:
             await asyncio.sleep(0.01)
 
 
-async def test_changes_reach_the_group_in_order_and_name_the_daemon_s_life() -> None:
+async def test_changes_reach_the_group_in_order_with_their_source() -> None:
     layer = InMemoryChannelLayer()
     channel = await layer.new_channel()
     await layer.group_add(GROUP, channel)
@@ -63,10 +63,10 @@ async def test_changes_reach_the_group_in_order_and_name_the_daemon_s_life() -> 
     await forwarder.stop()
 
 
-async def test_a_layer_that_fails_is_tried_again_and_said_once(
+async def test_a_failing_layer_is_retried_and_logged_once(
     monkeypatch: pytest.MonkeyPatch, caplog: pytest.LogCaptureFixture
 ) -> None:
-    monkeypatch.setattr(forward, "RETRY_SECONDS_FIRST", 0.001)
+    monkeypatch.setattr(forward, "RETRY_S_FIRST", 0.001)
     layer = Unreliable()
     forwarder = Forwarder(layer)
     forwarder.start()
@@ -79,19 +79,19 @@ async def test_a_layer_that_fails_is_tried_again_and_said_once(
     assert caplog.text.count("live updates are paused") == 1 and caplog.text.count("go on") == 1
 
 
-async def test_what_waits_is_bounded_and_the_newest_stay(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(forward, "RETRY_SECONDS_FIRST", 0.001)
+async def test_overflow_drops_the_oldest_changes(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(forward, "RETRY_S_FIRST", 0.001)
     layer = Unreliable()
     forwarder = Forwarder(layer)
     forwarder.start()
-    total = WAITING_MAX + 500
+    total = PENDING_MAX + 500
     for number in range(total):
         forwarder.offer(change(number))
         if number == 10:
             await until(lambda: layer.tries > 0)
     layer.broken = False
     await until(lambda: bool(layer.taken) and layer.taken[-1] == total - 1)
-    assert len(layer.taken) <= WAITING_MAX + 1
+    assert len(layer.taken) <= PENDING_MAX + 1
     assert layer.taken == sorted(layer.taken)
     await forwarder.stop()
 
@@ -120,7 +120,7 @@ def redis(tmp_path: Path) -> Iterator[Callable[[], subprocess.Popen[bytes]]]:
 
 
 @pytest.mark.redis
-async def test_changes_go_on_after_redis_was_away(redis: Callable[[], subprocess.Popen[bytes]]) -> None:
+async def test_forwarding_resumes_after_a_redis_outage(redis: Callable[[], subprocess.Popen[bytes]]) -> None:
     from channels_redis.pubsub import RedisPubSubChannelLayer
 
     address = f"redis://127.0.0.1:{REDIS_PORT}/0"

@@ -11,7 +11,7 @@ import pytest
 from django.core.management.base import CommandError
 
 from datacenter.management import options as opt
-from datacenter.web.notify import notify
+from datacenter.web.systemd import notify
 
 
 def parsed(*arguments: str) -> argparse.Namespace:
@@ -75,9 +75,7 @@ def test_without_a_default_route_either_an_address_has_to_be_said(monkeypatch: p
         opt.address("", "localhost")
 
 
-def test_systemd_is_told_when_it_listens_and_nobody_minds_when_it_does_not(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
-) -> None:
+def test_systemd_notifications_are_sent_and_never_fail(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("NOTIFY_SOCKET", raising=False)
     notify("READY=1")
     path = str(tmp_path / "notify")

@@ -229,7 +229,7 @@ async def test_daemon_and_pages_can_be_two_services_with_redis_between_them(stat
         await layer.flush()
 
 
-def test_what_is_wrong_is_said_in_one_sentence(state: Path) -> None:
+def test_a_startup_error_is_reported_in_one_sentence(state: Path) -> None:
     for options, sentence in (
         (["--engine", "udp"], "--engine: 'udp' is not one of corosync, loopback, simulated."),
         (["--port", "0"], "--port: '0' is not a port number"),
@@ -276,7 +276,7 @@ def test_a_node_that_starts_before_its_network_waits_for_the_address_and_says_so
     assert (state / "log").read_text().count(waiting) == 1
 
 
-def test_systemd_hears_that_the_node_is_ready_and_that_it_stops(state: Path) -> None:
+def test_readiness_and_shutdown_are_reported_to_systemd(state: Path) -> None:
     with sockets.socket(sockets.AF_UNIX, sockets.SOCK_DGRAM) as listener:
         listener.bind(str(state / "notify"))
         listener.settimeout(40)

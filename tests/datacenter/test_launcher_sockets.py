@@ -24,7 +24,7 @@ def server(tmp_path: Path) -> Iterator[Served]:
         yield served
 
 
-def test_a_socket_carries_messages_both_ways_and_does_not_say_who_made_it(server: Served) -> None:
+def test_a_socket_carries_messages_both_ways_and_has_no_server_header(server: Served) -> None:
     with server.line() as line:
         socket = WebSocketLine(line)
         assert socket.status == 101
@@ -33,7 +33,7 @@ def test_a_socket_carries_messages_both_ways_and_does_not_say_who_made_it(server
         assert socket.receive() == (TEXT, b"hello")
 
 
-def test_when_the_server_ends_sockets_are_told_to_come_back(server: Served) -> None:
+def test_shutdown_closes_sockets_with_service_restart(server: Served) -> None:
     with server.line() as line:
         socket = WebSocketLine(line)
         socket.send(b"hello")

@@ -17,7 +17,7 @@ from cluster.model import AlertState, ClusterState, LinkState, MachineState, Nod
 from cluster.replica.phases import Phase
 from datacenter import gateway
 from datacenter.access import tickets
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.metrics.families import PHASES, Exposition
 from tests.cast import ALICE
 from tests.node.alone import Alone, alone
@@ -39,7 +39,7 @@ def read(text: str) -> dict[tuple[str, ...], float]:
 
 
 def said(cluster: ClusterState, *tasks: TaskState) -> dict[tuple[str, ...], float]:
-    return read(generate_latest(Exposition(Picture("life", 1, cluster, tasks), COUNTS)).decode())
+    return read(generate_latest(Exposition(Snapshot("life", 1, cluster, tasks), COUNTS)).decode())
 
 
 def test_a_node_tells_of_its_votes_links_machines_and_storages() -> None:

@@ -25,7 +25,7 @@ from cluster.model import (
     StoreState,
     TotemState,
 )
-from datacenter.live.picture import Picture
+from datacenter.live.snapshot import Snapshot
 from datacenter.metrics.families import Exposition
 
 ROOT = Path(__file__).resolve().parents[2]
@@ -51,7 +51,7 @@ def told() -> dict[str, tuple[str, str]]:
         "tasks": {"ok": 0, "warnings": 0, "failed": 0},
     }
     found = {}
-    for family in Exposition(Picture("life", 1, cluster), counts).collect():
+    for family in Exposition(Snapshot("life", 1, cluster), counts).collect():
         name = family.name + ("_total" if family.type == "counter" else "")
         labels = {label for sample in family.samples for label in sample.labels}
         found[name] = (", ".join(sorted(labels)), family.documentation)

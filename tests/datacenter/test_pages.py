@@ -13,7 +13,7 @@ from cluster.errors import NotFound, Unavailable
 from cluster.model import Quorum
 from datacenter.access.masking import uncovered
 from datacenter.assets import WHOLE, address_of, answer, library
-from datacenter.web.bodies import COMPRESS_LEVEL, HOLDS_NO_SECRET
+from datacenter.web.compression import COMPRESS_LEVEL, HOLDS_NO_SECRET
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 

@@ -14,7 +14,7 @@ from cluster.control import realm_requests
 from cluster.control.sdn_requests import SdnCreate
 from datacenter import gateway
 from datacenter.access import rights, tickets
-from datacenter.sheets.tab import SEEN_AT_ONCE
+from datacenter.sheets.page import UNFILTERED_ROWS_MAX
 from tests.cast import ALICE, BOB
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
@@ -22,7 +22,7 @@ from tests.node.alone import Alone, alone
 PLACE, ROOT = "/datacenter/permissions", "root@pam"
 PASSWORD = "battery staple"
 CONFIRMED = {"confirmation-password": PASSWORD}
-SHEETS = ("users", "groups", "roles", "acl", "bridges", "tokens", "realms", "two-factor")
+TABLES = ("users", "groups", "roles", "acl", "bridges", "tokens", "realms", "two-factor")
 
 
 @pytest.fixture
@@ -46,7 +46,7 @@ def alice(node: Alone) -> Reader:
 
 
 async def test_every_sheet_is_a_page_and_marks_where_one_is(root: Reader) -> None:
-    for name in SHEETS:
+    for name in TABLES:
         page = await root.page(f"{PLACE}/{name}")
         assert f'href="{PLACE}/{name}" aria-current="page"' in page
     assert (await root.get(f"{PLACE}/nothing")).status_code == 404
@@ -55,7 +55,7 @@ async def test_every_sheet_is_a_page_and_marks_where_one_is(root: Reader) -> Non
 
 async def test_a_long_list_has_a_box_to_find_somebody_in_it(node: Alone, root: Reader) -> None:
     assert "data-find" not in await root.page(PLACE)
-    for number in range(SEEN_AT_ONCE):
+    for number in range(UNFILTERED_ROWS_MAX):
         await node.ask(ask.UserAdd(ROOT, f"user{number}@pve"))
     assert "data-find" in await root.page(PLACE)
 

@@ -9,8 +9,8 @@ from dataclasses import replace
 import pytest
 
 from cluster.model import Change, ClusterState, NodeState, Quorum, Revision, StoreState
-from datacenter.live.picture import after, picture_of
 from datacenter.live.render import difference
+from datacenter.live.snapshot import apply_change, parse_status
 from datacenter.membership.read_only import read_only
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
@@ -55,15 +55,15 @@ async def test_a_node_that_can_write_says_nothing(visitor: Visitor, daemon: Fake
 async def test_open_pages_are_told_when_it_begins_and_when_it_ends(daemon: FakeDaemon) -> None:
     heard: list[Change] = []
     daemon.form(3)
-    picture = picture_of(daemon.status())
+    snapshot = parse_status(daemon.status())
     daemon.listener = heard.append
     for name in ("beta", "gamma"):
         daemon.set_online(name, False)
     daemon.set_online("beta", True)
     told = []
     for change in heard:
-        before, picture = picture, after(picture, change)
-        messages = difference(before, picture, [change]).messages
+        before, snapshot = snapshot, apply_change(snapshot, change)
+        messages = difference(before, snapshot, [change]).messages
         told += [bar(message) for message in messages if 'id="read-only"' in message]
     assert any("1 of 3 votes" in words for words in told) and told[-1] == ""
 

@@ -7,7 +7,8 @@ from django.http import QueryDict
 
 from cluster.errors import InvalidInput
 from datacenter.sheets import forms
-from datacenter.sheets.sheet import Act, Field
+from datacenter.sheets.actions import Action, ApiCall
+from datacenter.sheets.fields import Field
 
 FIELDS = (
     Field("mode", "Mode", "choice"),
@@ -15,19 +16,19 @@ FIELDS = (
     Field("routed", "Routed", "check", when=("mode", "static")),
     Field("gateway", "Gateway", when=("routed", "1"), parameter="net0.gw"),
 )
-ACT = Act("edit", "Edit", "Edit", "PUT", "/", FIELDS)
+ACTION = Action("edit", "Edit", ApiCall("PUT", "/"), FIELDS)
 
 
 def test_a_hidden_field_is_not_submitted_and_neither_is_one_that_depends_on_it() -> None:
     typed = "address=192.0.2.2&routed=1&gateway=192.0.2.1"
-    assert forms.read(ACT, QueryDict(f"mode=dhcp&{typed}")) == {"mode": "dhcp"}
-    assert forms.read(ACT, QueryDict(f"mode=static&{typed}"))["gateway"] == "192.0.2.1"
+    assert forms.read(ACTION, QueryDict(f"mode=dhcp&{typed}")) == {"mode": "dhcp"}
+    assert forms.read(ACTION, QueryDict(f"mode=static&{typed}"))["gateway"] == "192.0.2.1"
 
 
 def test_a_required_field_is_required_only_while_it_is_shown() -> None:
-    assert forms.read(ACT, QueryDict("mode=dhcp")) == {"mode": "dhcp"}
+    assert forms.read(ACTION, QueryDict("mode=dhcp")) == {"mode": "dhcp"}
     with pytest.raises(InvalidInput) as raised:
-        forms.read(ACT, QueryDict("mode=static&address=+"))
+        forms.read(ACTION, QueryDict("mode=static&address=+"))
     assert list(raised.value.fields) == ["address"]
 
 

@@ -16,7 +16,7 @@ from datacenter.charts import rows as chart_rows
 from datacenter.charts import sparklines
 from datacenter.live.topics import Update
 from datacenter.machines.inventory import Guest
-from datacenter.pages import load_picture
+from datacenter.pages import load_snapshot
 from datacenter.summary import figures, guest_map, live
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import ROOT, FakeDaemon
@@ -176,9 +176,9 @@ async def test_new_usage_of_a_thousand_guests_asks_the_daemon_nothing_and_sends_
     daemon.run_guests(1000)
     request, state = RequestFactory().get(PAGE), {}
     request.quire_user = SimpleNamespace(username=ROOT, in_browser=True)
-    before = await load_picture()
+    before = await load_snapshot()
     await live.summary(Update(request, "", before, None, False, state, pytest.fail))
     daemon.sample()
-    now, asked = await load_picture(), len(daemon.asked)
+    now, asked = await load_snapshot(), len(daemon.asked)
     sent = "".join(await live.summary(Update(request, "", now, before, True, state, pytest.fail)))
     assert len(daemon.asked) == asked and "map-guest" not in sent and len(sent) < 50_000

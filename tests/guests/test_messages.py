@@ -13,8 +13,8 @@ from cluster.guests.migration import Plan
 from cluster.guests.routes import Hindrance
 from cluster.hypervisor.containers import lxc
 from cluster.message import Message
+from datacenter.sheets.fields import Field
 from datacenter.sheets.forms import errors_by_field
-from datacenter.sheets.sheet import Field
 
 
 def templates(text: str) -> set[str]:

@@ -23,7 +23,7 @@ from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 
 FILLED = {
-    "name": "alpha", "act": "add", "upid": "UPID:alpha:1:1:1:x::root@pam:", "conflict_id": "0" * 16, "tab": "tasks",
+    "name": "alpha", "action": "add", "upid": "UPID:alpha:1:1:1:x::root@pam:", "conflict_id": "0" * 16, "tab": "tasks",
     "form": "json", "kind": "text", "node": "alpha", "storage": "local",
 }  # fmt: skip
 # For whoever comes: what lets one in, what a browser asks for by itself, other nodes, who bring a proof, and what
@@ -38,7 +38,7 @@ FOR_ALL_SIGNED_IN = {
     "", "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api",
     "session/sign-out", "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
     "datacenter/images", "datacenter/mappings", "datacenter/networks", "storage",
-    "machines", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:act>",
+    "machines", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:action>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip
 WITHOUT_TOKEN = FOR_STRANGERS - {"session/language", "session/openid/back", "favicon.ico", "live", "metrics"}

@@ -22,11 +22,11 @@ from cluster.node.options import WebUser
 from datacenter.api.local_call import local_call
 from datacenter.management import options as opt
 from datacenter.web import site
-from datacenter.web.address import until_here
+from datacenter.web.address import wait_for_address
 from datacenter.web.forward import Forwarder
-from datacenter.web.garbage import collect_only_what_comes
-from datacenter.web.notify import keep_watchdog, notify
-from datacenter.web.running import stop_requested, until_first
+from datacenter.web.garbage import freeze_heap
+from datacenter.web.shutdown import race, stop_requested
+from datacenter.web.systemd import feed_watchdog, notify
 
 ENGINES = ("corosync", "loopback", "simulated")
 HYPERVISORS = ("libvirt", "simulated", "none")
@@ -72,7 +72,7 @@ class Command(BaseCommand):
         except QuireError as error:
             raise CommandError(error.message) from None
         finally:
-            collect_only_what_comes()
+            freeze_heap()
 
 
 def read_options(given: dict[str, Any]) -> Options:
@@ -112,13 +112,13 @@ def read_options(given: dict[str, Any]) -> Options:
 async def run(node: Options, web: bool, redis_url: str) -> None:
     """The node's life. Raises QuireError with what is wrong."""
     stop = stop_requested()
-    site.adopt(node.socket, redis_url)
+    site.configure(node.socket, redis_url)
     if web:
         site.load()
-    collect_only_what_comes()
+    freeze_heap()
     daemon = Daemon(node, local_call)
     try:
-        started = await until_first(daemon.start(), stop.wait()) == 0
+        started = await race(daemon.start(), stop.wait()) == 0
     except QuireError:
         with contextlib.suppress(Exception):  # the reason for the failed start matters more
             await daemon.stop()
@@ -142,8 +142,8 @@ def begin_anew() -> None:
 
 async def _live(daemon: Daemon, node: Options, stop: asyncio.Event, web: bool, through_redis: bool) -> None:
     forwarder = Forwarder(get_channel_layer(), daemon.publisher.source)
-    end_subscription, look = (lambda: None), site.look_at_redis()
-    watchdog = asyncio.create_task(keep_watchdog())
+    end_subscription, look = (lambda: None), site.check_redis_acl()
+    watchdog = asyncio.create_task(feed_watchdog())
     if web or through_redis:
         forwarder.start()
         end_subscription = daemon.publisher.subscribe(forwarder.offer)
@@ -153,7 +153,7 @@ async def _live(daemon: Daemon, node: Options, stop: asyncio.Event, web: bool, t
             works.append(_serve(node))
         else:
             notify("READY=1\nSTATUS=running")
-        await until_first(*works)
+        await race(*works)
     finally:
         look.cancel()
         watchdog.cancel()
@@ -163,7 +163,7 @@ async def _live(daemon: Daemon, node: Options, stop: asyncio.Event, web: bool, t
 
 async def _serve(node: Options) -> None:
     """The pages, until cancelled."""
-    await until_here(node.address)
+    await wait_for_address(node.address)
     ready_later = asyncio.get_running_loop().call_later(READY_AFTER_S, notify, "READY=1\nSTATUS=no pages yet")
     server = None
     try:

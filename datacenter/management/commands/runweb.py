@@ -17,9 +17,9 @@ from cluster.errors import QuireError
 from datacenter.management import options as opt
 from datacenter.web import site
 from datacenter.web.forward import Forwarder
-from datacenter.web.garbage import collect_only_what_comes
-from datacenter.web.notify import keep_watchdog, notify
-from datacenter.web.running import stop_requested, until_first
+from datacenter.web.garbage import freeze_heap
+from datacenter.web.shutdown import race, stop_requested
+from datacenter.web.systemd import feed_watchdog, notify
 
 
 class Command(BaseCommand):
@@ -41,26 +41,26 @@ class Command(BaseCommand):
             if state is None:
                 raise CommandError("--socket: the path of the daemon's control socket is required.")
             socket = state / "control.sock"
-        site.adopt(socket, opt.redis_url(given["redis_url"]))
+        site.configure(socket, opt.redis_url(given["redis_url"]))
         try:
             asyncio.run(run(address, opt.port(given["port"])))
         except QuireError as error:
             raise CommandError(error.message) from None
         finally:
-            collect_only_what_comes()
+            freeze_heap()
 
 
 async def run(address: str, port: int) -> None:
     """Serve until told to stop. Raises QuireError with what is wrong."""
     stop = stop_requested()
     site.load()
-    collect_only_what_comes()
+    freeze_heap()
     works = [stop.wait(), _serve(address, port)]
-    if not site.through_redis():
+    if not site.uses_redis():
         works.append(_follow())
-    look, watchdog = site.look_at_redis(), asyncio.create_task(keep_watchdog())
+    look, watchdog = site.check_redis_acl(), asyncio.create_task(feed_watchdog())
     try:
-        await until_first(*works)
+        await race(*works)
     finally:
         look.cancel()
         watchdog.cancel()

@@ -54,7 +54,7 @@ class Node:
             simulated_stable=True,
             password_hash_file=PASSWORD,
         )
-        site.adopt(options.socket, "")
+        site.configure(options.socket, "")
         self._daemon = Daemon(options)
         self._network = asyncio.create_task(self._hurry_network())
         await self._daemon.start()

@@ -1,4 +1,4 @@
-"""Daemon and site as two services with a real Redis between them: it comes, goes and comes back; pages heal."""
+"""Live updates through a real Redis server that stops and restarts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from channels.layers import channel_layers, get_channel_layer
 from cluster.control.request import as_plain
 from datacenter.live import feed as feed_module
 from datacenter.live.feed import Feed
-from datacenter.live.send_queue import Everything
+from datacenter.live.send_queue import Resync
 from tests import redis_server
 from tests.datacenter.fake_daemon import FakeDaemon
 
@@ -58,7 +58,7 @@ async def redis(tmp_path: Path, settings: Any, monkeypatch: pytest.MonkeyPatch) 
         "CONFIG": {"hosts": [server.url], "prefix": "quire"},
     }
     settings.CHANNEL_LAYERS = {"default": layer}
-    for name, seconds in (("QUIET_S", 0.2), ("GRACE_S", 0.1), ("RETRY_S_FIRST", 0.05), ("RETRY_S_MAX", 0.3)):
+    for name, seconds in (("IDLE_S", 0.2), ("GRACE_S", 0.1), ("RETRY_S_FIRST", 0.05), ("RETRY_S_MAX", 0.3)):
         monkeypatch.setattr(feed_module, name, seconds)
     server.start()
     await until(server.socket.exists)
@@ -68,7 +68,7 @@ async def redis(tmp_path: Path, settings: Any, monkeypatch: pytest.MonkeyPatch) 
     channel_layers.backends.clear()
 
 
-async def tell(daemon: FakeDaemon) -> bool:
+async def publish(daemon: FakeDaemon) -> bool:
     """Publish a change as the daemon's process would; False when Redis does not take it."""
     changes: list[Any] = []
     daemon.listener = changes.append
@@ -85,34 +85,34 @@ async def tell(daemon: FakeDaemon) -> bool:
 async def test_changes_come_through_redis_and_pages_outlive_its_restart(daemon: FakeDaemon, redis: Redis) -> None:
     daemon.form(3)
     feed = Feed()
-    outlet = await feed.open()
-    assert isinstance(await asyncio.wait_for(outlet.take(), DEADLINE_S), Everything)
-    await until(lambda: feed.flow.live)
-    assert await tell(daemon)
-    await until(lambda: feed.picture is not None and feed.picture.number == daemon.number)
-    assert feed.flow.live
+    queue = await feed.open()
+    assert isinstance(await asyncio.wait_for(queue.take(), DEADLINE_S), Resync)
+    await until(lambda: feed.status.live)
+    assert await publish(daemon)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    assert feed.status.live
 
     redis.stop()
-    assert not await tell(daemon)
-    await until(lambda: not feed.flow.live)
-    await until(lambda: feed.picture is not None and feed.picture.number == daemon.number)
+    assert not await publish(daemon)
+    await until(lambda: not feed.status.live)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
 
     redis.start()
     async with asyncio.timeout(DEADLINE_S):
-        while not (feed.flow.live and await tell(daemon)):
-            await tell(daemon)
+        while not (feed.status.live and await publish(daemon)):
+            await publish(daemon)
             await asyncio.sleep(0.1)
-    await until(lambda: feed.picture is not None and feed.picture.number == daemon.number)
-    await feed.close(outlet)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await feed.close(queue)
 
 
 async def test_pages_open_while_redis_is_down_are_paused_but_not_empty(daemon: FakeDaemon, redis: Redis) -> None:
     redis.stop()
     daemon.form(3)
     feed = Feed()
-    outlet = await feed.open()
-    await until(lambda: feed.picture is not None)
-    assert not feed.flow.live and feed.picture is not None and len(feed.picture.cluster.nodes) == 3
+    queue = await feed.open()
+    await until(lambda: feed.snapshot is not None)
+    assert not feed.status.live and feed.snapshot is not None and len(feed.snapshot.cluster.nodes) == 3
     redis.start()
-    await until(lambda: feed.flow.live)
-    await feed.close(outlet)
+    await until(lambda: feed.status.live)
+    await feed.close(queue)

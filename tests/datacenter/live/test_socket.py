@@ -1,4 +1,4 @@
-"""The live socket as a page uses it: who gets one, what it hears, and what it may say."""
+"""The live WebSocket: authentication, the messages in both directions, and topics."""
 
 from __future__ import annotations
 
@@ -19,9 +19,9 @@ from cluster.errors import Unavailable
 from cluster.model import Change
 from datacenter.api.permission import SIGNED_IN
 from datacenter.live import consumers, topics
-from datacenter.live.send_queue import UNSEEN_MAX
+from datacenter.live.send_queue import IN_FLIGHT_MAX
 from datacenter.routing import sockets
-from datacenter.sheets.own import Own
+from datacenter.sheets.privileges import Privileges
 from datacenter.summary import live as summary
 from datacenter.templatetags.quire import mark
 from tests.datacenter.conftest import cookie_of, ticket
@@ -34,7 +34,7 @@ WAIT_S = 10
 Open = Callable[..., Awaitable[WebsocketCommunicator]]
 
 
-def dial(
+def connect(
     life: int = 1, origin: bytes | None = OWN, path: str = "/live", host: bytes = HOST, others: bytes = b"other=1; "
 ) -> WebsocketCommunicator:
     headers = [(b"host", host), (b"cookie", others + f"{cookie_of(life)}={quote(ticket(life), safe='')}".encode())]
@@ -55,7 +55,7 @@ async def opened(daemon: FakeDaemon) -> AsyncIterator[Open]:
         sending.append(asyncio.ensure_future(layer.group_send("live", message)))
 
     async def open_one(path: str = "/live") -> WebsocketCommunicator:
-        socket = dial(daemon.life, path=path)
+        socket = connect(daemon.life, path=path)
         assert (await socket.connect(WAIT_S))[0]
         sockets_open.append(socket)
         return socket
@@ -67,7 +67,7 @@ async def opened(daemon: FakeDaemon) -> AsyncIterator[Open]:
     await asyncio.gather(*sending)
 
 
-async def hear(socket: WebsocketCommunicator, what: str) -> str:
+async def receive_until(socket: WebsocketCommunicator, what: str) -> str:
     """The next message with `what` in it."""
     while True:
         message: str = await socket.receive_from(WAIT_S)
@@ -104,19 +104,19 @@ async def closed_with(socket: WebsocketCommunicator) -> int:
     ],
 )
 async def test_t32_a_page_of_another_site_is_closed_before_it_opens(daemon: FakeDaemon, origin: bytes | None) -> None:
-    socket = dial(origin=origin)
+    socket = connect(origin=origin)
     connected, code = await socket.connect(WAIT_S)
     assert not connected and code == consumers.FOREIGN_ORIGIN
     await socket.disconnect(timeout=WAIT_S)
 
 
-async def test_a_ticket_that_is_not_good_is_told_so(daemon: FakeDaemon) -> None:
-    assert await closed_with(dial(life=9)) == consumers.NOT_SIGNED_IN
+async def test_an_invalid_ticket_closes_the_socket(daemon: FakeDaemon) -> None:
+    assert await closed_with(connect(life=9)) == consumers.NOT_SIGNED_IN
 
 
 async def test_a_daemon_that_does_not_answer_means_try_again_later(daemon: FakeDaemon) -> None:
     daemon.refusals[session_requests.CheckTicket] = Unavailable("The daemon of this node does not answer.")
-    assert await closed_with(dial()) == consumers.TRY_AGAIN_LATER
+    assert await closed_with(connect()) == consumers.TRY_AGAIN_LATER
 
 
 @pytest.mark.parametrize(
@@ -125,51 +125,51 @@ async def test_a_daemon_that_does_not_answer_means_try_again_later(daemon: FakeD
 async def test_t32_odd_cookies_of_other_sites_on_this_host_close_nobodys_socket(
     daemon: FakeDaemon, others: bytes
 ) -> None:
-    socket = dial(others=others)
+    socket = connect(others=others)
     assert (await socket.connect(WAIT_S))[0]
-    assert "live-flow" in await hear(socket, "live-flow")
+    assert "live-flow" in await receive_until(socket, "live-flow")
     await socket.disconnect(timeout=WAIT_S)
 
 
 async def test_there_is_no_other_socket(daemon: FakeDaemon) -> None:
-    socket = dial(path="/elsewhere")
+    socket = connect(path="/elsewhere")
     assert await socket.connect(WAIT_S) == (False, 4404)
 
 
 # --- what it hears ----------------------------------------------------------------------------------------------------
 
 
-async def test_a_page_hears_all_there_is_and_then_each_change(daemon: FakeDaemon, opened: Open) -> None:
+async def test_a_page_receives_a_full_update_and_then_each_change(daemon: FakeDaemon, opened: Open) -> None:
     daemon.form(3)
     socket = await opened()
-    snapshot = await hear(socket, 'id="cluster-nodes"')
-    assert "gamma" in snapshot and f'data-change-number="{daemon.number}"' in snapshot
+    initial = await receive_until(socket, 'id="cluster-nodes"')
+    assert "gamma" in initial and f'data-change-number="{daemon.number}"' in initial
     daemon.set_online("gamma", False)
-    change = await hear(socket, 'id="node-state-gamma"')
-    assert 'data-state="offline"' in change and "Live" in snapshot
+    change = await receive_until(socket, 'id="node-state-gamma"')
+    assert 'data-state="offline"' in change and "Live" in initial
 
 
 async def test_a_page_that_is_up_to_date_is_sent_nothing_it_has(daemon: FakeDaemon, opened: Open) -> None:
     daemon.form(3)
     socket = await opened(f"/live?at={quote(daemon.source)}:{daemon.number}")
-    first = await hear(socket, "live-mark")
+    first = await receive_until(socket, "live-mark")
     assert "live-flow" in first and "cluster-nodes" not in first
     late = await opened("/live?at=former:3")
-    assert "cluster-nodes" in await hear(late, "cluster-nodes")
+    assert "cluster-nodes" in await receive_until(late, "cluster-nodes")
 
 
-async def test_a_nodes_page_hears_of_that_node(daemon: FakeDaemon, opened: Open) -> None:
+async def test_a_node_page_receives_that_nodes_updates(daemon: FakeDaemon, opened: Open) -> None:
     daemon.form(3)
     socket = await opened()
     await socket.send_json_to({"topics": ["node-summary/beta"]})
-    await hear(socket, 'id="node-details-beta"')
+    await receive_until(socket, 'id="node-details-beta"')
     daemon.run_guests(3)
-    await hear(socket, "of 1 running")
+    await receive_until(socket, "of 1 running")
     await socket.send_json_to({"topics": ["node-head/beta"]})
-    await hear(socket, "Enter maintenance mode")
+    await receive_until(socket, "Enter maintenance mode")
     nodes = tuple(replace(node, maintenance=node.name == "beta") for node in daemon.cluster.nodes)
     daemon.show(replace(daemon.cluster, nodes=nodes))
-    await hear(socket, "Exit maintenance mode")
+    await receive_until(socket, "Exit maintenance mode")
 
 
 async def test_a_user_without_sys_audit_gets_guests_in_the_tree_but_no_nodes(daemon: FakeDaemon, opened: Open) -> None:
@@ -177,9 +177,9 @@ async def test_a_user_without_sys_audit_gets_guests_in_the_tree_but_no_nodes(dae
     daemon.hold_nothing()
     socket = await opened()
     await socket.send_json_to({"topics": ["tree/server"]})
-    empty = await hear(socket, "tree-list")
+    empty = await receive_until(socket, "tree-list")
     daemon.run_guests(1)
-    tree = await hear(socket, "guest-100")
+    tree = await receive_until(socket, "guest-100")
     assert "/nodes/" not in empty + tree and "beta" not in empty + tree and "office" not in empty + tree
 
 
@@ -188,10 +188,10 @@ async def test_a_user_without_sys_audit_gets_only_their_own_tasks(daemon: FakeDa
     daemon.hold_nothing()
     socket = await opened()
     await socket.send_json_to({"topics": ["own-tasks"]})
-    await hear(socket, "No recent tasks")
+    await receive_until(socket, "No recent tasks")
     daemon.hear_of_task("UPID:beta:00000001:00000009:68A1B6C3:qmstart:101:bob@pve:")
     daemon.hear_of_task("UPID:beta:00000002:00000009:68A1B6C3:qmstart:102:root@pam:")
-    assert "Start VM 101" not in await hear(socket, "Start VM 102")
+    assert "Start VM 101" not in await receive_until(socket, "Start VM 102")
 
 
 async def test_a_user_without_sys_audit_sees_a_watched_task_end(daemon: FakeDaemon, opened: Open) -> None:
@@ -199,31 +199,31 @@ async def test_a_user_without_sys_audit_sees_a_watched_task_end(daemon: FakeDaem
     upid = daemon.begin("qmcreate", ("first step",), lambda: None)
     socket = await opened()
     await socket.send_json_to({"watch": upid})
-    await hear(socket, "<ol")
+    await receive_until(socket, "<ol")
     daemon.go_on()
-    assert f"task-status-{mark(upid)}" in await hear(socket, ">Done<")
+    assert f"task-status-{mark(upid)}" in await receive_until(socket, ">Done<")
 
 
 async def test_a_watched_log_comes_whole_and_then_line_by_line(daemon: FakeDaemon, opened: Open) -> None:
     upid = daemon.begin("clustercreate", ("first step", "second step"), lambda: None)
     socket = await opened()
-    await hear(socket, "first step")
+    await receive_until(socket, "first step")
     await socket.send_to(json.dumps({"watch": upid}))
-    whole = await hear(socket, "<ol")
+    whole = await receive_until(socket, "<ol")
     assert "first step" in whole and "hx-swap-oob=true" in whole
     daemon.go_on()
-    added = await hear(socket, "beforeend")
+    added = await receive_until(socket, "beforeend")
     assert "second step" in added and "first step" not in added
 
 
-async def test_a_window_that_opens_after_its_task_has_ended_is_told_so(daemon: FakeDaemon, opened: Open) -> None:
+async def test_a_window_that_opens_late_receives_the_final_status(daemon: FakeDaemon, opened: Open) -> None:
     """The window was made while it ran; what was pushed until it was on the page had no place there."""
     upid = daemon.begin("clustercreate", ("first step",), lambda: None)
     socket = await opened()
     daemon.go_on()
-    await hear(socket, ">Done<")
+    await receive_until(socket, ">Done<")
     await socket.send_to(json.dumps({"watch": upid}))
-    assert f'id="task-status-{mark(upid)}"' in await hear(socket, ">Done<")
+    assert f'id="task-status-{mark(upid)}"' in await receive_until(socket, ">Done<")
 
 
 async def test_a_task_that_ends_while_its_log_is_fetched_stays_done(daemon, opened, monkeypatch):
@@ -237,55 +237,55 @@ async def test_a_task_that_ends_while_its_log_is_fetched_stays_done(daemon, open
 
     upid = daemon.begin("clustercreate", ("first step",), lambda: None)
     socket = await opened()
-    await hear(socket, "first step")
+    await receive_until(socket, "first step")
     monkeypatch.setattr(consumers.gateway, "call", delayed)
     await socket.send_to(json.dumps({"watch": upid}))
     await asked.wait()
     daemon.go_on()
-    await hear(socket, ">Done<")
+    await receive_until(socket, ">Done<")
     may_answer.set()
     await socket.send_to(json.dumps({"node": "@storages"}))  # answered after everything that the watch sends
     while "store-changed" not in (message := await socket.receive_from(WAIT_S)):
         assert 'data-level="running"' not in message
 
 
-async def test_a_hole_in_the_log_fills_it_anew(daemon: FakeDaemon, opened: Open) -> None:
+async def test_a_gap_in_the_log_reloads_it(daemon: FakeDaemon, opened: Open) -> None:
     upid = daemon.begin("clustercreate", ("first step",), lambda: None)
     socket = await opened()
     await socket.send_to(json.dumps({"watch": upid}))
-    await hear(socket, "hx-swap-oob=true")
+    await receive_until(socket, "hx-swap-oob=true")
     daemon.logs[upid] += ["lost one", "lost two"]
     daemon.log(upid, "after the hole")
-    whole = await hear(socket, "after the hole")
+    whole = await receive_until(socket, "after the hole")
     assert "lost one" in whole and "beforeend" not in whole
 
 
-async def test_what_a_page_is_not_sent_takes_none_of_its_room(daemon: FakeDaemon, opened: Open) -> None:
+async def test_filtered_items_do_not_use_the_send_window(daemon: FakeDaemon, opened: Open) -> None:
     """Lines of a log it does not show: it can never say that it has seen them."""
     daemon.form(3)
     upid = daemon.begin("clustercreate", ("first step",), lambda: None)
     socket = await opened()
-    await hear(socket, 'id="cluster-nodes"')
-    for number in range(UNSEEN_MAX + 1):
+    await receive_until(socket, 'id="cluster-nodes"')
+    for number in range(IN_FLIGHT_MAX + 1):
         daemon.log(upid, f"line {number}")
         await asyncio.sleep(0.001)
     daemon.set_online("gamma", False)
-    assert 'data-state="offline"' in await hear(socket, 'id="node-state-gamma"')
+    assert 'data-state="offline"' in await receive_until(socket, 'id="node-state-gamma"')
 
 
-async def test_a_task_nobody_knows_can_be_watched_in_vain(daemon: FakeDaemon, opened: Open) -> None:
+async def test_watching_an_unknown_task_is_harmless(daemon: FakeDaemon, opened: Open) -> None:
     socket = await opened()
     await socket.send_to(json.dumps({"watch": "UPID:nothing"}))
     daemon.form(2)
-    await hear(socket, "cluster-nodes")
+    await receive_until(socket, "cluster-nodes")
 
 
-async def test_a_quiet_page_hears_that_its_socket_lives(
+async def test_an_idle_page_receives_heartbeats(
     daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(consumers, "PULSE_S", 0.05)
     socket = await opened()
-    await hear(socket, "live-pulse")
+    await receive_until(socket, "live-pulse")
 
 
 async def test_t69_a_ticket_that_is_withdrawn_ends_its_sockets(
@@ -305,7 +305,7 @@ async def test_t69_a_right_taken_away_ends_the_sockets_that_were_opened_with_it(
 ) -> None:
     monkeypatch.setattr(consumers, "RECHECK_S", 0.05)
     socket = await opened()
-    await hear(socket, "cluster-nodes")
+    await receive_until(socket, "cluster-nodes")
     daemon.held = {}
     while (said := await socket.receive_output(WAIT_S))["type"] != "websocket.close":
         pass
@@ -328,7 +328,7 @@ async def test_t69_a_right_taken_away_ends_the_sockets_that_were_opened_with_it(
         "{" * 2000,
     ],
 )
-async def test_anything_else_ends_it(daemon: FakeDaemon, opened: Open, said: str) -> None:
+async def test_an_invalid_message_closes_the_socket(daemon: FakeDaemon, opened: Open, said: str) -> None:
     socket = await opened()
     await socket.send_to(said)
     while (heard := await socket.receive_output(WAIT_S))["type"] != "websocket.close":
@@ -336,7 +336,7 @@ async def test_anything_else_ends_it(daemon: FakeDaemon, opened: Open, said: str
     assert heard["code"] == consumers.NOT_UNDERSTOOD
 
 
-async def test_bytes_are_not_understood(daemon: FakeDaemon, opened: Open) -> None:
+async def test_a_binary_message_closes_the_socket(daemon: FakeDaemon, opened: Open) -> None:
     socket = await opened()
     await socket.send_to(bytes_data=b"\x00")
     while (heard := await socket.receive_output(WAIT_S))["type"] != "websocket.close":
@@ -355,9 +355,9 @@ async def test_a_reload_that_the_summary_postpones_needs_no_further_change(
     daemon.run_guests(12)
     socket = await opened()
     await socket.send_json_to({"topics": ["summary/beta"]})
-    await hear(socket, "4 guests stay down")
+    await receive_until(socket, "4 guests stay down")
     daemon.run_guests(15)
-    await hear(socket, "5 guests stay down")
+    await receive_until(socket, "5 guests stay down")
 
 
 async def test_a_failed_update_is_retried_without_a_further_change(
@@ -372,23 +372,23 @@ async def test_a_failed_update_is_retried_without_a_further_change(
     monkeypatch.setitem(topics.registered(), "busy", topics.Topic(busy_at_first, SIGNED_IN, 0.05))
     socket = await opened()
     await socket.send_json_to({"topics": ["busy"]})
-    await hear(socket, "recovered")
+    await receive_until(socket, "recovered")
 
 
 async def test_a_topic_is_rendered_for_its_user_and_sends_only_what_changed(
     daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     async def offline(update: topics.Update) -> list[str]:
-        own = await Own.of(update.request)
-        names = [node.name for node in update.picture.cluster.nodes if node.online is False]
-        return [f"<p>{update.argument} for {own.user}</p>", f"<p>offline: {names}</p>"]
+        privs = await Privileges.of(update.request)
+        names = [node.name for node in update.snapshot.cluster.nodes if node.online is False]
+        return [f"<p>{update.argument} for {privs.user}</p>", f"<p>offline: {names}</p>"]
 
     monkeypatch.setitem(topics.registered(), "offline", topics.Topic(offline, SIGNED_IN, 60))
     daemon.form(3)
     socket = await opened()
     await socket.send_json_to({"topics": ["offline/report", "no-such-topic"]})
-    assert await hear(socket, "offline: ") == "<p>report for root@pam</p><p>offline: []</p>"
+    assert await receive_until(socket, "offline: ") == "<p>report for root@pam</p><p>offline: []</p>"
     daemon.set_online("gamma", False)
-    assert await hear(socket, "offline: ") == "<p>offline: ['gamma']</p>"
+    assert await receive_until(socket, "offline: ") == "<p>offline: ['gamma']</p>"
     await socket.send_json_to({"topics": ["offline/report"], "restart": ["offline/report"]})
-    assert "report for root@pam" in await hear(socket, "offline: ")
+    assert "report for root@pam" in await receive_until(socket, "offline: ")

@@ -12,12 +12,13 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.api.replication import JOB, JOB_AT_NODE, JOBS, STATUS
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
-from datacenter.sheets.tab import Room
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 USUAL = "*/15"
-WHY = _("Requires VM.Replicate on the guest.")
 SCHEDULES = ("*/5", USUAL, "*/30", "hourly", "*/2:00", "mon..fri 7..18:00/15", "22:30")
 
 
@@ -55,9 +56,9 @@ async def _resources(request: Any, type_: str) -> Any:
 
 async def _to_add(request: Any, about: Values) -> Values:
     """A guest is chosen by the id that its next job gets."""
-    jobs, own = await internal_call.ask(request, "GET", STATUS), await Own.of(request)
+    jobs, privs = await internal_call.ask(request, "GET", STATUS), await Privileges.of(request)
     taken = {job["id"] for job in jobs}
-    guests = [each for each in await _resources(request, "vm") if own.holds("VM.Replicate", f"/vms/{each['vmid']}")]
+    guests = [each for each in await _resources(request, "vm") if privs.holds("VM.Replicate", f"/vms/{each['vmid']}")]
     ids = {
         each["vmid"]: next(name for n in itertools.count() if (name := f"{each['vmid']}-{n}") not in taken)
         for each in guests
@@ -72,7 +73,7 @@ async def _to_add(request: Any, about: Values) -> Values:
 
 
 async def _log(request: Any, row: Values) -> Values:
-    lines = await internal_call.ask(request, "GET", LOG.path, {"node": row["node"], "id": row["id"], "limit": 0})
+    lines = await internal_call.ask(request, "GET", LOG.call.path, {"node": row["node"], "id": row["id"], "limit": 0})
     return {"lines": [line["t"] for line in lines]}
 
 
@@ -90,74 +91,75 @@ def _emptied(typed: dict[str, Any]) -> dict[str, Any]:
     )
 
 
-def _may(own: Own, row: Values) -> bool:
+def _may(privs: Privileges, row: Values) -> bool:
     vmid = row.get("guest") or row.get("vmid")
-    return own.holds("VM.Replicate", f"/vms/{vmid}") if vmid else own.somewhere("VM.Replicate", "/vms")
+    return privs.holds("VM.Replicate", f"/vms/{vmid}") if vmid else privs.holds_within("VM.Replicate", "/vms")
 
 
+GUARD = Guard(_may, _("Requires VM.Replicate on the guest."))
 _SCHEDULE = Field(
-    "schedule", _("Schedule"), value=USUAL, suggests="schedules",
+    "schedule", _("Schedule"), value=USUAL, suggestions="schedules",
     hint=_("*/15 means every 15 minutes. A failover loses the changes since the last sync."),
 )  # fmt: skip
-_RATE = Field("rate", _("Rate limit (MB/s)"), placeholder=_("unlimited"), advanced=True)
-_COMMENT = Field("comment", _("Comment"), advanced=True)
+_RATE = Field("rate", _("Rate limit (MB/s)"), placeholder=_("unlimited"), layout=ADVANCED)
+_COMMENT = Field("comment", _("Comment"), layout=ADVANCED)
 _NEW = (
     Field("target", _("Target node"), "choice", choices="nodes"),
     _SCHEDULE,
     replace(_RATE, optional=True),
     _COMMENT,
 )
-ADD = Act(
+ADD = Action(
     "add",
     _("Add job"),
-    _("Add replication job"),
-    "POST",
-    JOBS,
+    ApiCall("POST", JOBS, fixed={"type": "local"}),
     (Field("id", _("Guest"), "choice", choices="guests"), *_NEW),
-    fixed={"type": "local"},
-    submit=_("Add"),
-    fill=_to_add,
-    may=_may,
-    why=WHY,
-    lead=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
-    icon="plus",
+    title=_("Add replication job"),
+    guard=GUARD,
+    dialog=Dialog(
+        intro=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
+        submit=_("Add"),
+        load=_to_add,
+    ),
+    button=Button("plus"),
 )
-LOG = Act(
-    "log", _("Log"), _("Replication log"), "GET", f"{JOB_AT_NODE}/log", keys=("id",), fill=_log,
-    template="replication/_log.html", applies=lambda row: row["is_online"],
+LOG = Action(
+    "log", _("Log"), ApiCall("GET", f"{JOB_AT_NODE}/log"), title=_("Replication log"), keys=("id",),
+    dialog=Dialog(load=_log, template="replication/_log.html"), applies=lambda row: row["is_online"],
 )  # fmt: skip
 _OF_ROW = (
-    Act(
-        "now", _("Sync now"), _("Sync now"), "POST", f"{JOB_AT_NODE}/schedule_now", keys=("id", "node"), may=_may,
-        why=WHY, applies=lambda row: row["is_online"], lead=_("The guest keeps running."),
+    Action(
+        "now", _("Sync now"), ApiCall("POST", f"{JOB_AT_NODE}/schedule_now"), keys=("id", "node"),
+        guard=GUARD,
+        applies=lambda row: row["is_online"], dialog=Dialog(intro=_("The guest keeps running.")),
     ),
     LOG,
-    Act(
-        "edit", _("Edit"), _("Edit replication job"), "PUT", JOB,
-        (_SCHEDULE, *(replace(each, advanced=False) for each in (_RATE, _COMMENT)),
+    Action(
+        "edit", _("Edit"), ApiCall("PUT", JOB, convert=_emptied),
+        (_SCHEDULE, *(replace(each, layout=replace(each.layout, advanced=False)) for each in (_RATE, _COMMENT)),
          Field("disable", _("Disabled"), "check")),
-        ("id",), given=_emptied, may=_may, why=WHY,
+        ("id",), title=_("Edit replication job"), guard=GUARD,
     ),
-    Act(
-        "remove", _("Remove"), _("Remove replication job"), "DELETE", JOB,
-        (Field("keep", _("Keep the replica on the target node"), "check"),), ("id",), dangerous=True, may=_may, why=WHY,
-        lead=_("The replica is deleted. The guest is not affected."),
+    Action(
+        "remove", _("Remove"), ApiCall("DELETE", JOB),
+        (Field("keep", _("Keep the replica on the target node"), "check"),), ("id",), title=_("Remove replication job"),
+        dangerous=True, guard=GUARD, dialog=Dialog(intro=_("The replica is deleted. The guest is not affected.")),
     ),
 )  # fmt: skip
 _COLUMNS = (
-    Column("target", _("Target node"), "name"), Column("copy", _("Replica age"), "drawn"),
-    Column("state", _("Status"), "drawn"), Column("next", _("Next sync"), "drawn"),
+    Column("target", _("Target node"), "name"), Column("copy", _("Replica age"), "template"),
+    Column("state", _("Status"), "template"), Column("next", _("Next sync"), "template"),
     Column("schedule", _("Schedule"), "name"),
 )  # fmt: skip
 _EMPTY = _("Replicate a guest's local disks to another node so that it can fail over without shared storage.")
 
-OF_CLUSTER = Sheet(
-    "copies", _("Replication"), "copy",
-    (Column("who", _("Guest"), "drawn"), *_COLUMNS, Column("comment", _("Comment"))),
-    _rows, (_("No replication jobs"), _EMPTY), (ADD,), _OF_ROW, _choices,
+OF_CLUSTER = TableView(
+    "copies", _("Replication"),
+    (Column("who", _("Guest"), "template"), *_COLUMNS, Column("comment", _("Comment"))),
+    _rows, EmptyState("copy", _("No replication jobs"), _EMPTY), actions=(ADD,), row_actions=_OF_ROW, choices=_choices,
 )  # fmt: skip
 OF_GUEST = replace(
     OF_CLUSTER, columns=_COLUMNS,
-    acts=(replace(ADD, fields=(*_NEW, Field("id", "", "hidden"))),),
+    actions=(replace(ADD, fields=(*_NEW, Field("id", "", "hidden"))),),
 )  # fmt: skip
-ROOM = Room("replication", _("Replication"), "replication-sheet", {OF_CLUSTER.name: OF_CLUSTER})
+PAGE = TablePage("replication", _("Replication"), (OF_CLUSTER,))

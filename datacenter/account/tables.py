@@ -1,4 +1,4 @@
-"""The sheets of one's own account. They ask the API as any sheet does, for whoever is signed in."""
+"""The tables of one's own account. They ask the API as any table does, for whoever is signed in."""
 
 from __future__ import annotations
 
@@ -16,14 +16,16 @@ from datacenter import gateway
 from datacenter.account.qr import code_of
 from datacenter.api import internal_call
 from datacenter.permissions import auth_methods
-from datacenter.sheets.sheet import Act, Column, Field, Link, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, Redirect, ShowResult
+from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.tables import Column, EmptyState, Link, TableView
 
 HERE = "/account"
 SECRET_BYTES = 20
 _FACTORS = "/access/tfa/{userid}"
 
 
-def _own(request: Any) -> dict[str, str]:
+def _current_user(request: Any) -> dict[str, str]:
     return {"userid": request.quire_user.username}
 
 
@@ -31,9 +33,9 @@ def _own(request: Any) -> dict[str, str]:
 
 
 async def _me(request: Any) -> list[dict[str, Any]]:
-    found = await internal_call.ask(request, "GET", "/access/users/{userid}", _own(request))
+    found = await internal_call.ask(request, "GET", "/access/users/{userid}", _current_user(request))
     name = " ".join(filter(None, (found.get("firstname"), found.get("lastname"))))
-    return [{**found, **_own(request), "name": name}]
+    return [{**found, **_current_user(request), "name": name}]
 
 
 def _twice(given: dict[str, Any]) -> dict[str, Any]:
@@ -42,26 +44,26 @@ def _twice(given: dict[str, Any]) -> dict[str, Any]:
     return given
 
 
-ME = Sheet(
-    "me", _("Profile"), "user",
+ME = TableView(
+    "me", _("Profile"),
     (
         Column("userid", _("User"), "name"), Column("name", _("Name")), Column("email", _("Email")),
-        Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "moment"),
+        Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "datetime"),
     ),
     _me,
-    (_("User not found"), _("Sign in again.")),
-    (),
-    (
-        Act(
-            "password", _("Change password"), _("Change password"), "PUT", "/access/password",
+    EmptyState("user", _("User not found"), _("Sign in again.")),
+    row_actions=(
+        Action(
+            "password", _("Change password"), ApiCall("PUT", "/access/password", convert=_twice),
             (
                 Field("password", _("New password"), "password", _("8 to 64 characters."), autocomplete="new-password"),
                 Field("again", _("Confirm password"), "password", autocomplete="new-password"),
             ),
-            ("userid",), given=_twice, confirms="confirmation-password", leaves=HERE,
-            lead=_("You will be signed out of all sessions, including this one."),
-            may=lambda own, row: own.user.endswith("@pve"),
-            why=_("This user's password is managed by the realm."),
+            ("userid",), on_success=Redirect(HERE),
+            dialog=Dialog(intro=_("You will be signed out of all sessions, including this one."),
+                          password="confirmation-password"),
+            guard=Guard(lambda privs, row: privs.user.endswith("@pve"),
+                        _("This user's password is managed by the realm.")),
         ),
     ),
     links=(Link(_("My permissions"), "/datacenter/permissions/rights?userid=", "userid"),),
@@ -71,8 +73,8 @@ ME = Sheet(
 
 
 async def _factors(request: Any) -> list[dict[str, Any]]:
-    found = await internal_call.ask(request, "GET", _FACTORS, _own(request))
-    return [{**auth_methods.factor_row(entry), **_own(request)} for entry in found]
+    found = await internal_call.ask(request, "GET", _FACTORS, _current_user(request))
+    return [{**auth_methods.factor_row(entry), **_current_user(request)} for entry in found]
 
 
 async def _new_authenticator(request: Any, _row: Values) -> Values:
@@ -85,92 +87,87 @@ async def _new_authenticator(request: Any, _row: Values) -> Values:
 
 _DESCRIPTION = Field("description", _("Description"), hint=_("Example: work phone"))
 
-FACTORS = Sheet(
+FACTORS = TableView(
     "factors",
     _("Two-factor authentication"),
-    "lock",
     auth_methods.FACTOR_COLUMNS,
     _factors,
-    (_("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
-    (
-        Act(
+    EmptyState("lock", _("Two-factor authentication is off"), _("Add TOTP or a security key to protect your account.")),
+    actions=(
+        Action(
             "totp",
             _("Add TOTP"),
-            _("Add TOTP"),
-            "POST",
-            _FACTORS,
+            ApiCall("POST", _FACTORS, fixed={"type": "totp"}),
             (
                 Field("totp", "", "hidden"),
                 Field("value", _("Verification code"), "number", autocomplete="one-time-code"),
                 _DESCRIPTION,
             ),
-            fixed={"type": "totp"},
-            confirms="password",
-            fill=_new_authenticator,
-            template="account/_totp.html",
-            icon="plus",
+            dialog=Dialog(load=_new_authenticator, template="account/_totp.html", password="password"),
+            button=Button("plus"),
         ),
-        Act(
+        Action(
             "webauthn",
             _("Add security key"),
-            _("Add security key"),
-            "POST",
-            _FACTORS,
-            (_DESCRIPTION, Field("challenge", "", "asked", optional=True), Field("value", "", "asked", optional=True)),
-            fixed={"type": "webauthn"},
-            confirms="password",
-            template="account/_webauthn.html",
-            into="#webauthn-ask",
-            shows=lambda answer: "account/_webauthn_ask.html" if "challenge" in answer else "",
-            icon="plus",
+            ApiCall("POST", _FACTORS, fixed={"type": "webauthn"}),
+            (
+                _DESCRIPTION,
+                Field("challenge", "", "custom", optional=True),
+                Field("value", "", "custom", optional=True),
+            ),
+            dialog=Dialog(template="account/_webauthn.html", password="password"),
+            on_success=ShowResult(
+                lambda result: "account/_webauthn_ask.html" if "challenge" in result else "", "#webauthn-ask"
+            ),
+            button=Button("plus"),
         ),
-        Act(
+        Action(
             "recovery",
             _("Recovery codes"),
-            _("Generate recovery codes"),
-            "POST",
-            _FACTORS,
+            ApiCall("POST", _FACTORS, fixed={"type": "recovery"}),
             (),
-            fixed={"type": "recovery"},
-            lead=_("Ten single-use codes for signing in if you lose your second factor. They are shown only once."),
-            confirms="password",
-            shows=lambda answer: "account/_recovery.html",
-            submit=_("Generate"),
+            title=_("Generate recovery codes"),
+            dialog=Dialog(
+                intro=_(
+                    "Ten single-use codes for signing in if you lose your second factor. They are shown only once."
+                ),
+                submit=_("Generate"),
+                password="password",
+            ),
+            on_success=ShowResult("account/_recovery.html"),
         ),
     ),
-    auth_methods.FACTOR_ACTS,
+    row_actions=auth_methods.FACTOR_ACTIONS,
 )
 
 # --- tokens -----------------------------------------------------------------------------------------------------------
 
 
 async def _tokens(request: Any) -> list[dict[str, Any]]:
-    own = _own(request)
-    found = await internal_call.ask(request, "GET", "/access/users/{userid}/token", own)
-    return [{**token, **own, "full": f"{own['userid']}!{token['tokenid']}"} for token in found]
+    user = _current_user(request)
+    found = await internal_call.ask(request, "GET", "/access/users/{userid}/token", user)
+    return [{**token, **user, "full": f"{user['userid']}!{token['tokenid']}"} for token in found]
 
 
-TOKENS = Sheet(
+TOKENS = TableView(
     "tokens",
     _("API tokens"),
-    "invite",
     auth_methods.TOKEN_COLUMNS,
     _tokens,
     auth_methods.NO_TOKENS,
-    (
-        Act(
+    actions=(
+        Action(
             "add",
             _("Add token"),
-            _("Add API token"),
-            "POST",
-            "/access/users/{userid}/token/{tokenid}",
+            ApiCall("POST", "/access/users/{userid}/token/{tokenid}"),
             (auth_methods.NAME_OF_TOKEN, *auth_methods.ABOUT_TOKEN),
-            shows=auth_methods.once,
-            confirms=auth_methods.CONFIRMATION,
-            icon="plus",
+            title=_("Add API token"),
+            on_success=ShowResult(auth_methods.once),
+            dialog=Dialog(password=auth_methods.CONFIRMATION),
+            button=Button("plus"),
         ),
     ),
-    auth_methods.TOKEN_ACTS,
+    row_actions=auth_methods.TOKEN_ACTIONS,
 )
 
 # --- sessions ---------------------------------------------------------------------------------------------------------
@@ -186,47 +183,43 @@ async def _sessions(request: Any) -> list[dict[str, Any]]:
     ]
 
 
-SESSIONS = Sheet(
+SESSIONS = TableView(
     "sessions",
     _("Sessions"),
-    "node",
     (
-        Column("started", _("Signed in"), "moment"),
+        Column("started", _("Signed in"), "datetime"),
         Column("address", _("IP address"), "name"),
         Column("node", _("Node")),
-        Column("issued", _("Renewed"), "moment"),
-        Column("which", "", "words"),
+        Column("issued", _("Renewed"), "datetime"),
+        Column("which", "", "label"),
     ),
     _sessions,
-    (_("No sessions"), _("A new session can take a moment to appear.")),
-    (
-        Act(
+    EmptyState("node", _("No sessions"), _("A new session can take a moment to appear.")),
+    actions=(
+        Action(
             "end-all",
             _("End all sessions"),
-            _("End all sessions"),
-            "DELETE",
-            "/access/sessions",
+            ApiCall("DELETE", "/access/sessions"),
             (),
             dangerous=True,
-            leaves="/",
-            confirms=auth_methods.CONFIRMATION,
-            lead=_("You will be signed out of all sessions, including this one."),
+            on_success=Redirect("/"),
+            dialog=Dialog(
+                intro=_("You will be signed out of all sessions, including this one."),
+                password=auth_methods.CONFIRMATION,
+            ),
         ),
     ),
-    (
-        Act(
+    row_actions=(
+        Action(
             "end",
             _("End session"),
-            _("End session"),
-            "DELETE",
-            "/access/sessions/{id}",
-            (),
-            ("id",),
+            ApiCall("DELETE", "/access/sessions/{id}"),
+            keys=("id",),
             dangerous=True,
-            lead=_("The browser that uses this session is signed out."),
+            dialog=Dialog(intro=_("The browser that uses this session is signed out.")),
             applies=lambda row: not row["current"],
         ),
     ),
 )
 
-SHEETS = {sheet.name: sheet for sheet in (ME, FACTORS, TOKENS, SESSIONS)}
+TABLES = {table.name: table for table in (ME, FACTORS, TOKENS, SESSIONS)}

@@ -11,25 +11,26 @@ from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.api.updates import REFRESH, ROLLING, UPDATES
 from datacenter.cells import status_cell
-from datacenter.pages import load_picture
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
+from datacenter.pages import load_snapshot
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.sheets.privileges import Privileges
+from datacenter.sheets.tables import Column, TableView
 
 
-def _may_update(own: Own, _row: Values) -> bool:
+def _may_update(privs: Privileges, _row: Values) -> bool:
     return (
-        own.holds("Sys.Modify", "/nodes") and own.holds("Sys.PowerMgmt", "/nodes") and own.holds("VM.Migrate", "/vms")
+        privs.holds("Sys.Modify", "/nodes")
+        and privs.holds("Sys.PowerMgmt", "/nodes")
+        and privs.holds("VM.Migrate", "/vms")
     )
 
 
-_PERMISSION: dict[str, Any] = {
-    "may": _may_update,
-    "why": _("Requires Sys.Modify and Sys.PowerMgmt on /nodes, and VM.Migrate on /vms."),
-}
+_PERMISSION = Guard(_may_update, _("Requires Sys.Modify and Sys.PowerMgmt on /nodes, and VM.Migrate on /vms."))
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
-    versions = {each.name: each.version for each in (await load_picture()).cluster.nodes}
+    versions = {each.name: each.version for each in (await load_snapshot()).cluster.nodes}
     return [
         {
             "node": row["node"],
@@ -58,7 +59,7 @@ def _status(row: Values) -> dict[str, Any]:
 
 
 async def _nodes(_request: Any, _values: Values) -> Values:
-    nodes = (await load_picture()).cluster.nodes
+    nodes = (await load_snapshot()).cluster.nodes
     return {"every": tuple((each.name,) * 2 for each in nodes), "nodes": [each.name for each in nodes]}
 
 
@@ -72,32 +73,34 @@ async def _refresh_all(request: Any, _values: dict[str, Any]) -> list[dict[str, 
         except QuireError as error:
             return {"node": node, "error": error.message}
 
-    return await asyncio.gather(*(refresh(each.name) for each in (await load_picture()).cluster.nodes))
+    return await asyncio.gather(*(refresh(each.name) for each in (await load_snapshot()).cluster.nodes))
 
 
-def _control(command: str, label: str, lead: str) -> Act:
-    return Act(command, label, label, "PUT", ROLLING, lead=lead, fixed={"command": command}, **_PERMISSION)
+def _control(command: str, label: str, intro: str) -> Action:
+    return Action(
+        command,
+        label,
+        ApiCall("PUT", ROLLING, fixed={"command": command}),
+        dialog=Dialog(intro=intro),
+        guard=_PERMISSION,
+    )
 
 
-REFRESH_ALL = Act(
+REFRESH_ALL = Action(
     "refresh",
     _("Refresh"),
-    _("Refresh package lists"),
-    "POST",
-    REFRESH,
-    lead=_("This installs nothing."),
-    icon="reboot",
+    ApiCall("POST", REFRESH),
+    title=_("Refresh package lists"),
+    dialog=Dialog(intro=_("This installs nothing.")),
+    button=Button("reboot"),
     run=_refresh_all,
-    shows=lambda rows: "updates/_refreshing.html",
-    may=lambda own, row: own.somewhere("Sys.Modify", "/nodes"),
-    why=_("Requires Sys.Modify on a node."),
+    on_success=ShowResult("updates/_refreshing.html"),
+    guard=Guard(lambda privs, row: privs.holds_within("Sys.Modify", "/nodes"), _("Requires Sys.Modify on a node.")),
 )
-START = Act(
+START = Action(
     "start",
     _("Update cluster"),
-    _("Update cluster"),
-    "POST",
-    ROLLING,
+    ApiCall("POST", ROLLING),
     (
         Field(
             "reboot",
@@ -105,32 +108,32 @@ START = Act(
             "choice",
             choices=(("needed", _("If required")), ("always", _("Always")), ("never", _("Never"))),
         ),
-        Field("start", _("Start time (UTC)"), "moment", hint=_("Leave empty to start now.")),
+        Field("start", _("Start time (UTC)"), "datetime", hint=_("Leave empty to start now.")),
         Field("restart", _("Also migrate running containers (restarts them)"), "check"),
         Field("shutdown", _("Shut down guests that cannot migrate during a reboot"), "check"),
-        Field("nodes", _("Nodes"), "several", choices="every", required=True, advanced=True),
+        Field("nodes", _("Nodes"), "multiple", choices="every", required=True, layout=ADVANCED),
     ),
-    lead=_("One node at a time: migrate its guests away, install updates, reboot, and migrate the guests back."),
-    icon="download",
-    plan="update-plan",
-    fill=_nodes,
-    **_PERMISSION,
+    dialog=Dialog(
+        intro=_("One node at a time: migrate its guests away, install updates, reboot, and migrate the guests back."),
+        load=_nodes,
+        preview="update-plan",
+    ),
+    button=Button("download"),
+    guard=_PERMISSION,
 )
 PAUSE = _control("pause", _("Pause update"), _("The current step finishes first."))
 RESUME = _control("resume", _("Resume update"), _("The update continues with the step at which it stopped."))
 CANCEL = _control("cancel", _("Cancel update"), _("A node that is in maintenance mode stays in it until you exit it."))
 ACTIONS = {each.name: each for each in (REFRESH_ALL, START, PAUSE, RESUME, CANCEL)}
-NODES = Sheet(
+NODES = TableView(
     "nodes",
     _("Nodes"),
-    "node",
     (
         Column("node", _("Node"), "name"),
-        Column("status", _("Status"), "drawn"),
-        Column("packages", _("Packages"), "drawn"),
-        Column("reboot", _("Reboot"), "words"),
+        Column("status", _("Status"), "template"),
+        Column("packages", _("Packages"), "template"),
+        Column("reboot", _("Reboot"), "label"),
         Column("version", _("Quire version")),
     ),
     _rows,
-    ("", ""),
 )

@@ -1,4 +1,4 @@
-"""The sheets of alerts: current ones, history, rules, targets and silences. Each act is one call of the API."""
+"""The tables of alerts: current ones, history, rules, targets and silences. Each action is one call of the API."""
 
 from __future__ import annotations
 
@@ -10,11 +10,13 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.fields import INLINE, Choices, Field
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 SETTINGS, SETTING = "/cluster/alerts/settings", "/cluster/alerts/settings/{type}/{id}"
-WHY = _("Requires Sys.Modify on /.")
+GUARD = Guard(lambda privs, row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /."))
 HISTORY_SHOWN = 100
 KINDS = (
     ("quorum-lost", _("Quorum lost"), ""), ("node-gone", _("Node offline"), ""), ("link-down", _("Link down"), ""),
@@ -50,10 +52,6 @@ _ID = Field("id", _("Name"), hint=_("Letters, digits, dots and hyphens."))
 _OFF = Field("disable", _("Disabled"), "check")
 _LOCAL = Field("local", _("Allow loopback and link-local addresses (root@pam only)"), "check")
 _COMMENT = Field("comment", _("Comment"), optional=True)
-
-
-def _may(own: Own, _row: Values) -> bool:
-    return own.holds("Sys.Modify", "/")
 
 
 async def current(request: Any) -> list[dict[str, Any]]:
@@ -130,9 +128,9 @@ def _fields(kind: str) -> tuple[Field, ...]:
                    _("Leave empty to keep the current value."), optional=True, autocomplete="new-password")  # fmt: skip
     if kind == "smtp":
         modes = (("starttls", "STARTTLS"), ("tls", "TLS"), ("insecure", _("Unencrypted")))
-        own: tuple[Field, ...] = (
-            Field("server", _("Server"), beside=True),
-            Field("port", _("Port"), "number", optional=True, placeholder=_("default"), beside=True),
+        specific: tuple[Field, ...] = (
+            Field("server", _("Server"), layout=INLINE),
+            Field("port", _("Port"), "number", optional=True, placeholder=_("default"), layout=INLINE),
             Field("mode", _("Encryption"), "choice", choices=modes, value="starttls"),
             Field("username", _("User name"), optional=True),
             secret,
@@ -145,69 +143,62 @@ def _fields(kind: str) -> tuple[Field, ...]:
             "gotify": _("The server URL, without /message."),
             "heartbeat": _("Called every minute while the cluster has quorum. It receives no alerts."),
         }.get(kind, "")
-        own = (Field("url", _("URL"), hint=hint), secret)
+        specific = (Field("url", _("URL"), hint=hint), secret)
     if kind == "webhook":
         hint = _("JSON. Variables: {{ title }}, {{ text }}, {{ kind }}, {{ node }}, {{ cluster }}, {{ word }}")
-        own = (*own, Field("template", _("Body template"), hint=hint, optional=True))
-    return (*own, _COMMENT, _OFF, _LOCAL)
+        specific = (*specific, Field("template", _("Body template"), hint=hint, optional=True))
+    return (*specific, _COMMENT, _OFF, _LOCAL)
 
 
-def _add(kind: str, words: str) -> Act:
-    return Act(
+def _add(kind: str, words: str) -> Action:
+    return Action(
         f"add-{kind}",
         TYPES[kind],
-        words,
-        "PUT",
-        SETTING,
+        ApiCall("PUT", SETTING, fixed={"type": kind}),
         (_ID, *(replace(each, hint="") if each.name == "secret" else each for each in _fields(kind))),
-        fixed={"type": kind},
-        menu=_("Add target"),
-        submit=_("Add"),
-        may=_may,
-        why=WHY,
+        title=words,
+        button=Button(menu=_("Add target")),
+        dialog=Dialog(submit=_("Add")),
+        guard=GUARD,
     )
 
 
-def _edit(kind: str) -> Act:
-    return Act(f"edit-{kind}", _("Edit"), _("Edit notification target"), "PUT", SETTING, _fields(kind), ("type", "id"),
-    icon="edit",
-               applies=lambda row: row["type"] == kind, may=_may, why=WHY)  # fmt: skip
+def _edit(kind: str) -> Action:
+    return Action(f"edit-{kind}", _("Edit"), ApiCall("PUT", SETTING), _fields(kind),
+                  ("type", "id"), title=_("Edit notification target"),
+    button=Button("edit"),
+               applies=lambda row: row["type"] == kind, guard=GUARD)  # fmt: skip
 
 
-_REMOVE = Act(
+_REMOVE = Action(
     "remove",
     _("Remove"),
-    _("Remove notification target"),
-    "DELETE",
-    SETTING,
-    (),
-    ("type", "id"),
-    icon="trash",
+    ApiCall("DELETE", SETTING),
+    keys=("type", "id"),
+    title=_("Remove notification target"),
+    button=Button("trash"),
     dangerous=True,
-    may=_may,
-    why=WHY,
+    guard=GUARD,
 )
-_TEST = Act(
-    "test", _("Test"), _("Test notification target"), "POST", SETTING, (), ("type", "id"),
-    _("Sends a test notification to this target."),
-    shows=lambda answer: "alerts/_tested.html", may=_may, why=WHY,
+_TEST = Action(
+    "test", _("Test"), ApiCall("POST", SETTING), keys=("type", "id"), title=_("Test notification target"),
+    dialog=Dialog(intro=_("Sends a test notification to this target.")),
+    on_success=ShowResult("alerts/_tested.html"), guard=GUARD,
 )  # fmt: skip
 
 
-def _edit_rule(kind: str) -> Act:
+def _edit_rule(kind: str) -> Action:
     """`kind` is empty for all rules that have no threshold."""
     threshold = (Field("threshold", THRESHOLDS[kind][1], "number", optional=True),) if kind else ()
-    return Act(
+    return Action(
         f"edit-{kind}" if kind else "edit",
         _("Edit"),
-        _("Edit alert rule"),
-        "PUT",
-        SETTING,
+        ApiCall("PUT", SETTING),
+        title=_("Edit alert rule"),
         fields=(*threshold, _OFF),
         keys=("type", "id"),
         applies=lambda row: kind == (row["id"] if row["id"] in THRESHOLDS else ""),
-        may=_may,
-        why=WHY,
+        guard=GUARD,
     )
 
 
@@ -216,32 +207,32 @@ async def _nodes(request: Any) -> dict[str, Choices]:
     return {"nodes": (("", _("All nodes")), *zip(names, names, strict=True))}
 
 
-_SILENCE = Act("add", _("Add silence"), _("Add silence"), "PUT", SETTING,
+_SILENCE = Action("add", _("Add silence"), ApiCall("PUT", SETTING, fixed={"type": "silence"}),
                (_ID, Field("about", _("Alert"), "choice", choices=_ANY, optional=True),
                 Field("node", _("Node"), "choice", choices="nodes", optional=True),
-                Field("until", _("Until"), "moment", _("In UTC.")), _COMMENT),
-               icon="plus", fixed={"type": "silence"}, may=_may, why=WHY)  # fmt: skip
+                Field("until", _("Until"), "datetime", _("In UTC.")), _COMMENT),
+               button=Button("plus"), guard=GUARD)  # fmt: skip
 
-CURRENT = Sheet(
-    "current", _("Active alerts"), "check",
-    (Column("alert", _("Alert"), "drawn"), Column("sentence", _("Message"), "message"), Column("node", _("Node")),
-     Column("since", _("Since"), "moment"), Column("state", _("Notification"), "words")),
-    current, (_("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
+CURRENT = TableView(
+    "current", _("Active alerts"),
+    (Column("alert", _("Alert"), "template"), Column("sentence", _("Message"), "message"), Column("node", _("Node")),
+     Column("since", _("Since"), "datetime"), Column("state", _("Notification"), "label")),
+    current,
+    EmptyState("check", _("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
 )  # fmt: skip
-HISTORY = Sheet(
-    "history", _("History"), "tasks",
-    (Column("time", _("Time"), "moment"), Column("what", _("Message"), "message"), Column("node", _("Sent by"))),
-    history, (_("No notifications"), _("Sent and failed notifications appear here.")),
+HISTORY = TableView(
+    "history", _("History"),
+    (Column("time", _("Time"), "datetime"), Column("what", _("Message"), "message"), Column("node", _("Sent by"))),
+    history, EmptyState("tasks", _("No notifications"), _("Sent and failed notifications appear here.")),
 )  # fmt: skip
-RULES = Sheet(
-    "rules", _("Rules"), "check",
-    (Column("label", _("Alert"), "words"), Column("limit", _("Threshold")), Column("on", _("Enabled"), "flag")),
-    rules, (_("No rules"), ""), of_row=tuple(map(_edit_rule, ("", *THRESHOLDS))),
+RULES = TableView(
+    "rules", _("Rules"),
+    (Column("label", _("Alert"), "label"), Column("limit", _("Threshold")), Column("on", _("Enabled"), "flag")),
+    rules, EmptyState("check", _("No rules")), row_actions=tuple(map(_edit_rule, ("", *THRESHOLDS))),
 )  # fmt: skip
-TARGETS = Sheet(
+TARGETS = TableView(
     "targets",
     _("Notification targets"),
-    "bell",
     (
         Column("id", _("Name"), "name"),
         Column("type_name", _("Type")),
@@ -250,21 +241,23 @@ TARGETS = Sheet(
         Column("comment", _("Comment")),
     ),
     targets,
-    (_("No notification targets"), _("Add an SMTP server, a webhook, ntfy or Gotify to receive alerts.")),
-    (
+    EmptyState(
+        "bell", _("No notification targets"), _("Add an SMTP server, a webhook, ntfy or Gotify to receive alerts.")
+    ),
+    actions=(
         _add("smtp", _("Add SMTP target")),
         _add("webhook", _("Add webhook target")),
         _add("ntfy", _("Add ntfy target")),
         _add("gotify", _("Add Gotify target")),
         _add("heartbeat", _("Add heartbeat")),
     ),
-    (_TEST, *(_edit(kind) for kind in TYPES), _REMOVE),
+    row_actions=(_TEST, *(_edit(kind) for kind in TYPES), _REMOVE),
 )
-SILENCES = Sheet(
-    "silences", _("Silences"), "paused",
-    (Column("id", _("Name"), "name"), Column("alert", _("Alert"), "words"), Column("node", _("Node")),
-     Column("until", _("Until"), "moment"), Column("state", _("Status"), "words"), Column("comment", _("Comment"))),
-    silences, (_("No silences"), _("A silence suppresses notifications until it expires.")),
-    (_SILENCE,), (replace(_REMOVE, title=_("Remove silence")),), _nodes,
+SILENCES = TableView(
+    "silences", _("Silences"),
+    (Column("id", _("Name"), "name"), Column("alert", _("Alert"), "label"), Column("node", _("Node")),
+     Column("until", _("Until"), "datetime"), Column("state", _("Status"), "label"), Column("comment", _("Comment"))),
+    silences, EmptyState("paused", _("No silences"), _("A silence suppresses notifications until it expires.")),
+    actions=(_SILENCE,), row_actions=(replace(_REMOVE, title=_("Remove silence")),), choices=_nodes,
 )  # fmt: skip
-SHEETS = {sheet.name: sheet for sheet in (CURRENT, HISTORY, RULES, TARGETS, SILENCES)}
+PAGE = TablePage("alerts", _("Alerts"), (CURRENT, HISTORY, RULES, TARGETS, SILENCES), reload_on="@events")

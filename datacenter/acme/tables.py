@@ -17,8 +17,10 @@ from datacenter.api import acme, internal_call
 from datacenter.api.permission import ROOT
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
-from datacenter.sheets.tab import Room
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, OpenTask
+from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 
 async def _accounts(request: Any) -> list[dict[str, Any]]:
@@ -77,64 +79,69 @@ async def terms(request: Any) -> HttpResponse:
 
 _CONTACT = Field("contact", _("Email"), placeholder="admin@example.com", required=True)
 _AUTHORITIES = (("", _("Select…")), *((url, name) for name, url in DIRECTORIES.items()), ("custom", _("Other")))
-ACCOUNTS = Sheet(
+ACCOUNTS = TableView(
     "accounts",
     _("Accounts"),
-    "shield",
     (
         Column("name", _("Name"), "name"),
         Column("contact", _("Email"), "tags"),
         Column("directory", _("Directory URL"), "name"),
     ),
     _accounts,
-    (_("No ACME accounts"), _("Register an account, then add a domain on each node's Certificates page.")),
-    acts=(
-        Act(
+    EmptyState(
+        "shield", _("No ACME accounts"), _("Register an account, then add a domain on each node's Certificates page.")
+    ),
+    actions=(
+        Action(
             "register",
             _("Register account"),
-            _("Register account"),
-            "POST",
-            acme.ACCOUNTS,
+            ApiCall("POST", acme.ACCOUNTS, convert=_registration),
             (
                 Field("name", _("Name"), value="default", required=True),
                 _CONTACT,
                 Field("ca", _("Certificate authority"), "choice", choices=_AUTHORITIES, required=True),
                 Field("directory", _("Directory URL"), when=("ca", "custom"), required=True),
-                Field("terms", "", "asked"),
-                Field("tos_url", "", "asked"),
-                Field("eab-kid", _("EAB key ID"), advanced=True),
-                Field("eab-hmac-key", _("EAB key"), "password", advanced=True),
+                Field("terms", "", "custom"),
+                Field("tos_url", "", "custom"),
+                Field("eab-kid", _("EAB key ID"), layout=ADVANCED),
+                Field("eab-hmac-key", _("EAB key"), "password", layout=ADVANCED),
             ),
-            icon="plus",
-            template="acme/_register.html",
-            given=_registration,
-            opens_task=True,
+            button=Button("plus"),
+            dialog=Dialog(template="acme/_register.html"),
+            on_success=OpenTask(),
         ),
     ),
-    of_row=(
-        Act("edit", _("Edit"), _("Edit account"), "PUT", acme.ACCOUNT, (_CONTACT,), ("name",), opens_task=True),
-        Act(
+    row_actions=(
+        Action(
+            "edit",
+            _("Edit"),
+            ApiCall("PUT", acme.ACCOUNT),
+            (_CONTACT,),
+            ("name",),
+            title=_("Edit account"),
+            on_success=OpenTask(),
+        ),
+        Action(
             "deactivate",
             _("Deactivate"),
-            _("Deactivate account"),
-            "DELETE",
-            acme.ACCOUNT,
+            ApiCall("DELETE", acme.ACCOUNT),
             (Field("force", _("Delete even if the certificate authority does not respond"), "check"),),
             ("name",),
-            lead=_("This cannot be undone. Issued certificates stay valid."),
+            title=_("Deactivate account"),
+            dialog=Dialog(intro=_("This cannot be undone. Issued certificates stay valid.")),
             dangerous=True,
-            opens_task=True,
+            on_success=OpenTask(),
         ),
     ),
 )
 _RFC_2136, _HOOK = ("api", "nsupdate"), ("api", "hook")
 _API = Field("api", _("Method"), "choice", choices=(("nsupdate", "RFC 2136"), ("hook", _("Hook script"))))
 _SETTINGS = (
-    Field("NSUPDATE_SERVER", _("Server"), when=_RFC_2136, required=True, beside=True),
-    Field("NSUPDATE_SERVER_PORT", _("Port"), "number", placeholder="53", when=_RFC_2136, beside=True),
+    Field("NSUPDATE_SERVER", _("Server"), when=_RFC_2136, required=True, layout=INLINE),
+    Field("NSUPDATE_SERVER_PORT", _("Port"), "number", placeholder="53", when=_RFC_2136, layout=INLINE),
     Field("NSUPDATE_ZONE", _("Zone"), placeholder=_("auto"), when=_RFC_2136),
-    Field("NSUPDATE_KEY_NAME", _("TSIG key name"), when=_RFC_2136, beside=True),
-    Field("NSUPDATE_KEY_ALGORITHM", _("Algorithm"), placeholder="hmac-sha256", when=_RFC_2136, beside=True),
+    Field("NSUPDATE_KEY_NAME", _("TSIG key name"), when=_RFC_2136, layout=INLINE),
+    Field("NSUPDATE_KEY_ALGORITHM", _("Algorithm"), placeholder="hmac-sha256", when=_RFC_2136, layout=INLINE),
     Field("NSUPDATE_KEY_SECRET", _("TSIG secret"), "password", when=_RFC_2136),
     Field(
         "HOOK",
@@ -143,36 +150,33 @@ _SETTINGS = (
         when=_HOOK,
         required=True,
     ),
-    Field("variables", _("Environment variables"), "area", placeholder="KEY=value", when=_HOOK),
+    Field("variables", _("Environment variables"), "textarea", placeholder="KEY=value", when=_HOOK),
 )
 _DELAY = Field("validation-delay", _("Validation delay (seconds)"), "number", value=30, required=True)
-PLUGINS = Sheet(
+PLUGINS = TableView(
     "plugins",
     _("DNS plugins"),
-    "network",
     (Column("id", _("Name"), "name"), Column("api", _("Method"), "name"), Column(_DELAY.name, _DELAY.label)),
     _plugins,
-    (_("No DNS plugins"), _("A plugin validates domains whose port 80 the certificate authority cannot reach.")),
-    acts=(
-        Act(
+    EmptyState(
+        "network",
+        _("No DNS plugins"),
+        _("A plugin validates domains whose port 80 the certificate authority cannot reach."),
+    ),
+    actions=(
+        Action(
             "add",
             _("Add plugin"),
-            _("Add plugin"),
-            "POST",
-            acme.PLUGINS,
+            ApiCall("POST", acme.PLUGINS, fixed={"type": "dns"}, convert=_plugin),
             (Field("id", _("Name"), required=True), _API, *_SETTINGS, _DELAY),
-            icon="plus",
-            fixed={"type": "dns"},
-            given=_plugin,
+            button=Button("plus"),
         ),
     ),
-    of_row=(
-        Act(
+    row_actions=(
+        Action(
             "edit",
             _("Edit"),
-            _("Edit plugin"),
-            "PUT",
-            acme.PLUGIN,
+            ApiCall("PUT", acme.PLUGIN, convert=_plugin),
             (
                 _DELAY,
                 Field("replace", _("Replace the stored settings"), "check"),
@@ -180,9 +184,16 @@ PLUGINS = Sheet(
                 *_SETTINGS,
             ),
             ("id",),
-            given=_plugin,
+            title=_("Edit plugin"),
         ),
-        Act("remove", _("Remove"), _("Remove plugin"), "DELETE", acme.PLUGIN, keys=("id",), dangerous=True),
+        Action(
+            "remove",
+            _("Remove"),
+            ApiCall("DELETE", acme.PLUGIN),
+            title=_("Remove plugin"),
+            keys=("id",),
+            dangerous=True,
+        ),
     ),
 )
-ROOM = Room("acme", "ACME", "acme-sheet", {each.name: each for each in (ACCOUNTS, PLUGINS)})
+PAGE = TablePage("acme", "ACME", (ACCOUNTS, PLUGINS))

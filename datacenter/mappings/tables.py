@@ -16,12 +16,14 @@ from cluster.errors import InvalidInput, QuireError, wrong_field
 from cluster.guests.properties import parse_properties, render_properties
 from datacenter.api import internal_call
 from datacenter.guest_forms.host_devices import pci_choices, usb_choices, usb_names
-from datacenter.sheets.sheet import Act, Column, Field, Sheet, Values
-from datacenter.sheets.tab import Room
+from datacenter.sheets.actions import Action, ApiCall, Button, Guard
+from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, EmptyState, TableView
 
 CHECK_S = 3.0  # a node that hangs must not hold up the page
-_DESCRIPTION = Field("description", _("Description"), beside=True)
-_MEDIATED = Field("mdev", _("Use with mediated devices"), "check", advanced=True)
+_DESCRIPTION = Field("description", _("Description"), layout=INLINE)
+_MEDIATED = Field("mdev", _("Use with mediated devices"), "check", layout=ADVANCED)
 
 
 async def _rows(kind: str, request: Any) -> list[dict[str, Any]]:
@@ -39,8 +41,8 @@ async def _rows(kind: str, request: Any) -> list[dict[str, Any]]:
     found = dict(zip(nodes, await asyncio.gather(*map(problems, nodes)), strict=True))
     for row in rows:
         entries = [
-            {"node": node, "device": ", ".join(map(_device, own)), "problems": found[node].get(row["id"], [])}
-            for node, own in sorted(_by_node(row["map"]).items())
+            {"node": node, "device": ", ".join(map(_device, privs)), "problems": found[node].get(row["id"], [])}
+            for node, privs in sorted(_by_node(row["map"]).items())
         ]
         row["nodes"] = {"template": "mappings/_entries.html", "entries": entries}
     return list(rows)
@@ -58,8 +60,8 @@ def _device(entry: str) -> str:
     return options.get("path") or options.get("id", "")
 
 
-async def _prepare(kind: str, request: Any, act: Act, keys: Values) -> Act:
-    stored = await internal_call.ask(request, "GET", act.path, keys) if keys else {"map": []}
+async def _prepare(kind: str, request: Any, action: Action, keys: Values) -> Action:
+    stored = await internal_call.ask(request, "GET", action.call.path, keys) if keys else {"map": []}
     before = _by_node(stored["map"])
     members = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "node"})
     nodes = sorted({*(each["node"] for each in members if "witness" not in each), *before})
@@ -77,10 +79,10 @@ async def _prepare(kind: str, request: Any, act: Act, keys: Values) -> Act:
                 entries.append(_entry(kind, node, device, devices[node], before.get(node, [])))
         if not entries:
             raise InvalidInput(gettext("The mapping needs an entry for at least one node."))
-        await internal_call.ask(request, act.method, act.path, values | {"map": entries})
+        await internal_call.ask(request, action.call.method, action.call.path, values | {"map": entries})
 
-    own = (_node_field(kind, node, devices[node], before.get(node, [])) for node in nodes)
-    return replace(act, fields=(*act.fields, *own), fill=fill, run=run)
+    node_fields = (_node_field(kind, node, devices[node], before.get(node, [])) for node in nodes)
+    return replace(action, fields=(*action.fields, *node_fields), dialog=replace(action.dialog, load=fill), run=run)
 
 
 def _node_field(kind: str, node: str, devices: Sequence[Values], before: Sequence[str]) -> Field:
@@ -90,7 +92,7 @@ def _node_field(kind: str, node: str, devices: Sequence[Values], before: Sequenc
         return replace(field, placeholder=_("Path, such as /srv/share"))
     offered = dict(pci_choices(devices) if kind == "pci" else (("", _("None")), *usb_choices(devices)))
     missing = ((each, each) for each in map(_device, before) if each not in offered)
-    return replace(field, kind="several" if kind == "pci" else "choice", choices=(*offered.items(), *missing))
+    return replace(field, kind="multiple" if kind == "pci" else "choice", choices=(*offered.items(), *missing))
 
 
 def _entry(kind: str, node: str, device: str, devices: Sequence[Values], before: Sequence[str]) -> str:
@@ -113,53 +115,62 @@ def _entry(kind: str, node: str, device: str, devices: Sequence[Values], before:
     return render_properties(options)
 
 
-def _sheet(kind: str, title: str, icon: str, *more: Field) -> Sheet:
+def _table(kind: str, title: str, icon: str, *more: Field) -> TableView:
     path, acl, prepare = f"/cluster/mapping/{kind}", f"/mapping/{kind}", partial(_prepare, kind)
-    act = partial(Act, may=lambda own, row: own.holds("Mapping.Modify", acl), why=_("Requires Mapping.Modify."))
-    name, digest = Field("id", _("Name"), required=True, beside=True), Field("digest", "", "hidden")
-    return Sheet(
+    denied = _("Requires Mapping.Modify.")
+    action = partial(Action, guard=Guard(lambda privs, row: privs.holds("Mapping.Modify", acl), denied))
+    name, digest = Field("id", _("Name"), required=True, layout=INLINE), Field("digest", "", "hidden")
+    return TableView(
         kind,
         title,
-        icon,
         (
             Column("id", _("Name"), "name"),
-            Column("nodes", _("Nodes"), "drawn"),
+            Column("nodes", _("Nodes"), "template"),
             Column("description", _("Description")),
         ),
         partial(_rows, kind),
-        (_("No mappings"), _("A mapping names a resource on each node, so that a VM can use it wherever it starts.")),
-        acts=(
-            act(
+        EmptyState(
+            icon,
+            _("No mappings"),
+            _("A mapping names a resource on each node, so that a VM can use it wherever it starts."),
+        ),
+        actions=(
+            action(
                 "add",
                 _("Add"),
-                _("Add mapping"),
-                "POST",
-                path,
+                ApiCall("POST", path),
                 (name, _DESCRIPTION, *more),
-                icon="plus",
+                title=_("Add mapping"),
+                button=Button("plus"),
                 prepare=prepare,
             ),
         ),
-        of_row=(
-            act(
+        row_actions=(
+            action(
                 "edit",
                 _("Edit"),
-                _("Edit mapping"),
-                "PUT",
-                f"{path}/{{id}}",
+                ApiCall("PUT", f"{path}/{{id}}"),
                 (_DESCRIPTION, digest, *more),
                 ("id",),
+                title=_("Edit mapping"),
                 prepare=prepare,
-                may=lambda own, row: own.holds("Mapping.Modify", f"{acl}/{row['id']}"),
+                guard=Guard(lambda privs, row: privs.holds("Mapping.Modify", f"{acl}/{row['id']}"), denied),
             ),
-            act("remove", _("Remove"), _("Remove mapping"), "DELETE", f"{path}/{{id}}", keys=("id",), dangerous=True),
+            action(
+                "remove",
+                _("Remove"),
+                ApiCall("DELETE", f"{path}/{{id}}"),
+                title=_("Remove mapping"),
+                keys=("id",),
+                dangerous=True,
+            ),
         ),
     )
 
 
-_SHEETS = (
-    _sheet("pci", _("PCI devices"), "cpu", _MEDIATED),
-    _sheet("usb", _("USB devices"), "keyboard"),
-    _sheet("dir", _("Directories"), "folder"),
+_TABLES = (
+    _table("pci", _("PCI devices"), "cpu", _MEDIATED),
+    _table("usb", _("USB devices"), "keyboard"),
+    _table("dir", _("Directories"), "folder"),
 )
-ROOM = Room("mappings", _("Mappings"), "mappings-sheet", {each.name: each for each in _SHEETS})
+PAGE = TablePage("mappings", _("Mappings"), _TABLES)

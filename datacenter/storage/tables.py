@@ -14,12 +14,15 @@ from cluster.errors import wrong_field
 from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
-from datacenter.sheets.own import Own
-from datacenter.sheets.sheet import Act, Choices, Column, Field, Sheet, Values
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
+from datacenter.sheets.page import TablePage
+from datacenter.sheets.tables import Column, EmptyState, TableView
 from datacenter.storage.types import LABELS, TYPES, features, location
 from datacenter.storage.usage import places, usage
 
-WHY = _("Requires Datastore.Allocate on /storage.")
+DENIED = _("Requires Datastore.Allocate on /storage.")
+GUARD = Guard(lambda privs, row: privs.holds("Datastore.Allocate", "/storage"), DENIED)
 LOCAL = "local"
 _ONE = "/storage/{storage}"
 CONTENT: Choices = (
@@ -33,18 +36,18 @@ CONTENT: Choices = (
 )
 
 _NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens."), required=True)
-_CONTENT = Field("content", _("Content"), "several", choices=CONTENT, value="images,rootdir")
-_NODES = Field("nodes", _("Nodes"), "several", _("Select none to use the storage on all nodes."), choices="nodes")
-_DISABLE = Field("disable", _("Disabled"), "check", advanced=True)
+_CONTENT = Field("content", _("Content"), "multiple", choices=CONTENT, value="images,rootdir")
+_NODES = Field("nodes", _("Nodes"), "multiple", _("Select none to use the storage on all nodes."), choices="nodes")
+_DISABLE = Field("disable", _("Disabled"), "check", layout=ADVANCED)
 _SECRETS = ("password", "keyring")
 
 
 def _editable(kind: str) -> tuple[Field, ...]:
     if kind == LOCAL:
         return (_CONTENT, _DISABLE, *retention_fields(advanced=True))
-    can, own = KINDS[kind], TYPES[kind]
-    content = replace(_CONTENT, choices=tuple(each for each in CONTENT if each[0] in can.content), value=own.content)
-    return (content, _NODES, *own.editable, _DISABLE, *(() if can.is_pool else retention_fields(advanced=True)))
+    can, spec = KINDS[kind], TYPES[kind]
+    content = replace(_CONTENT, choices=tuple(each for each in CONTENT if each[0] in can.content), value=spec.content)
+    return (content, _NODES, *spec.editable, _DISABLE, *(() if can.is_pool else retention_fields(advanced=True)))
 
 
 async def storages(request: Any) -> list[dict[str, Any]]:
@@ -83,10 +86,6 @@ async def _nodes(request: Any) -> dict[str, Choices]:
     return {"nodes": tuple((each["node"], each["node"]) for each in nodes if "witness" not in each)}
 
 
-def _may(own: Own, _row: Values) -> bool:
-    return own.holds("Datastore.Allocate", "/storage")
-
-
 def _given(values: dict[str, Any]) -> dict[str, Any]:
     """Omits empty and disabled settings. An empty content list is spelled "none"."""
     values = {**with_retention(values), "content": values.get("content") or "none"}
@@ -113,76 +112,67 @@ def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
     return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
-_storage_act = partial(Act, may=_may, why=WHY)
+_storage_action = partial(Action, guard=GUARD)
 
 
-def _add(kind: str) -> Act:
-    own = TYPES[kind]
-    located = (*own.connection, *own.fixed) if kind in ("rbd", "cephfs") else (*own.fixed, *own.connection)
+def _add(kind: str) -> Action:
+    spec = TYPES[kind]
+    located = (*spec.connection, *spec.fixed) if kind in ("rbd", "cephfs") else (*spec.fixed, *spec.connection)
 
     async def fill(_request: Any, _values: Values) -> Values:
-        return {"features": features(kind), "kind": kind, "scanned": own.scanned}
+        return {"features": features(kind), "kind": kind, "scanned": spec.scanned}
 
-    return _storage_act(
+    return _storage_action(
         f"add-{kind}",
-        own.label,
-        own.title,
-        "POST",
-        "/storage",
+        spec.label,
+        ApiCall("POST", "/storage", fixed={"type": kind}, convert=new_storage),
+        title=spec.title,
         fields=(_NAME, *located, *_editable(kind)),
-        lead=own.lead,
-        template="storage/_add.html",
-        fill=fill,
-        fixed={"type": kind},
-        menu=_("Add storage"),
-        submit=_("Add"),
-        given=new_storage,
+        dialog=Dialog(intro=spec.intro, submit=_("Add"), load=fill, template="storage/_add.html"),
+        button=Button(menu=_("Add storage")),
     )
 
 
-def _edit(kind: str) -> Act:
+def _edit(kind: str) -> Action:
     connection = TYPES[kind].connection if kind != LOCAL else ()
     connection = tuple(
         replace(each, placeholder=_("Unchanged")) if each.name in _SECRETS else each for each in connection
     )
-    return _storage_act(
+    return _storage_action(
         f"edit-{kind}",
         _("Edit"),
-        _("Edit storage"),
-        "PUT",
-        _ONE,
+        ApiCall("PUT", _ONE, convert=partial(_changed, kind)),
+        title=_("Edit storage"),
         fields=(*connection, *_editable(kind), Field("digest", "", "hidden")),
         keys=("storage",),
-        given=partial(_changed, kind),
         applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else row["type"]),
     )
 
 
-REMOVE = _storage_act(
+REMOVE = _storage_action(
     "remove",
     _("Remove"),
-    _("Remove storage"),
-    "DELETE",
-    _ONE,
+    ApiCall("DELETE", _ONE),
+    title=_("Remove storage"),
     keys=("storage",),
     dangerous=True,
-    lead=_("The data on the storage is kept. Its permissions and pool memberships are removed."),
+    dialog=Dialog(intro=_("The data on the storage is kept. Its permissions and pool memberships are removed.")),
     applies=lambda row: row["storage"] != LOCAL,
 )
-STORAGES = Sheet(
+STORAGES = TableView(
     "storages",
     _("Storage"),
-    "storage",
     columns=(
         Column("storage", _("Name"), "name"),
-        Column("kind", _("Type"), "drawn"),
+        Column("kind", _("Type"), "template"),
         Column("use", _("Usage"), "usage"),
         Column("places", _("Nodes"), "places"),
-        Column("uses", _("Content"), "drawn"),
+        Column("uses", _("Content"), "template"),
     ),
     rows=storages,
-    empty=(_("No storage"), _("Add a directory, a network share or a pool.")),
-    acts=tuple(map(_add, TYPES)),
-    of_row=(*map(_edit, (*TYPES, LOCAL)), REMOVE),
+    empty=EmptyState("storage", _("No storage"), _("Add a directory, a network share or a pool.")),
+    actions=tuple(map(_add, TYPES)),
+    row_actions=(*map(_edit, (*TYPES, LOCAL)), REMOVE),
     choices=_nodes,
 )
+PAGE = TablePage("storage", _("Storage"), (STORAGES,), reload_on="@storages")

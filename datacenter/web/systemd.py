@@ -1,4 +1,4 @@
-"""Tells systemd how this service is doing (sd_notify(3)); says nothing where nobody listens."""
+"""Reports the service's state to systemd (sd_notify(3)). Does nothing outside a systemd service."""
 
 from __future__ import annotations
 
@@ -8,12 +8,11 @@ import socket
 
 
 def is_service() -> bool:
-    """Whether systemd listens."""
     return bool(os.environ.get("NOTIFY_SOCKET"))
 
 
 def notify(state: str) -> None:
-    """Send e.g. `READY=1`, `STATUS=…`, `STOPPING=1`. Never raises: a service must not fail because nobody listens."""
+    """Send a state such as `READY=1`. Never raises: a lost notification must not stop the service."""
     address = os.environ.get("NOTIFY_SOCKET", "")
     if not address:
         return
@@ -25,11 +24,11 @@ def notify(state: str) -> None:
         return
 
 
-async def keep_watchdog() -> None:
-    """Let systemd know that this loop turns, for ever and twice as often as it wants to hear it (WatchdogSec=)."""
-    wanted = os.environ.get("WATCHDOG_USEC", "")
-    if not wanted.isdecimal() or os.environ.get("WATCHDOG_PID", str(os.getpid())) != str(os.getpid()):
+async def feed_watchdog() -> None:
+    """Ping twice in each WatchdogSec=. It runs on the event loop, so a blocked loop triggers a restart."""
+    timeout_us = os.environ.get("WATCHDOG_USEC", "")
+    if not timeout_us.isdecimal() or os.environ.get("WATCHDOG_PID", str(os.getpid())) != str(os.getpid()):
         return
     while True:
         notify("WATCHDOG=1")
-        await asyncio.sleep(int(wanted) / 2_000_000)
+        await asyncio.sleep(int(timeout_us) / 2_000_000)

@@ -1,4 +1,4 @@
-"""How a service ends: on SIGTERM or SIGINT, or because one of its parts has ended by itself."""
+"""Detects that a service must stop: on SIGTERM or SIGINT, or when one of its tasks ends."""
 
 from __future__ import annotations
 
@@ -9,7 +9,7 @@ from typing import Any
 
 
 def stop_requested() -> asyncio.Event:
-    """Set by the first signal. A second one changes nothing: stopping has begun and is bounded."""
+    """Set by the first signal. Further signals are ignored, because the shutdown has its own deadlines."""
     event = asyncio.Event()
     loop = asyncio.get_running_loop()
     for number in (signal.SIGTERM, signal.SIGINT):
@@ -17,12 +17,12 @@ def stop_requested() -> asyncio.Event:
     return event
 
 
-async def until_first(*works: Coroutine[Any, Any, Any]) -> int:
-    """Run several; when the first has ended, cancel the rest. Returns its place; raises what it raised."""
-    tasks = [asyncio.ensure_future(work) for work in works]
+async def race(*coroutines: Coroutine[Any, Any, Any]) -> int:
+    """Run until one finishes, and cancel the others. Returns its index, or raises its exception."""
+    tasks = [asyncio.ensure_future(coroutine) for coroutine in coroutines]
     try:
         await asyncio.wait(tasks, return_when=asyncio.FIRST_COMPLETED)
-        first = next(place for place, task in enumerate(tasks) if task.done())
+        first = next(index for index, task in enumerate(tasks) if task.done())
         tasks[first].result()
         return first
     finally:
