@@ -37,6 +37,7 @@ logger = logging.getLogger(__name__)
 INBOX_MAX = 1024
 IDLE_S = 3.0  # after this long without a change, the feed checks whether it has missed any
 GRACE_S = 0.5  # a change the daemon has already counted may still be in transit
+LINGER_S = 0.003  # one event causes several changes in a row, which are much cheaper to render and paint together
 STATUS_TIMEOUT_S = 2.0
 RETRY_S_FIRST, RETRY_S_MAX = 0.25, 1.0  # pages recover within three seconds after the daemon does
 
@@ -119,15 +120,19 @@ class Feed:
 
     async def _step(self, inbox: asyncio.Queue[Any], receiver: asyncio.Task[None]) -> None:
         remaining_s = self._batch.remaining_s(time.monotonic())
-        message = await _next(inbox, IDLE_S if remaining_s is None else remaining_s) if remaining_s != 0 else None
-        if message is None and receiver.done():
-            receiver.result()
-        if message is None and remaining_s is not None:
+        if remaining_s == 0:
+            await asyncio.sleep(LINGER_S)
+            while not inbox.empty():  # bounded: nothing arrives without an await
+                self._on_message(inbox.get_nowait())
             self._push()
-            return
-        if message is None:
+        elif (message := await _next(inbox, remaining_s or IDLE_S)) is not None:
+            self._on_message(message)
+        elif receiver.done():
+            receiver.result()
+        elif remaining_s is None:
             await self._probe(inbox)
-            return
+
+    def _on_message(self, message: Any) -> None:
         snapshot = self.snapshot
         assert snapshot is not None
         source = str(message.get("source") or snapshot.source)
@@ -159,8 +164,6 @@ class Feed:
         if change.topic == "tasklog":
             self._offer(LogLines(change))
         self._batch.add(snapshot, now, change, time.monotonic())
-        if self._batch.remaining_s(time.monotonic()) == 0:
-            self._push()
 
     def _push(self) -> None:
         before, changes = self._batch.take(time.monotonic())

@@ -121,6 +121,7 @@ async def test_a_change_is_rendered_once_for_each_language_that_a_page_is_in(dae
         assert before is not None
         gone = Change(before.number + 1, "node", {**daemon.status()["cluster"]["nodes"][2], "online": False}, 1.0)
         feed._advance(before, gone)
+        feed._push()
         english, german, other = [await next_fragments(outlet) for outlet in outlets]
         assert "Offline" in english.messages[0] and "offline" in german.messages[0]
         assert german is other and german.messages != english.messages

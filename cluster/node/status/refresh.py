@@ -1,8 +1,4 @@
-"""When the cluster's state is shown to pages: at once after a quiet while; under load as often as leaves time for
-everything else; and for commits or figures alone a few times in a second.
-
-What is shown is `collector.py`'s; this only decides the moment.
-"""
+"""Schedules `collector.py`'s publications: immediate when idle, and limited in rate and CPU share under load."""
 
 from __future__ import annotations
 
@@ -12,7 +8,8 @@ from collections.abc import Callable
 
 from cluster.node.signals import Signal
 
-AT_MOST_EVERY_S = 0.1  # what can wait
+AT_MOST_EVERY_S = 0.1  # the sustained rate for commits and metrics
+BURST, BURST_GAP_S = 4, 0.01  # nodes report at nearly the same moment, so this many more refreshes may follow closely
 REST_PER_WORK = 4.0  # a show of thirty-two nodes takes milliseconds, and a join is hundreds of messages
 
 
@@ -29,6 +26,7 @@ class StateRefresh:
         self._asked_s = 0.0
         self._waiting: asyncio.TimerHandle | None = None
         self._ended_s, self._rest_s = -AT_MOST_EVERY_S, 0.0
+        self._refilled_s = 0.0  # a token bucket, as the time at which it is full again
 
     def soon(self) -> None:
         """Once per turn of the loop at most, however much happened in it."""
@@ -36,7 +34,8 @@ class StateRefresh:
 
     def before_long(self) -> None:
         """A commit alone, or figures."""
-        self._within(max(AT_MOST_EVERY_S, self._rest_s))
+        token_s = self._refilled_s - BURST * AT_MOST_EVERY_S - self._ended_s
+        self._within(max(BURST_GAP_S, token_s, self._rest_s))
 
     def now(self) -> None:
         """What waits to be shown is shown before somebody looks."""
@@ -64,3 +63,6 @@ class StateRefresh:
         finally:
             self._ended_s = self._now_s()
             self._rest_s = REST_PER_WORK * (self._ended_s - began_s)
+            # Urgent refreshes take tokens too, but cannot overdraw the bucket.
+            used_s = min(max(0.0, self._refilled_s - self._ended_s), BURST * AT_MOST_EVERY_S)
+            self._refilled_s = self._ended_s + used_s + AT_MOST_EVERY_S

@@ -106,6 +106,15 @@ async def test_batched_metrics_are_sent_with_the_next_urgent_change(
     assert sum(message.count('id="node-cpu-') for message in pushed) >= 11
 
 
+async def test_a_burst_of_changes_is_sent_as_one_push(harness: FeedHarness, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(feed_module, "LINGER_S", 0.5)
+    for node in harness.daemon.cluster.nodes:
+        harness.daemon.publish("node", replace(node, sample=Sample(2e9, {"cpu": 0.625})))
+    while not (subjects := (await harness.take(Fragments)).subjects):
+        pass
+    assert subjects == {"alpha", "beta", "gamma"}
+
+
 async def test_a_gap_means_a_new_snapshot(harness: FeedHarness) -> None:
     daemon = harness.daemon
     harness.lost = True

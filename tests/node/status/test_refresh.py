@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
-from cluster.node.status.refresh import AT_MOST_EVERY_S, REST_PER_WORK, StateRefresh
+from cluster.node.status.refresh import AT_MOST_EVERY_S, BURST, BURST_GAP_S, REST_PER_WORK, StateRefresh
 
 
 class Shows:
@@ -63,6 +63,19 @@ async def test_figures_wait_a_little_and_a_change_does_not_wait_for_them() -> No
     here.refresh.before_long()
     await turn()
     assert here.count == 3
+
+
+async def test_a_burst_of_metrics_is_published_promptly_and_a_stream_is_rate_limited() -> None:
+    here, step_s = Shows(), 1.5 * BURST_GAP_S
+    counts = []
+    for _ in range(200):
+        here.refresh.before_long()
+        if here.refresh._waiting.when() <= asyncio.get_running_loop().time():
+            here.refresh.now()
+        counts.append(here.count)
+        here.now_s += step_s
+    assert counts[BURST] == BURST + 1
+    assert 0 <= here.count - 200 * step_s / AT_MOST_EVERY_S <= BURST + 1
 
 
 async def test_whoever_looks_sees_what_waits() -> None:
