@@ -10,13 +10,12 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
-from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, ShowResult
 from datacenter.sheets.fields import INLINE, Choices, Field
 from datacenter.sheets.page import TablePage
 from datacenter.sheets.tables import Column, EmptyState, TableView
 
 SETTINGS, SETTING = "/cluster/alerts/settings", "/cluster/alerts/settings/{type}/{id}"
-GUARD = Guard(lambda privs, row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /."))
 HISTORY_SHOWN = 100
 KINDS = (
     ("quorum-lost", _("Quorum lost"), ""), ("node-gone", _("Node offline"), ""), ("link-down", _("Link down"), ""),
@@ -159,7 +158,7 @@ def _add(kind: str, words: str) -> Action:
         title=words,
         button=Button(menu=_("Add target")),
         dialog=Dialog(submit=_("Add")),
-        guard=GUARD,
+        guard=MODIFY_CLUSTER,
     )
 
 
@@ -167,7 +166,7 @@ def _edit(kind: str) -> Action:
     return Action(f"edit-{kind}", _("Edit"), ApiCall("PUT", SETTING), _fields(kind),
                   ("type", "id"), title=_("Edit notification target"),
     button=Button("edit"),
-               applies=lambda row: row["type"] == kind, guard=GUARD)  # fmt: skip
+               applies=lambda row: row["type"] == kind, guard=MODIFY_CLUSTER)  # fmt: skip
 
 
 _REMOVE = Action(
@@ -178,12 +177,12 @@ _REMOVE = Action(
     title=_("Remove notification target"),
     button=Button("trash"),
     dangerous=True,
-    guard=GUARD,
+    guard=MODIFY_CLUSTER,
 )
 _TEST = Action(
     "test", _("Test"), ApiCall("POST", SETTING), keys=("type", "id"), title=_("Test notification target"),
     dialog=Dialog(intro=_("Sends a test notification to this target.")),
-    on_success=ShowResult("alerts/_tested.html"), guard=GUARD,
+    on_success=ShowResult("alerts/_tested.html"), guard=MODIFY_CLUSTER,
 )  # fmt: skip
 
 
@@ -198,7 +197,7 @@ def _edit_rule(kind: str) -> Action:
         fields=(*threshold, _OFF),
         keys=("type", "id"),
         applies=lambda row: kind == (row["id"] if row["id"] in THRESHOLDS else ""),
-        guard=GUARD,
+        guard=MODIFY_CLUSTER,
     )
 
 
@@ -211,7 +210,7 @@ _SILENCE = Action("add", _("Add silence"), ApiCall("PUT", SETTING, fixed={"type"
                (_ID, Field("about", _("Alert"), "choice", choices=_ANY, optional=True),
                 Field("node", _("Node"), "choice", choices="nodes", optional=True),
                 Field("until", _("Until"), "datetime", _("In UTC.")), _COMMENT),
-               button=Button("plus"), guard=GUARD)  # fmt: skip
+               button=Button("plus"), guard=MODIFY_CLUSTER)  # fmt: skip
 
 CURRENT = TableView(
     "current", _("Active alerts"),

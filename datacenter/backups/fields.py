@@ -42,16 +42,9 @@ COMPRESS = Field(
 
 def retention_fields(*, advanced: bool = False) -> tuple[Field, ...]:
     """The counts, and the checkbox that overrides them."""
-    counts = (
-        replace(field, layout=replace(field.layout, advanced=advanced, group=_("Backup retention")))
-        for field in KEEP_FIELDS
-    )
-    return (
-        *counts,
-        Field(
-            "keep-all", _("Keep all backups"), "check", layout=Layout(advanced=advanced, group=_("Backup retention"))
-        ),
-    )
+    layout = Layout(advanced=advanced, group=_("Backup retention"))
+    counts = (replace(field, layout=replace(layout, inline=True)) for field in KEEP_FIELDS)
+    return (*counts, Field("keep-all", _("Keep all backups"), "check", layout=layout))
 
 
 def retention_values(setting: str) -> dict[str, str]:

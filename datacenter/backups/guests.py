@@ -14,11 +14,10 @@ from django.utils.translation import gettext_noop as _
 from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
-from datacenter.backups import jobs
 from datacenter.backups.fields import COMPRESS, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.cells import guest_cell
 from datacenter.machines.dialogs import KEYS, on_guest
-from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog
 from datacenter.sheets.fields import ADVANCED, Field, Values
 from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import Column, EmptyState, TableView
@@ -155,12 +154,12 @@ EXCUSE = Action(
         intro=_("Jobs skip this guest unless they select it by ID, and it raises no backup alerts."),
         submit=_("Exclude"),
     ),
-    guard=jobs.GUARD,
+    guard=MODIFY_CLUSTER,
     applies=lambda row: "excuse" not in row,
 )
 INCLUDE = Action(
     "include", _("Include"), ApiCall("DELETE", EXCUSE_PATH), keys=("vmid",), title=_("Include in backups"),
-    guard=jobs.GUARD, applies=lambda row: "excuse" in row,
+    guard=MODIFY_CLUSTER, applies=lambda row: "excuse" in row,
 )  # fmt: skip
 # Opened by its picture, not by a button of the row.
 SEE = Action(

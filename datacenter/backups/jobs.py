@@ -15,13 +15,12 @@ from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.backups.fields import AS_THE_NODE, COMPRESS, KEEP, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.machines import listed
-from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, ShowResult
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 ALL, ONE, DRILL_PATH = "/cluster/backup", "/cluster/backup/{id}", "/cluster/jobs/drill"
-GUARD = Guard(lambda privs, row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /."))
 NEW = {"schedule": "01:00", "which": "all", "enabled": 1, "keep-daily": 7, "keep-weekly": 4, "keep-monthly": 6}
 SCHEDULES = (
     ("01:00", _("Daily at 01:00")), ("2,22:30", _("Daily at 02:30 and 22:30")), ("*/2:00", _("Every two hours")),
@@ -196,7 +195,7 @@ async def _drill_filled(request: Any, _row: Values) -> Values:
 
 
 _FORM = "backups/_job.html"
-_job_action = partial(Action, guard=GUARD)
+_job_action = partial(Action, guard=MODIFY_CLUSTER)
 JOBS = TableView(
     "jobs",
     _("Jobs"),

@@ -40,7 +40,7 @@ async def action(request: Any, name: str, action: str) -> HttpResponse:
     if name != OF_ONE_BACKUP.name:
         return await PAGE.dialog(request, name, action)
     address = PAGE.url_of(name)
-    return await views.dialog(request, OF_ONE_BACKUP, action, address, closing="sheets/_closed.html")
+    return await views.dialog(request, OF_ONE_BACKUP, action, address, close_only=True)
 
 
 @require_GET

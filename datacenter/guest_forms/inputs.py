@@ -15,8 +15,8 @@ from django.utils.translation import gettext_noop as _
 from cluster.guests import schema
 from cluster.guests.keys import Kind
 from cluster.guests.properties import is_true
-from datacenter.sheets import fields
 from datacenter.sheets.fields import Choices, Field, Layout
+from datacenter.sheets.fields import Kind as FieldKind
 
 Config = Mapping[str, str]
 DEVICE = "device"  # stands for the key of a device in the parameter of its fields
@@ -39,7 +39,7 @@ class Input:
     path: str
     label: str
     name: str = ""  # of the field; by default the last part of `path`
-    kind: fields.Kind | None = None  # overrides the schema's
+    kind: FieldKind | None = None  # overrides the schema's
     labels: Choices = ()  # of the schema's choices, or the choices themselves if the schema has none
     lookup: str = ""  # names choices that depend on the guest or its node; without any, the field takes text
     suggestions: Choices = ()
@@ -76,7 +76,7 @@ class Bound:
         return self.input.field_name
 
     @property
-    def kind(self) -> fields.Kind:
+    def kind(self) -> FieldKind:
         format_ = self.setting.format
         if self.input.kind is not None:
             return self.input.kind

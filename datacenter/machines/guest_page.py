@@ -28,7 +28,6 @@ from datacenter.sheets.fields import Values
 from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import TableView
 
-DONE = "sheets/_closed.html"
 STATUS_LEVELS = {
     "running": "good",
     "paused": "warning",
@@ -114,7 +113,7 @@ async def action_dialog(request: Any, vmid: int, name: str) -> HttpResponse:
     request.GET = request.GET.copy()
     request.GET.update({key: str(value) for key, value in _about(row).items()})
     table = TableView("life", "", (), rows, row_actions=tuple(actions.ACTIONS[row["type"]].values()))
-    response = await views.dialog(request, table, name, _url(vmid, table.name), _about(row), DONE)
+    response = await views.dialog(request, table, name, _url(vmid, table.name), _about(row), close_only=True)
     is_gone = name in (DELETE.name, GIVE_BACK.name) and (request.method, response.status_code) == ("POST", 200)
     is_on_its_page = f"{request.htmx.current_url_abs_path}/".startswith(f"{_url(vmid, 'summary')}/")
     return _to_list() if is_gone and is_on_its_page else response
@@ -128,7 +127,7 @@ async def section_dialog(request: Any, vmid: int, name: str, action: str) -> Htt
     table = next((each for tab in SECTIONS_OF[row["type"]] for each in tab.tables if each.name == name), None)
     if table is None:
         raise NotFound(gettext("Page not found."))
-    return await views.dialog(request, table, action, _url(vmid, name), _about(row), DONE)
+    return await views.dialog(request, table, action, _url(vmid, name), _about(row), close_only=True)
 
 
 def _about(row: Values) -> dict[str, Any]:

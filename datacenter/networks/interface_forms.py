@@ -86,13 +86,7 @@ def new_vlan(hosts: Sequence[Host], _keys: Values) -> Form:
 def edit(hosts: Sequence[Host], keys: Values) -> Form:
     """Only the settings that the user has changed are sent, so that each node keeps its other ones."""
     name, (reference, having, alike) = keys["iface"], _having(hosts, keys)
-    fields = [
-        *_fields_of_type(reference, having),
-        replace(_MTU, layout=Layout()),
-        *_ROUTING,
-        _COMMENT,
-        _AUTOSTART,
-    ]
+    fields = [*_fields_of_type(reference, having), replace(_MTU, layout=Layout()), *_ROUTING, _COMMENT, _AUTOSTART]
     addresses = [each for suffix in _SUFFIXES for each in _address_fields(having, suffix, _NONE)]
     initial = {each.name: _value(reference, each.name) for each in (*fields, *addresses)}
     for host in having:
@@ -215,7 +209,7 @@ def _fields_of_type(interface: Values, hosts: Sequence[Host]) -> tuple[Field, ..
             return [*own, *_free(host, ("eth", "bond", "vlan"))]
 
         return Field("bridge_ports", _("Ports"), "multiple", choices=tuple(sorted(_choices(hosts, candidates)))), *(
-            replace(each, layout=replace(each.layout, advanced=False)) for each in _VLAN_AWARE
+            replace(each, layout=Layout()) for each in _VLAN_AWARE
         )
     if interface["type"] == "bond":
         members = tuple(sorted(_choices(hosts, lambda host: _bondable(host, name))))

@@ -98,7 +98,7 @@ async def _sdn_tab(request: Any, name: str, privs: Privileges) -> dict[str, Any]
 async def dialog(request: Any, name: str, action: str) -> HttpResponse:
     if name not in TABLES:
         raise NotFound(gettext("Page not found."))
-    return await views.dialog(request, TABLES[name], action, _address(TABLES[name]), closing="sheets/_closed.html")
+    return await views.dialog(request, TABLES[name], action, _address(TABLES[name]), close_only=True)
 
 
 @require_POST

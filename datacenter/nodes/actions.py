@@ -32,12 +32,8 @@ WORKERS = Field(
 TIMEOUT = Field("minutes", _("Timeout (minutes)"), "number", value=60, optional=True, layout=ADVANCED)
 
 
-def _may_power(privs: Privileges, _node: Values) -> bool:
-    return privs.holds_within("VM.PowerMgmt", "/vms") or privs.holds_within("VM.PowerMgmt", "/pool")
-
-
-def _may_migrate(privs: Privileges, _node: Values) -> bool:
-    return privs.holds_within("VM.Migrate", "/vms") or privs.holds_within("VM.Migrate", "/pool")
+def _on_any_guest(privilege: str, reason: str) -> Guard:
+    return Guard(lambda privs, row: any(privs.holds_within(privilege, path) for path in ("/vms", "/pool")), reason)
 
 
 async def _targets(_request: Any, values: Values) -> Values:
@@ -95,7 +91,7 @@ BULK_START = Action(
     (Field("force", _("Include guests without “Start at boot”"), "check", value=True),),
     dialog=Dialog(intro=_("Starts the node's guests in their startup order."), submit=_("Start")),
     button=Button("play"),
-    guard=Guard(_may_power, _("Requires VM.PowerMgmt.")),
+    guard=_on_any_guest("VM.PowerMgmt", _("Requires VM.PowerMgmt.")),
 )
 BULK_SHUTDOWN = Action(
     "bulk-shutdown",
@@ -117,7 +113,7 @@ BULK_MIGRATE = Action(
     (Field("target", _("Target node"), "choice", choices="targets", required=True), WORKERS),
     dialog=Dialog(intro=_("Migrates all of the node's guests to one other node."), submit=_("Migrate"), load=_targets),
     button=Button("migrate"),
-    guard=Guard(_may_migrate, _("Requires VM.Migrate.")),
+    guard=_on_any_guest("VM.Migrate", _("Requires VM.Migrate.")),
 )
 BALANCING = Action(
     "balancing",

@@ -15,14 +15,12 @@ from cluster.formats.key_values import read_property_string
 from datacenter.api import acme, internal_call
 from datacenter.nodes import tables
 from datacenter.nodes.options import CONFIG
-from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, OpenTask
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, OpenTask
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
 CUSTOM_FILE, CUSTOM = "pveproxy-ssl.pem", "/nodes/{node}/certificates/custom"
 DOMAIN_KEYS = tuple(f"acmedomain{number}" for number in range(6))
-_ON_NODE = Guard(tables.holds("Sys.Modify"), _("Requires Sys.Modify on this node."))
-_IN_CONFIG = Guard(tables.may_configure, _("Requires Sys.Modify on /."))
 
 
 def _properties(text: str, default_key: str) -> dict[str, str]:
@@ -118,7 +116,7 @@ CERTIFICATES = TableView(
             ),
             dialog=Dialog(intro=_("The new certificate replaces any custom certificate of this node.")),
             button=Button("upload"),
-            guard=_ON_NODE,
+            guard=tables.MODIFY_NODE,
         ),
     ),
     row_actions=(
@@ -130,7 +128,7 @@ CERTIFICATES = TableView(
             dialog=Dialog(intro=_("The certificate is also renewed automatically before it expires.")),
             applies=lambda row: row["is_acme"],
             on_success=OpenTask(),
-            guard=_ON_NODE,
+            guard=tables.MODIFY_NODE,
         ),
         Action(
             "revoke",
@@ -141,7 +139,7 @@ CERTIFICATES = TableView(
             dangerous=True,
             applies=lambda row: row["is_acme"],
             on_success=OpenTask(),
-            guard=_ON_NODE,
+            guard=tables.MODIFY_NODE,
         ),
         Action(
             "delete",
@@ -151,7 +149,7 @@ CERTIFICATES = TableView(
             dialog=Dialog(intro=_("The node returns to the cluster's certificate.")),
             dangerous=True,
             applies=lambda row: row["filename"] == CUSTOM_FILE,
-            guard=_ON_NODE,
+            guard=tables.MODIFY_NODE,
         ),
     ),
     notes=Notes(tables.notes),
@@ -176,7 +174,7 @@ _ADD = Action(
     button=Button("plus"),
     dialog=Dialog(load=_account),
     run=_save,
-    guard=_IN_CONFIG,
+    guard=MODIFY_CLUSTER,
 )
 DOMAINS = TableView(
     "acme",
@@ -199,7 +197,7 @@ DOMAINS = TableView(
             dialog=Dialog(intro=_("The new certificate replaces any custom certificate of this node.")),
             button=Button(visible=bool),
             on_success=OpenTask(),
-            guard=_ON_NODE,
+            guard=tables.MODIFY_NODE,
         ),
     ),
     row_actions=(
@@ -219,7 +217,7 @@ DOMAINS = TableView(
             keys=("domain",),
             dangerous=True,
             run=_save,
-            guard=_IN_CONFIG,
+            guard=MODIFY_CLUSTER,
         ),
     ),
     choices=_choices,

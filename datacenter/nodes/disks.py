@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.nodes import tables
-from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import ADVANCED_INLINE, Choices, Field, Values
 from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 from datacenter.templatetags.quire import size
@@ -93,7 +93,7 @@ def _creating(name: str, label: str, title: str, *fields: Field) -> Action:
             intro=_("Only empty disks are listed. Wipe a disk that holds old data first."), submit=_("Create")
         ),
         button=Button(menu=_("Create")),
-        guard=Guard(tables.may_configure, _("Requires Sys.Modify on /.")),
+        guard=MODIFY_CLUSTER,
     )
 
 

@@ -12,7 +12,7 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.nodes import tables
 from datacenter.pages import load_snapshot
-from datacenter.sheets.actions import Action, ApiCall, Guard
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Guard
 from datacenter.sheets.fields import Choices, Field
 from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
 
@@ -56,10 +56,7 @@ def _editing(option: str, path: str, *fields: Field) -> Action:
         title=_("Edit option"),
         keys=("option",),
         applies=lambda row: row["option"] == option,
-        guard=Guard(
-            tables.may_configure if path == CONFIG else tables.holds("Sys.Modify"),
-            _("Requires Sys.Modify on /.") if path == CONFIG else _("Requires Sys.Modify on this node."),
-        ),
+        guard=MODIFY_CLUSTER if path == CONFIG else tables.MODIFY_NODE,
     )
 
 

@@ -43,7 +43,7 @@ PACKAGES = TableView(
             title=_("Refresh package lists"),
             dialog=Dialog(intro=_("This installs nothing.")),
             button=Button("reboot"),
-            guard=Guard(tables.holds("Sys.Modify"), _("Requires Sys.Modify on this node.")),
+            guard=tables.MODIFY_NODE,
             on_success=OpenTask(),
         ),
         Action(

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+from django.utils.translation import gettext_noop as _
+
 from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
+from datacenter.sheets.actions import Guard
 from datacenter.sheets.fields import Values
 from datacenter.sheets.privileges import Privileges
 
@@ -40,5 +43,4 @@ def holds(*privileges: str) -> Callable[[Privileges, Values], bool]:
     return lambda privs, row: all(privs.holds(each, f"/nodes/{row['node']}") for each in privileges)
 
 
-def may_configure(privs: Privileges, _row: Values) -> bool:
-    return privs.holds("Sys.Modify", "/")
+MODIFY_NODE = Guard(holds("Sys.Modify"), _("Requires Sys.Modify on this node."))

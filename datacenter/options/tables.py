@@ -14,7 +14,7 @@ from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.api.option_keys import FLAG, OPTIONS, Check, OneOf, Option
 from datacenter.options.labels import APPLIED, STORED_ONLY, Input, Structured
-from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
+from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field, Layout
 from datacenter.sheets.page import TablePage
 from datacenter.sheets.tables import Column, TableView
@@ -117,7 +117,7 @@ def _edit(name: str, labels: Input | Structured, intro: str) -> Action:
         keys=("option",),
         dialog=Dialog(intro=intro, template="options/_dialog.html"),
         applies=lambda row: row["option"] == name,
-        guard=Guard(lambda privs, _row: privs.holds("Sys.Modify", "/"), _("Requires Sys.Modify on /.")),
+        guard=MODIFY_CLUSTER,
     )
 
 

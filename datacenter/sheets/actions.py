@@ -10,6 +10,8 @@ from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
+from django.utils.translation import gettext_noop as _
+
 from datacenter.sheets.fields import Field, Values
 from datacenter.sheets.privileges import Privileges
 
@@ -33,6 +35,9 @@ class Guard:
 
     allows: Callable[[Privileges, Values], bool] = lambda privs, row: True
     reason: str = ""
+
+
+MODIFY_CLUSTER = Guard(lambda privs, row: privs.holds("Sys.Modify"), _("Requires Sys.Modify on /."))
 
 
 @dataclass(frozen=True, slots=True)

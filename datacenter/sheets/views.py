@@ -20,10 +20,10 @@ from datacenter.tasks.views import task_window
 
 
 async def dialog(
-    request: Any, table: TableView, action_name: str, url: str, scope: Values = EMPTY, closing: str = ""
+    request: Any, table: TableView, action_name: str, url: str, scope: Values = EMPTY, close_only: bool = False
 ) -> HttpResponse:
     """`url` and `scope` are those of `bind_table`. A successful POST returns the updated table by default. A page that
-    reloads itself passes the template `closing` to return instead, usually sheets/_closed.html."""
+    reloads itself sets `close_only`."""
     action = table.action(action_name)
     if action is None:
         raise NotFound(gettext("This action does not exist."))
@@ -43,8 +43,8 @@ async def dialog(
         case ShowResult(template, target):
             if name := template(result) if callable(template) else template:
                 return _retarget(fragment(request, name, result=result, submitted=request.POST), target, "innerHTML")
-    if closing:
-        return _retarget(fragment(request, closing), "#dialog-slot", "none")
+    if close_only:
+        return _retarget(fragment(request, "sheets/_closed.html"), "#dialog-slot", "none")
     updated = await bind_table(request, table, await Privileges.of(request), url, scope)
     return _retarget(fragment(request, "sheets/_changed.html", table=updated), f"#sheet-{table.name}", "morph")
 
@@ -60,7 +60,7 @@ async def standalone(
     table = TableView(action.name, action.title, (), rows, actions=(action,), choices=choices)
     if request.method == "GET":
         return await _open_dialog(request, table, action, request.path, values)
-    return await dialog(request, table, action.name, "", closing="sheets/_closed.html")
+    return await dialog(request, table, action.name, "", close_only=True)
 
 
 def error_response(request: Any, action: Action, error: QuireError) -> HttpResponse:

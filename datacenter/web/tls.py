@@ -41,25 +41,24 @@ class CertificateFiles:
             raise Unavailable(f"the certificate in {certificate} cannot be used: {_describe(error)}") from None
 
     def serverConnectionForTLS(self, protocol: object) -> SSL.Connection:  # noqa: N802  (Twisted's name)
-        self.reload_if_changed()
+        self._reload_if_changed()
         return SSL.Connection(self._context, None)
 
-    def reload_if_changed(self) -> bool:
-        """Returns whether a new certificate was loaded. Unusable files are logged only once."""
+    def _reload_if_changed(self) -> None:
+        """Unusable files are logged only once."""
         try:
             stamp = self._stat()
         except Unavailable:
-            return False  # missing or being replaced: keep the loaded certificate
+            return  # missing or being replaced: keep the loaded certificate
         if stamp in (self._stamp, self._rejected):
-            return False
+            return
         try:
             context = self._load()
         except (SSL.Error, OSError) as error:
             self._rejected = stamp
             logger.warning("keeping the former certificate; %s cannot be used: %s", self.certificate, _describe(error))
-            return False
+            return
         self._context, self._stamp, self._rejected = context, stamp, None
-        return True
 
     def _load(self) -> SSL.Context:
         context, file = _context(self.certificate, self.key), self.certificate.with_name(PREVIOUS_CERTIFICATE)
