@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import re
+import textwrap
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -12,10 +13,12 @@ import pytest
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from cluster.control.sdn_requests import SdnCreate
-from datacenter import gateway
+from datacenter import gateway, sheets, urls
 from datacenter.access import rights, tickets
-from datacenter.sheets.page import UNFILTERED_ROWS_MAX
+from datacenter.permissions import people
+from datacenter.sheets.page import UNFILTERED_ROWS_MAX, TablePage
 from tests.cast import ALICE, BOB
+from tests.datacenter.dialog_form import save
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 
@@ -255,3 +258,14 @@ async def test_a_new_permission_suggests_the_paths_of_vnets(node: Alone, root: R
     await node.ask(SdnCreate(ROOT, "vnets", "nat", {"zone": "lab"}))
     dialog = await root.page(f"{PLACE}/acl/add")
     assert 'value="/sdn/zones/lab/nat"' in dialog and 'value="/sdn/zones/localnetwork"' in dialog
+
+
+async def test_the_example_in_the_sheets_package_works(node: Alone, settings: Any) -> None:
+    code = textwrap.dedent("\n".join(line for line in sheets.__doc__.splitlines() if line.startswith(" " * 7)))
+    names = vars(people) | {"TablePage": TablePage}
+    exec(code, names)
+    settings.ROOT_URLCONF = type("Urls", (), {"urlpatterns": [*names["PAGE"].urls(), *urls.urlpatterns]})
+    root = Reader(node, "root@pam")
+    await save(root, "/datacenter/teams/groups/add", groupid="admins")
+    await save(root, "/datacenter/teams/groups/edit?groupid=admins", comment="On call")
+    assert "On call" in await root.page("/datacenter/teams")
