@@ -59,6 +59,7 @@ class Host:
     cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
     lacks_cpu_for: tuple[int, ...] = ()  # this and the next are what the node reports to HA
     unmet: Unmet = ()
+    lends_replicas: bool = False  # to a migration; release 0.3.0 does not
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -87,6 +88,14 @@ class Constraints:
 
 
 @dataclass(frozen=True, slots=True)
+class Replica:
+    """The volumes that a replication job copies, and those that its target already has."""
+
+    volumes: frozenset[str]
+    present: frozenset[str]
+
+
+@dataclass(frozen=True, slots=True)
 class Migrant:
     """A guest on its source. `images` are its existing volumes on local storage. `unshared` are volumes that are
     declared as shared and exist on the source, but not on every surveyed node."""
@@ -102,6 +111,7 @@ class Migrant:
     unshared: tuple[str, ...] = ()
     cpu: RequiredCpu | None = None
     force: bool = False  # local devices do not block an offline migration
+    replicas: Mapping[str, Replica] = field(default_factory=dict)  # by node
 
     @property
     def live(self) -> bool:
@@ -121,10 +131,14 @@ class Transfer:
     image: Image
     mirrored: bool
     by_zfs: bool = False  # both ends are on ZFS
+    replicated: bool = False  # its replication job transfers it
+    has_replica: bool = False  # so only the changes are sent, whose size is unknown
 
     @property
     def takes(self) -> int:
         """Bytes on the target: a mirror fills the holes of a raw image."""
+        if self.replicated:
+            return 0 if self.has_replica else self.image.used
         return self.image.size if self.mirrored and format_of(self.to) == "raw" else self.image.used
 
     @property
@@ -153,8 +167,17 @@ class Plan:
         return joined(map(str, self.hindrances))
 
     @property
+    def replicated(self) -> tuple[str, ...]:
+        return tuple(each.volume for each in self.transfers if each.replicated)
+
+    @property
+    def copied(self) -> tuple[Transfer, ...]:
+        """The transfers that do not use a replica."""
+        return tuple(each for each in self.transfers if not each.replicated)
+
+    @property
     def disk_bytes(self) -> int:
-        return sum(each.image.used for each in self.transfers) + sum(self.discs.values())
+        return sum(each.image.used for each in self.transfers if not each.has_replica) + sum(self.discs.values())
 
     @property
     def new_storages(self) -> set[str]:

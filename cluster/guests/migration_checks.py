@@ -319,7 +319,7 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
 
 def _losses(moved: Plan, target: Host) -> Iterator[Hindrance]:
     for each in moved.transfers:
-        is_sent = each.by_zfs and not each.mirrored
+        is_sent = each.by_zfs and (each.replicated or not each.mirrored)
         yield from each.image.foreign.losses(
             each.volume, by_zfs_send=is_sent, sets_properties=target.sets_zfs_properties
         )

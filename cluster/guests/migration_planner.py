@@ -5,11 +5,12 @@ from __future__ import annotations
 import itertools
 import re
 from collections.abc import Iterator, Mapping
+from dataclasses import replace
 
 from cluster.errors import InvalidInput
 from cluster.guests import adoption, cloud_init, snapshots
 from cluster.guests.config_volumes import volumes_of
-from cluster.guests.drives import is_memory, owner_of
+from cluster.guests.drives import is_base, is_memory, owner_of
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.migration import LOCAL, Host, Migrant, Plan, Space, Transfer
 from cluster.guests.migration_checks import blockers, risks
@@ -28,7 +29,8 @@ def plan(migrant: Migrant, source: Host, target: Host, storages: Mapping[str, st
     if migrant.config.kind is Kind.CONTAINER and adoption.is_adopted(migrant.config):
         return Plan(target.name, hindrances=(Hindrance(Message("An adopted container cannot be migrated.")),))
     discs = {each: one.size for each, one in migrant.images.items() if is_iso(each) and each not in target.volumes}
-    moved = Plan(target.name, tuple(_transfers(migrant, source, target, storages or {})), discs)
+    transfers = tuple(_transfers(migrant, source, target, storages or {}))
+    moved = Plan(target.name, _using_replica(migrant, target, transfers), discs)
     needed = {*moved.room(), *(storage_of(each) for each in volumes_of(migrant.config) if source.shares(each))}
     missing = tuple(sorted(name for name in needed if not target.storages.get(name, Space(active=False)).active))
     routed = routing(migrant.transport, (source.name, source.addresses), (target.name, target.addresses))
@@ -73,6 +75,25 @@ def _transfers(migrant: Migrant, source: Host, target: Host, storages: Mapping[s
             taken.add(to)
             by_zfs = pool == source.storages.get(storage, Space()).pool == "zfspool"
             yield Transfer(volume, to, image, migrant.running and volume in written, by_zfs)
+
+
+def _using_replica(migrant: Migrant, target: Host, transfers: tuple[Transfer, ...]) -> tuple[Transfer, ...]:
+    """A replica is used as a whole or not at all. It has no snapshots, and its names and storages are fixed."""
+    replica, config = migrant.replicas.get(target.name), migrant.config
+    if replica is None or not target.lends_replicas or config.snapshots or adoption.is_adopted(config):
+        return transfers
+    covered = [each for each in transfers if each.volume in replica.volumes]
+    if len(covered) != len(replica.volumes):
+        return transfers
+    if any(each.to != each.volume or each.image.foreign.snapshots or is_base(each.volume) for each in covered):
+        return transfers
+    is_one_zfs = all(each.by_zfs for each in covered) and len({storage_of(each.to) for each in covered}) == 1
+    if any(each.involves_pool for each in covered) and not is_one_zfs:  # the job cannot run
+        return transfers
+    return tuple(
+        replace(each, replicated=True, has_replica=each.volume in replica.present) if each in covered else each
+        for each in transfers
+    )
 
 
 def _converted(migrant: Migrant, volume: str, *, is_pool: bool) -> str:

@@ -11,7 +11,6 @@ import logging
 import sys
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from functools import partial
-from pathlib import Path
 from typing import Any
 from xml.etree import ElementTree as ET
 
@@ -20,6 +19,7 @@ from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import OWNER, Export
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.libvirt_connection import CALL_TIMEOUT_S, Connection, checked, description, taken
+from cluster.hypervisor.write_tracking import private_folder
 
 LOOK_S = 0.02
 log = logging.getLogger(__name__)
@@ -54,7 +54,7 @@ class LibvirtBackups:
             return {}
         blocks = await self._monitor(guest_id, "query-block")
         nodes = {key: _inserted(blocks, disk) for key, disk in written.items()}
-        socket = str(await self._own_folder(guest_id) / f"{owner}.sock")
+        socket = str(await private_folder(self._monitor, guest_id) / f"{owner}.sock")
         wanted = ET.Element("domainbackup", mode="pull")
         ET.SubElement(wanted, "server", transport="unix", socket=socket)
         listed = ET.SubElement(wanted, "disks")
@@ -140,7 +140,7 @@ class LibvirtBackups:
         return 0.0
 
     async def screen(self, guest_id: int) -> bytes:
-        file = await self._own_folder(guest_id) / "quire-screen.ppm"
+        file = await private_folder(self._monitor, guest_id) / "quire-screen.ppm"
         await self._monitor(guest_id, "screendump", {"filename": str(file)})
         try:
             return await asyncio.to_thread(file.read_bytes)
@@ -155,12 +155,6 @@ class LibvirtBackups:
             for disk in disks
             for one in disk.iterfind("source")
         }
-
-    async def _own_folder(self, guest_id: int) -> Path:
-        """That of its monitor's socket, where QEMU may write however it is confined."""
-        lines = await self._monitor(guest_id, "query-chardev")
-        named = next(each["filename"] for each in lines if each["label"] == "charmonitor")
-        return Path(named.partition("unix:")[2].partition(",server")[0]).parent
 
     async def _forget(self, guest_id: int, is_unwanted: Callable[[str], bool]) -> None:
         for node in await self._monitor(guest_id, "query-named-block-nodes", {"flat": True}):

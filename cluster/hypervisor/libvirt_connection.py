@@ -49,6 +49,20 @@ class Connection:
 
     async def on(self, guest_id: int, act: Callable[[c.Libvirt, Any], Any], timeout_s: float = CALL_TIMEOUT_S) -> Any:
         """`act` on the guest's domain; what it returns, checked when it is one of libvirt's numbers."""
+        return await self.call(self._on_domain(guest_id, act), timeout_s)
+
+    async def on_separately(self, guest_id: int, act: Callable[[c.Libvirt, Any], Any], timeout_s: float) -> Any:
+        """As `on`, with a connection of its own. In libvirt 9.0, a long call delays others on the same connection."""
+        on_domain = self._on_domain(guest_id, act)
+
+        def run(lib: c.Libvirt, _shared: Any) -> Any:
+            connection = checked(lib, lib.main.virConnectOpen(self._uri.encode()))
+            lib.main.virConnectSetKeepAlive(connection, KEEPALIVE_S, KEEPALIVES)
+            return _run_and_close(on_domain, lib, connection)
+
+        return await self.call(run, timeout_s)
+
+    def _on_domain(self, guest_id: int, act: Callable[[c.Libvirt, Any], Any]) -> Callable[[c.Libvirt, Any], Any]:
         uuid = self.adopted().get(guest_id)
 
         def run(lib: c.Libvirt, connection: Any) -> Any:
@@ -62,7 +76,7 @@ class Connection:
             finally:
                 lib.main.virDomainFree(domain)
 
-        return await self.call(run, timeout_s)
+        return run
 
     async def call(self, act: Callable[[c.Libvirt, Any], T], timeout_s: float = CALL_TIMEOUT_S) -> T:
         if self._waiting >= WAITING_MAX:
@@ -89,14 +103,7 @@ class Connection:
             lib = c.load()  # two threads that load it at once would get types that do not mix
             connection = self._connected(lib)
             lib.main.virConnectRef(connection)  # another thread may find it lost, and close it
-        try:
-            return act(lib, connection)
-        except TaskFailed:
-            if lib.main.virConnectIsAlive(connection) != 1:
-                raise Unavailable("libvirt exited before it responded.") from None
-            raise
-        finally:
-            lib.main.virConnectClose(connection)
+        return _run_and_close(act, lib, connection)
 
     # --- the connection ---------------------------------------------------------------------------------------------
 
@@ -155,6 +162,17 @@ class Connection:
         uuid = lib.ffi.new("char[]", c.UUID_CHARS)
         lib.main.virDomainGetUUIDString(domain, uuid)
         return self._by_uuid.get(lib.ffi.string(uuid).decode())
+
+
+def _run_and_close(act: Callable[[c.Libvirt, Any], T], lib: c.Libvirt, connection: Any) -> T:
+    try:
+        return act(lib, connection)
+    except TaskFailed:
+        if lib.main.virConnectIsAlive(connection) != 1:
+            raise Unavailable("libvirt exited before it responded.") from None
+        raise
+    finally:
+        lib.main.virConnectClose(connection)
 
 
 def description(lib: c.Libvirt, domain: Any, flags: int = 0) -> ET.Element:

@@ -134,7 +134,7 @@ class LibvirtMigrator:
     async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
         self._sizes[guest_id] = size = asyncio.get_running_loop().create_future()
         try:
-            notes = await self._libvirt.on(guest_id, partial(_migrate, guest_id, outgoing), SEND_S)
+            notes = await self._libvirt.on_separately(guest_id, partial(_migrate, guest_id, outgoing), SEND_S)
             async with time_limit(STATISTICS_S):
                 memory, disks = await size
             return Sent(memory, disks, notes)
@@ -248,7 +248,7 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     exempt = shared if source.uid == target.uid and machine.find("seclabel[@model='dac']") is None else frozenset()
     _give(exempt, source.uid)
     exempt_shared(machine, exempt, with_variables=outgoing.target is not None)  # release 0.2.0 reads only plain nvram
-    drop_exemptions(machine, mirrored)
+    drop_exemptions(machine, mirrored | outgoing.replicated)
     relocate(machine, outgoing.paths, outgoing.converted)
     wanted.append(("destination_xml", ET.tostring(machine, encoding="unicode")))
     values = [(key.encode(), *_typed(lib, key, value)) for key, value in wanted]

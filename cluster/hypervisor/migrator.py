@@ -40,7 +40,7 @@ class Direct:
 class Outgoing:
     """`paths` maps the VM's files to those on the target. `mirrored` files are copied, and `shared` ones are the same
     on both nodes. `target` is None for a node of release 0.2.0. `converted` has, by path, the disks whose format or
-    type may differ on the target."""
+    type may differ on the target. The caller itself copies the `replicated` files."""
 
     paths: Mapping[str, str]
     mirrored: frozenset[str] = frozenset()
@@ -48,6 +48,7 @@ class Outgoing:
     direct: Direct | None = None
     target: Software | None = None
     converted: Mapping[str, Source] = field(default_factory=dict)
+    replicated: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

@@ -76,6 +76,11 @@ def copy_on(tree: Tree, node: str, guest_id: int) -> Copy | None:
     return _read(tree, copy_path(node, guest_id), Copy)
 
 
+def generations_of(tree: Tree, guest_id: int) -> list[str]:
+    """The current generation of each of the guest's jobs."""
+    return [copy.generation for job in jobs_of(tree, guest_id) if (copy := copy_on(tree, job.target, guest_id))]
+
+
 def stale_on(tree: Tree, node: str) -> dict[int, Stale]:
     guests = _numbers(tree, f"nodes/{node}/stale-disks")
     return {each: _read(tree, stale_path(node, each), Stale) or Stale(()) for each in guests}

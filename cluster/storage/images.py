@@ -24,6 +24,11 @@ def create(path: Path, format: str, size: int, preallocation: str = "off") -> No
     qemu_img("create", "-q", "-f", format, *options, "--", str(path), str(size))
 
 
+def check(path: Path) -> None:
+    """Raises Unavailable if an unused qcow2 image is corrupt. Frees the clusters that a killed writer has leaked."""
+    qemu_img("check", "-q", "-f", "qcow2", "-r", "leaks", "--", str(path))
+
+
 def create_over(path: Path, parent: str, parent_format: str) -> None:
     """A linked clone: what it does not have yet is read from `parent`, a path as seen from this file's folder."""
     qemu_img("create", "-q", "-f", "qcow2", "-F", parent_format, "-b", parent, "--", str(path))

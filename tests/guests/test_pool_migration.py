@@ -7,7 +7,7 @@ import pytest
 from cluster.guests.config import Kind, parse
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.foreign_data import ForeignData
-from cluster.guests.migration import Image, Migrant, Space
+from cluster.guests.migration import Image, Migrant, Replica, Space
 from cluster.guests.migration_planner import plan
 from tests.guests.test_migration import ALPHA, MIB
 
@@ -21,11 +21,13 @@ FILE, ZVOL = "scsi0: local:100/vm-100-disk-0.qcow2\n", "scsi0: tank:vm-100-disk-
 DATASET = "rootfs: tank:subvol-100-disk-0\n"
 
 
-def planned(text, to, running=False, foreign=(), **target):
+def planned(text, to, running=False, foreign=(), replicated=False, **target):
     config = parse(text.encode(), Kind.CONTAINER if text.startswith("rootfs") else Kind.MACHINE)
     images = {each: Image(each, 10 * MIB, MIB, foreign=ForeignData(*foreign)) for each in volumes_of(config)}
     alpha = replace(ALPHA, storages=STORAGES, converts_disks=True)
-    return plan(Migrant(100, config, images, running, MIB, MIB), alpha, replace(alpha, name="beta", **target), {"": to})
+    replicas = {"beta": Replica(frozenset(images), frozenset(images))} if replicated else {}
+    migrant = Migrant(100, config, images, running, MIB, MIB, replicas=replicas)
+    return plan(migrant, alpha, replace(alpha, name="beta", **target), {"": to})
 
 
 @pytest.mark.parametrize(
@@ -79,3 +81,28 @@ def test_the_plan_names_the_snapshots_and_properties_that_would_be_lost(text, to
 
 def test_a_volume_with_child_datasets_does_not_migrate():
     assert "docker" in planned(DATASET, "tank", foreign=[(), (), ("subvol-100-disk-0/docker",)]).refusal
+
+
+@pytest.mark.parametrize("text", [FILE, ZVOL, DATASET])
+def test_a_replicated_volume_needs_no_space_and_keeps_its_properties(text):
+    target = {"lends_replicas": True, "sets_zfs_properties": True}
+    found = planned(text, "", running=True, foreign=((), ("sync",) * (text != FILE)), replicated=True, **target)
+    assert found.replicated and not (found.copied or found.room().total() or found.warnings)
+
+
+@pytest.mark.parametrize(
+    ("text", "differences"),
+    [
+        (FILE, {"lends_replicas": False}),
+        (FILE, {"to": "tank"}),
+        (ZVOL, {"volumes": {"tank:vm-100-disk-0": MIB}}),
+        (ZVOL, {"foreign": [("manual",)]}),
+        (f"{FILE}[before]\n{FILE}", {}),
+        (f"{FILE}scsi1: tank:vm-100-disk-1\n", {}),
+        ("scsi0: thin:vm-100-disk-0\n", {}),
+        ("scsi0: tank:base-100-disk-0\n", {}),
+    ],
+)
+def test_a_guest_that_its_replica_cannot_reproduce_is_copied_in_full(text, differences):
+    found = planned(text, **{"to": "", "replicated": True, "lends_replicas": True} | differences)
+    assert found.copied and not found.replicated

@@ -15,13 +15,14 @@ from functools import partial
 
 from cluster.availability.reservations import Purpose
 from cluster.deadline import within
-from cluster.errors import Changed, Conflict, QuireError, StoreRefusal, TaskFailed
+from cluster.errors import Changed, Conflict, NotFound, QuireError, StoreRefusal, TaskFailed
 from cluster.guests import unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Plan
 from cluster.hypervisor.base import Hypervisor, Run
+from cluster.hypervisor.write_tracking import WriteTracker
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store, written
@@ -35,11 +36,13 @@ from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.messages import Expect, Holds
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.planning import Planning, Wish
+from cluster.node.migration.replica_transfer import ReplicaTransfer, Sync
 from cluster.node.migration.restart import Restart
 from cluster.node.migration.sending import Sending
 from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
+from cluster.node.signals import AsyncSignal
 from cluster.replica.operations import AnyOperation
 from cluster.replication import moves
 
@@ -50,6 +53,8 @@ CHANGED = "The guest was changed, or its last migration is being cleaned up. Try
 
 
 class Departure:
+    """`syncing` has the replication service update the replica on a migration's target."""
+
     def __init__(
         self,
         files: GuestFiles,
@@ -68,6 +73,7 @@ class Departure:
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, transfers.open_line
         self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
         self._transfers, self._operations = transfers, operations
+        self.syncing: AsyncSignal[[Sync]] = AsyncSignal()
         self._crashed: dict[int, str] = {}  # the UPID of the migration during which a VM exited, until it is started
 
     async def begin(self, wish: Wish, user: str) -> str:
@@ -146,8 +152,9 @@ class Departure:
         outbound = Outbound(self._transfers, tunnel, plan.target, plan.route, task.log)
         outbound.describe(plan.transport)
         tunnel.depend_on(arrival)
+        replica = ReplicaTransfer(task, found, plan, self._store, self._hypervisor, outbound, self.syncing)
         sending = Sending(
-            task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct, outbound
+            task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct, outbound, replica
         )
         try:
             async with self._leftovers.turn(guest_id):  # no cleanup while libvirt still finishes after the handover
@@ -164,6 +171,9 @@ class Departure:
         pause = f", downtime {resumed_s - sending.paused_s:.2f} s" if sending.paused_s else ""
         if foreseen := self._planning.foreseen(wish):
             task.log(foreseen)
+        if plan.replicated:
+            tunnel.add(replica.sent)
+            task.log(f"Sent {replica.sent / (1 << 20):.1f} MiB to the replica.")
         task.log(f"Migrated in {resumed_s - began_s:.1f} s, transferred {tunnel.sent >> 20} MiB{pause}.")
         duration = time.strftime("%H:%M:%S", time.gmtime(time.monotonic() - began_s))
         task.log(f"migration finished successfully (duration {duration})")
@@ -202,7 +212,9 @@ class Departure:
         unfinished.begin(found.config, "migrate", (each.volume for each in plan.transfers), task.upid)
         note = {unfinished.TARGET: plan.target, unfinished.COPIES: ",".join(copies), unfinished.RUN: run and run.value}
         found.config.special[unfinished.SECTION] |= {key: value for key, value in note.items() if value}
-        expected = leftovers.noting(plan.target, found.guest_id, task.upid, copies, first=True)
+        expected = leftovers.noting(
+            plan.target, found.guest_id, task.upid, copies, first=True, replicated=plan.replicated
+        )
 
         def reserve() -> list[AnyOperation]:
             if self._files.here(found.guest_id).digest != found.digest:
@@ -232,16 +244,34 @@ class Departure:
         if not run:
             unfinished.end(config)
         marked = bool(run) and found.kind is Kind.MACHINE
-        left = leftovers.noting(found.node, guest_id, task.upid, copies, first=False, marked=marked)
-        left = left if copies or marked else []
-        left += [leftovers.forgetting(target, guest_id), *moves.copy_dropped(self._store.tree, target, guest_id)]
-        await self._store.propose([*written(found, target), *left], task.user)
+        expected = leftovers.read(self._store.tree, target, guest_id)
+        replicated = expected.replicated if expected else ()
+        left = leftovers.noting(
+            found.node, guest_id, task.upid, copies, first=False, marked=marked, replicated=replicated
+        )
+        handover = [
+            *written(found, target),
+            *(left if copies or marked else ()),
+            leftovers.forgetting(target, guest_id),
+        ]
+
+        def reversing() -> list[AnyOperation]:
+            """The job reverses in the same change, because this node keeps the volumes only as a job's target."""
+            return [*handover, *moves.moved(self._store.tree, guest_id, found.node, target)]
+
+        if replicated:
+            await propose(self._store, reversing, task.user, RESERVE_TRIES)
+        else:
+            await self._store.propose([*handover, *moves.copy_dropped(self._store.tree, target, guest_id)], task.user)
 
     async def _keep(self, task: Task, guest_id: int, run: str) -> None:
         """Resumes first, which needs no quorum. The VM is unmarked only once the config names no target."""
         await restore_run_state(self._hypervisor, guest_id, run)
         await self._files.change(guest_id, unfinished.forget_target, task.user)
         await self._hypervisor.migrator.unmark(guest_id)
+        if self._hypervisor.opens_disks:
+            with contextlib.suppress(NotFound, TaskFailed):  # the VM has stopped
+                await WriteTracker(self._hypervisor.monitor, guest_id).stop()
 
     async def _whereabouts(self, guest_id: int) -> str:
         kind = self._files.find(guest_id).kind

@@ -8,7 +8,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from weakref import WeakValueDictionary
 
 import msgspec
@@ -21,25 +21,47 @@ from cluster.guests.drives import owner_of
 from cluster.hypervisor.base import Hypervisor
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import Found, GuestFiles, Store
+from cluster.node.signals import AsyncSignal
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
+from cluster.replica.tree import Tree
 
 log = logging.getLogger(__name__)
 
 
 class Left(msgspec.Struct, frozen=True):
-    """`marked`: the VM has left, and its mark remains if libvirt was interrupted."""
+    """`marked`: the VM has left, and its mark remains if libvirt was interrupted.
+
+    The `replicated` volumes are not among `volumes`, because they become a replica instead of being deleted."""
 
     task: str
     volumes: tuple[str, ...]
     marked: bool = False
+    replicated: tuple[str, ...] = ()
 
 
 def noting(
-    node: str, guest_id: int, task: str, volumes: Iterable[str], *, first: bool, marked: bool = False
+    node: str,
+    guest_id: int,
+    task: str,
+    volumes: Iterable[str],
+    *,
+    first: bool,
+    marked: bool = False,
+    replicated: tuple[str, ...] = (),
 ) -> list[AnyOperation]:
     """With `first`, the change fails if that node still has leftovers of this guest."""
-    data = codec.to_json(Left(task, tuple(volumes), marked)) + b"\n"
+    deleted = tuple(each for each in volumes if each not in replicated)
+    data = codec.to_json(Left(task, deleted, marked, replicated)) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
+
+
+def read(tree: Tree, node: str, guest_id: int) -> Left | None:
+    path = f"{_folder(node)}/{guest_id}"
+    data = tree.read(path)
+    try:
+        return None if data is None else msgspec.json.decode(data, type=Left)
+    except (msgspec.MsgspecError, ValueError):
+        raise InvalidInput(f"{path} is damaged: remove it.") from None
 
 
 def forgetting(node: str, guest_id: int) -> AnyOperation:
@@ -51,21 +73,19 @@ def _folder(node: str) -> str:
 
 
 class Leftovers:
+    """`releasing` passes a guest's replicated volumes to the replication service."""
+
     def __init__(self, files: GuestFiles, store: Store, hypervisor: Hypervisor, disks: Disks) -> None:
         self._files, self._store, self._hypervisor, self._disks = files, store, hypervisor, disks
         self._turns: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
+        self.releasing: AsyncSignal[[int, Sequence[str]]] = AsyncSignal()
 
     def turn(self, guest_id: int) -> asyncio.Lock:
         """Held while the volumes are created or deleted."""
         return self._turns.setdefault(guest_id, asyncio.Lock())
 
     def of(self, guest_id: int) -> Left | None:
-        path = f"{_folder(self._files.node)}/{guest_id}"
-        data = self._store.tree.read(path)
-        try:
-            return None if data is None else msgspec.json.decode(data, type=Left)
-        except (msgspec.MsgspecError, ValueError):
-            raise InvalidInput(f"{path} is damaged: remove it.") from None
+        return read(self._store.tree, self._files.node, guest_id)
 
     def coming(self, guest_id: int, task: str) -> Found | None:
         """The guest, as long as this migration may still bring it here."""
@@ -96,6 +116,8 @@ class Leftovers:
                 await self._hypervisor.stop(guest_id)
             if not is_here and left.marked:
                 await self._hypervisor.migrator.unmark(guest_id)
+            if left.replicated:
+                await self.releasing.emit(guest_id, left.replicated)
             for volume in (each for each in left.volumes if owner_of(each) == guest_id):
                 try:
                     await self._disks.free(guest_id, [volume], log.info)

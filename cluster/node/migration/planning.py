@@ -35,6 +35,7 @@ from cluster.node.migration.messages import Survey
 from cluster.node.migration.speed import Speeds
 from cluster.node.migration.survey import Surveyor
 from cluster.node.peer_lines import OpenLine
+from cluster.node.replication.replicas import for_migration
 from cluster.storage.bandwidth import BandwidthLimits
 
 SURVEY_S = 8.0
@@ -137,6 +138,7 @@ class Planning:
         if as_stopped:
             migrants = [replace(each, running=False) for each in migrants]
         migrants = [replace(each, transport=transport, cpu=await self._cpu(each)) for each in migrants]
+        migrants = [replace(each, replicas=for_migration(self._store.tree, each.guest_id)) for each in migrants]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
         shared = [] if storages is None else declared_shared(machines[0].config, source)

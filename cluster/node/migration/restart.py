@@ -41,12 +41,13 @@ class Restart:
         async def copy(*, again: bool) -> int:
             before = tunnel.sent
             await self.power.host.flush(guest_id, paths)
-            for number, each in enumerate(sending.plan.transfers):
+            for number, each in enumerate(sending.plan.copied):
                 if not again or each.volume in mounted.values():
                     await tunnel.run(sending.copy(each, f"{digests}/{number}", again=again))
             return tunnel.sent - before
 
         with tempfile.TemporaryDirectory(prefix="quire-migration-") as digests:
+            await sending.replica.sync()
             reporting = tunnel.start(sending.report_progress())
             for rounds in range(ROUNDS_MAX if run else 1):
                 if await copy(again=rounds > 0) < FEW_BYTES:
@@ -62,6 +63,7 @@ class Restart:
             try:
                 await asyncio.shield(ending)
                 await copy(again=True)
+                await sending.replica.sync()
                 await self._finish(sending, mounted.values())
             except BaseException:
                 await asyncio.gather(ending, return_exceptions=True)  # a shutdown cannot be canceled
@@ -71,6 +73,7 @@ class Restart:
 
     async def _finish(self, sending: Sending, volumes: Iterable[str]) -> None:
         await sending.finish_copies()
+        await sending.replica.lend()
         for volume in filter(on_pool, volumes):  # the target may want to delete or roll back a shared one
             await sending.disks.act(volume, "detach")
 

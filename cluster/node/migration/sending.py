@@ -7,6 +7,7 @@ import contextlib
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
+from functools import partial
 from typing import Any
 
 from cluster.control.line import Line
@@ -28,8 +29,10 @@ from cluster.node.migration.direct import DataPath, DirectMigration
 from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.pool_copies import PoolCopy
+from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.steering import Steering
 from cluster.node.migration.tunnel import Tunnel
+from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.peer_lines import OpenLine
 from cluster.storage import streams
 
@@ -51,6 +54,7 @@ class Sending:
     open_line: OpenLine
     direct: DirectMigration
     outbound: Outbound
+    replica: ReplicaTransfer
     paused_s: float = 0.0
     _paused: asyncio.Event = field(default_factory=asyncio.Event)
     _pool_copies: dict[str, PoolCopy] = field(default_factory=dict)
@@ -58,9 +62,11 @@ class Sending:
     async def send(self, hand_over: HandOver, *, live: bool) -> None:
         """Calls `hand_over` as soon as the target has all data and the VM can no longer run on this node."""
         self.log_warnings()
-        mirrored = [each for each in self.plan.transfers if each.mirrored and self.hypervisor.opens_disks]
+        await self.replica.sync()
+        await self.replica.lend()
+        mirrored = [each for each in self.plan.copied if each.mirrored and self.hypervisor.opens_disks]
         reporting = self.tunnel.start(self.report_progress())
-        for each in self.plan.transfers:
+        for each in self.plan.copied:
             self.task.log(f"{each.volume} becomes {each.to} on {self.plan.target}.")
             if is_of_host(each.volume):
                 self.task.log("This file is not on a storage. It is kept on this node and will be out of date.")
@@ -79,6 +85,12 @@ class Sending:
             await preparing
             await hand_over()
             return
+        if self.replica.mirrored:  # the RAM and the writes are limited separately
+            self.tunnel.limit //= 2
+        async with self.replica.mirroring() as mirror:
+            await self._send_machine(await self._outgoing(mirrored, preparing), mirror, hand_over)
+
+    async def _outgoing(self, mirrored: list[Transfer], preparing: Awaitable[dict[str, str]]) -> Outgoing:
         negotiating = self.tunnel.start(self._choose_path(len(mirrored)))
         here = {volume: (await self.disks.source(volume)).path for volume in opened_volumes(self.found.config)}
         there, names = await preparing, {each.volume: each.to for each in self.plan.transfers}
@@ -90,7 +102,8 @@ class Sending:
             for each in self.plan.transfers
             if each.involves_pool and each.volume in here
         }
-        await self._send_machine(Outgoing(paths, images, shared, chosen.direct, chosen.target, converted), hand_over)
+        replicated = frozenset(each.image.path for each in self.replica.mirrored)
+        return Outgoing(paths, images, shared, chosen.direct, chosen.target, converted, replicated)
 
     def log_warnings(self) -> None:
         for warning in self.plan.warnings:
@@ -139,7 +152,7 @@ class Sending:
             self.task.step("copying the disks", self.tunnel.sent / (self.plan.disk_bytes or 1))
             await asyncio.sleep(LOOK_S)
 
-    async def _send_machine(self, outgoing: Outgoing, hand_over: HandOver) -> None:
+    async def _send_machine(self, outgoing: Outgoing, mirror: WriteMirror | None, hand_over: HandOver) -> None:
         guest_id, migrator = self.found.guest_id, self.hypervisor.migrator
         marking = asyncio.ensure_future(migrator.mark(guest_id))
         try:
@@ -148,10 +161,10 @@ class Sending:
             await marking  # a mark that is set after a canceled task has ended would stay
         wanted_s = wanted_pause_s(self.found.config)
         await migrator.allow_pause(guest_id, wanted_s)
-        images = [each.image for each in self.plan.transfers if each.mirrored]
+        images = [each.image for each in self.plan.copied if each.mirrored]
         disk_bytes = sum(each.size for each in images)
         steering = Steering(self.task, guest_id, migrator, self.tunnel, outgoing.direct, disk_bytes, wanted_s)
-        async with migrator.listening(guest_id, self._carry, outgoing.direct):
+        async with migrator.listening(guest_id, partial(self._carry, mirror), outgoing.direct):
             with contextlib.ExitStack() as afterwards:
                 afterwards.callback(self.hypervisor.subscribe(self._on_event))
                 afterwards.callback(self.tunnel.start(steering.run(self._paused.is_set)).cancel)
@@ -177,7 +190,9 @@ class Sending:
         await self._paused.wait()
         await self.hypervisor.migrator.released(self.found.guest_id)
 
-    def _carry(self, channel: Channel, line: Line) -> None:
+    def _carry(self, mirror: WriteMirror | None, channel: Channel, line: Line) -> None:
+        if mirror and channel == "control":
+            line = mirror.guard(line)
         ticket = self.tunnel.offer(line, counted=channel != "control")
 
         async def connect() -> None:

@@ -12,6 +12,7 @@ from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s
 from cluster.hypervisor.migrator import Direct, Migrator, Progress, Sent
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.tunnel import Tunnel
+from cluster.node.migration.write_mirror import TOO_FAST
 
 POLL_S, POLLS_PER_LINE = 1.0, 10
 DISK_ROUNDS_MAX = 4
@@ -35,7 +36,7 @@ class Steering:
         progress, allowed_s, polls = Progress(), self.wanted_s, 0
         while progress.rounds <= ROUNDS_MAX or is_paused():
             if self.disk_bytes and not progress.rounds and progress.done > DISK_ROUNDS_MAX * self.disk_bytes:
-                raise TaskFailed("The VM writes to its disks faster than they can be sent. Pause it and retry.")
+                raise TaskFailed(TOO_FAST)
             whole = progress.done + progress.left
             self.task.step("migrating the running VM", progress.done / (whole or 1))
             if (polls := polls + 1) % POLLS_PER_LINE == 0:

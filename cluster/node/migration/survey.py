@@ -71,6 +71,7 @@ async def this_host(
         tags_nics=True,
         converts_disks=True,
         sets_zfs_properties=True,
+        lends_replicas=True,
         addresses=await endpoint.addresses(),
         lacks_cpu_for=watcher.unsupported,
         unmet=watcher.unmet,

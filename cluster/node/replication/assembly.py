@@ -51,12 +51,16 @@ class Replication(NodeService):
         files, disks, api = guests.files, guests.disks, ApiDoor(store)
         folder, is_simulated = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
-        transfers = guests.migration.transfers
-        self._receiver = Receiver(files, api, storages, disks, transfers, self._run_of, is_simulated=is_simulated)
+        transfers, leftovers = guests.migration.transfers, guests.migration.leftovers
+        self._receiver = Receiver(
+            files, api, storages, disks, transfers, leftovers, self._run_of, is_simulated=is_simulated
+        )
         self.forget_lost = self._receiver.forget_lost
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         source = Source(files, api, disks, self._snapshots, transfers, is_simulated=is_simulated)
         self.runs = Runs(source, guests.operations, folder, guests.tasks.holders, self.look_soon)
+        guests.migration.departure.syncing.connect(self.runs.sync)
+        leftovers.releasing.connect(self._receiver.release)
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:
@@ -89,17 +93,14 @@ class Replication(NodeService):
             async with asyncio.TaskGroup() as group:
                 while True:
                     self._wake.clear()
-                    await self._snapshots.release_left(self._is_held)
+                    await self._snapshots.release_left(self.runs.is_busy)
                     if store.is_open and store.replica.writable and store.tree.find(jobs.PATH) is not None:
                         await self._look()
                         if sweeping is None or sweeping.done():  # a storage that hangs holds up no job
-                            sweeping = group.create_task(self._receiver.sweep(self._is_held))
+                            sweeping = group.create_task(self._receiver.sweep(self.runs.is_busy))
                     await wait_for_event(self._wake, LOOK_EVERY_S)
         finally:
             await self.runs.close()
-
-    def _is_held(self, guest_id: int) -> bool:
-        return self.runs.runs(guest_id) is not None
 
     async def _look(self) -> None:
         try:

@@ -33,7 +33,7 @@ class DatasetReceiver:
         before = await act("replica_snapshots")
         rewound = []
         if before and request.is_incremental and volume not in self._rejected:
-            newer, rewound = await act("rewind_replica", generation=request.counting)
+            newer, rewound = await act("rewind_replica", generation=request.counting or request.origin)
             _log_deletion(volume, rewound)
             force = not newer
         consume = partial(streams.receive_dataset, dataset_of(self._disks, volume, prefix), force=force)
@@ -54,7 +54,7 @@ class DatasetReceiver:
             _log_deletion(volume, [each for each in lost if each not in rewound])
         if kept:
             lines.append(
-                f"{volume}: a migration to the target, a full transfer or removing the job deletes the replica "
+                f"{volume}: a full transfer or removing the job deletes the replica "
                 f"with its snapshots: {listed(kept, NAMED_MAX)}"
             )
         return lines

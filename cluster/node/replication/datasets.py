@@ -7,7 +7,6 @@ from collections.abc import Callable, Coroutine, Sequence
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.errors import QuireError
 from cluster.guests.volume_ids import file_of, storage_of
 from cluster.node.guests.disks import Disks
 from cluster.node.migration.outbound import Outbound
@@ -15,7 +14,7 @@ from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.replication.messages import CopyCall, PrepareDatasets, ReceiveDataset
 from cluster.storage import streams
 from cluster.storage.pools import zfs_properties
-from cluster.storage.pools.zfs_names import SNAPSHOTS, bookmark_of, snapshot_of
+from cluster.storage.pools.zfs_names import ORIGIN, bookmark_of, snapshot_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -33,22 +32,19 @@ class Datasets:
     async def send(self, volumes: Sequence[str], frozen: contextlib.AbstractAsyncContextManager[None]) -> None:
         """All are on one storage. `frozen` holds the guest still during their snapshot."""
         storage, current = storage_of(volumes[0]), self.header[2]
-        there = await self.call(PrepareDatasets(*self.header, storage))
-        try:
-            names = {"volumes": [*map(file_of, volumes)], "job": self.job, "current": current}
-            async with frozen:
-                here = await self.disks.on_storage(storage, "begin_replication", generation=self.generation, **names)
-            async with contextlib.aclosing(self.outbound.tunnel):
-                for volume in volumes:
-                    is_incremental = file_of(volume) in there and file_of(volume) in here
-                    self.log(f"{volume}: {'incremental' if is_incremental else 'full'} transfer (zfs send)")
-                    await self._send(volume, f"#{bookmark_of(self.job, current)}" if is_incremental else "")
-        finally:
+        names = {"volumes": [*map(file_of, volumes)], "job": self.job, "current": current}
+        base, guids = await self.disks.on_storage(storage, "replication_base", **names)
+        origin, bookmark = ("", bookmark_of(self.job, base)) if current else (base, bookmark_of(ORIGIN, base))
+        there = await self.call(PrepareDatasets(*self.header, storage, origin, guids))
+        async with frozen:
+            await self.disks.on_storage(storage, "begin_replication", generation=self.generation, **names)
+        async with contextlib.aclosing(self.outbound.tunnel):
             for volume in volumes:
-                with contextlib.suppress(QuireError):  # the next run deletes it
-                    await self.disks.act(volume, "drop_snapshots", prefix=SNAPSHOTS)
+                is_incremental = file_of(volume) in there and file_of(volume) in guids
+                self.log(f"{volume}: {'incremental' if is_incremental else 'full'} transfer (zfs send)")
+                await self._send(volume, f"#{bookmark}" if is_incremental else "", origin)
 
-    async def _send(self, volume: str, since: str) -> None:
+    async def _send(self, volume: str, since: str, origin: str) -> None:
         snapshot, tunnel = f"{dataset_of(self.disks, volume)}@{snapshot_of(self.generation)}", self.outbound.tunnel
         (batch,), warnings = zfs_properties.batched(volume, await self.disks.act(volume, "properties"))
         properties = batch.get("", {})
@@ -56,7 +52,9 @@ class Datasets:
             self.log(f"WARN: {warning}")
         async with self.outbound.stream() as stream:
             sending = tunnel.start(streams.send_dataset(snapshot, since, stream.sink))
-            request = ReceiveDataset(*self.header, volume, bool(since), stream.ticket, stream.pickup, properties)
+            request = ReceiveDataset(
+                *self.header, volume, bool(since), stream.ticket, stream.pickup, properties, origin
+            )
             lines = await tunnel.run(self.call(request))
             await sending
         if lines is None and properties:

@@ -40,9 +40,14 @@ class ReceiveCopy(OfCopy, frozen=True, tag="receive-copy"):
 
 
 class PrepareDatasets(OfCopy, frozen=True, tag="prepare-datasets"):
-    """Returns the names of the volumes whose current generation the target has on this ZFS storage."""
+    """Returns the names of the volumes whose current generation the target has on this ZFS storage.
+
+    Without a current generation, the guest's former volumes may have `origin`. `guids` identify the source's snapshots.
+    Release 0.3.0 neither sends nor reads these two."""
 
     storage: str
+    origin: str = ""
+    guids: dict[str, str] | None = None
 
 
 class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
@@ -55,10 +60,26 @@ class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
     ticket: str
     pickup: Pickup | None = None
     properties: dict[str, str] = {}
+    origin: str = ""
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
     """Returns when the current generation is one file for each disk."""
+
+
+class LendCopy(OfCopy, frozen=True, tag="lend-copy"):
+    """Gives the replica the names of the guest's volumes, for the migration `task`. Returns lines for its log."""
+
+    task: str
+
+
+class ReceiveWrites(OfCopy, frozen=True, tag="receive-writes"):
+    """Returns when the stream of `ticket` is flushed to the lent `volumes`, and they are closed."""
+
+    task: str
+    volumes: tuple[str, ...]
+    ticket: str
+    pickup: Pickup | None = None
 
 
 class ActivateCopy(msgspec.Struct, frozen=True, tag="activate-copy"):
@@ -67,4 +88,5 @@ class ActivateCopy(msgspec.Struct, frozen=True, tag="activate-copy"):
     guest_id: int
 
 
-CopyCall = ActivateCopy | PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy
+_Sync = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy
+CopyCall = _Sync | LendCopy | ReceiveWrites | ActivateCopy

@@ -1,4 +1,4 @@
-"""The replicas on this node: receives them, activates them after a failover, and deletes unused ones."""
+"""The replicas on this node: receives them, activates them for a failover or migration, and deletes unused ones."""
 
 from __future__ import annotations
 
@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 import logging
 import socket
-from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
+from collections.abc import AsyncIterator, Awaitable, Callable, Mapping, Sequence
 from typing import Any
 from weakref import WeakValueDictionary
 
@@ -17,6 +17,7 @@ from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import GuestFiles, Store, written
+from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.transfers import Transfers
 from cluster.node.polling import until
 from cluster.node.proposals import propose
@@ -32,6 +33,7 @@ from cluster.storage import names
 from cluster.storage.replicas import process
 
 BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
+_STREAMS = (messages.ReceiveCopy, messages.ReceiveDataset, messages.ReceiveWrites)
 
 log = logging.getLogger(__name__)
 
@@ -46,16 +48,19 @@ class Receiver:
         storages: StorageWatch,
         disks: Disks,
         transfers: Transfers,
+        leftovers: Leftovers,
         run_of: Callable[[int], Awaitable[Run | None]],
         *,
         is_simulated: bool = False,
     ) -> None:
         self._files, self._store, self._storages, self._disks = files, store, storages, disks
         self._transfers, self._run_of, self._is_simulated = transfers, run_of, is_simulated
+        self._leftovers = leftovers
         self._locks: WeakValueDictionary[int, asyncio.Lock] = WeakValueDictionary()
         self._datasets = DatasetReceiver(disks, transfers)
         self._receiving: dict[int, asyncio.Task[Any]] = {}
         self._swept: dict[str, set[int]] = {}  # by storage, the guests that it may have copies of
+        self._pruned: dict[str, set[int]] = {}  # by pool, the guests that have no replication snapshots
 
     async def answer(self, request: messages.CopyCall) -> Any:
         if isinstance(request, messages.ActivateCopy):
@@ -63,7 +68,13 @@ class Receiver:
             await until(lambda: self._files.is_here(request.guest_id), BEHIND_S, "The guest has not arrived.")
             await self.take_over(request.guest_id, lines.append)
             return lines
+        if (left := self._leftovers.of(request.guest_id)) and left.replicated:
+            await self._leftovers.clear(request.guest_id)  # the volumes of a finished migration are the next base
         async with self._validated(request) as copy:
+            if isinstance(request, messages.LendCopy):
+                return await self._lend(request)
+            if isinstance(request, messages.ReceiveWrites):
+                return await self._receive_writes(request)
             guest_id, held = request.guest_id, self._held(request.guest_id, copy)
             if isinstance(request, messages.PrepareCopy):
                 await self._retire(guest_id)
@@ -80,9 +91,7 @@ class Receiver:
             if isinstance(request, messages.ReceiveCopy):
                 return await self._receive(request)
             if isinstance(request, messages.PrepareDatasets):
-                await self._retire(guest_id)
-                self._swept.get(request.storage, set()).add(guest_id)
-                return await self._settle_datasets(request.storage, guest_id, request.counting)
+                return await self._prepare_datasets(request)
             if isinstance(request, messages.ReceiveDataset):
                 return await self._datasets.receive(request)
             for storage in {storage_of(volume) for volume in (copy.disks if copy else ()) if on_pool(volume)}:
@@ -91,14 +100,62 @@ class Receiver:
 
     async def _receive(self, request: messages.ReceiveCopy) -> None:
         disks = self._disks_of(request.guest_id, request.sizes, request.bases)
+        await self._consume(request, "receive", disks=disks, counting=request.counting, generation=request.generation)
 
+    async def _consume(self, request: messages.ReceiveCopy | messages.ReceiveWrites, act: str, **given: Any) -> None:
         async def consume(stream: socket.socket) -> None:
-            async with process.started(
-                "receive", stream, disks=disks, counting=request.counting, generation=request.generation
-            ) as worker:
+            async with process.started(act, stream, **given) as worker:
                 await worker.answer()
 
         await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
+
+    async def _lend(self, request: messages.LendCopy) -> list[str]:
+        copy, lines = self._for_migration(request), list[str]()
+        await self._activate(request.guest_id, copy, set(copy.disks), lines.append)
+        return lines
+
+    async def _receive_writes(self, request: messages.ReceiveWrites) -> None:
+        copy = self._for_migration(request)
+        sizes = {volume: copy.disks[volume].size for volume in request.volumes}
+        disks = self._disks_of(request.guest_id, sizes)
+        devices = [(await self._disks.source(volume)).path for volume in sizes if on_pool(volume)]
+        await self._consume(request, "receive_writes", disks=disks, devices=devices, generation=copy.generation)
+
+    def _for_migration(self, request: messages.LendCopy | messages.ReceiveWrites) -> Copy:
+        """Raises Conflict unless the migration is still running, and no guest on this node refers to the volumes."""
+        copy = self._copy(request.guest_id)
+        if copy is None or not self._leftovers.coming(request.guest_id, request.task):
+            raise Conflict("That migration has ended.")
+        for volume in copy.disks:
+            self._disks.ownership.check("replace", request.guest_id, volume)
+        return copy
+
+    async def release(self, guest_id: int, replicated: Sequence[str]) -> None:
+        """Cleans up after a migration over a replica. On the source, the volumes become the base of the reversed job.
+        On the target of a failed migration, they become its replica again."""
+        if self._files.is_here(guest_id):  # it has failed over, and must not see the migration's partial writes
+            await self.take_over(guest_id, log.info)
+            return
+        self._cancel_transfer(guest_id)
+        async with self._lock(guest_id):
+            unused = [each for each in replicated if not self._disks.ownership.obstacle(guest_id, each)]
+            is_lent = self._copy(guest_id) is not None
+            if self._is_simulated or not (is_lent or self._is_target(guest_id)):
+                await self._disks.free(guest_id, unused, log.info)
+            elif is_lent and not any(map(on_pool, unused)):  # the files are hard links to the replica
+                await self._disks.free(guest_id, unused, log.debug)
+            else:
+                await self._demote(guest_id, unused, reuse=True, with_snapshots=True)
+
+    async def _prepare_datasets(self, request: messages.PrepareDatasets) -> Any:
+        storage, base = request.storage, request.counting or request.origin
+        await self._retire(request.guest_id)
+        self._swept.get(storage, set()).add(request.guest_id)
+        kept = await self._settle_datasets(storage, request.guest_id, base)
+        if request.guids is None:
+            return kept
+        guids = {name: guid for name, guid in request.guids.items() if name in kept}
+        return await self._disks.on_storage(storage, "matching_replicas", guids=guids, generation=base)
 
     async def _settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
         """Without a generation, the guest's replicas are deleted."""
@@ -132,7 +189,7 @@ class Receiver:
                         node=self._files.node,
                     )
                 )
-            if isinstance(request, messages.ReceiveCopy | messages.ReceiveDataset) and (task := asyncio.current_task()):
+            if isinstance(request, _STREAMS) and (task := asyncio.current_task()):
                 self._receiving[request.guest_id] = task
             try:
                 yield self._copy(request.guest_id)
@@ -171,8 +228,7 @@ class Receiver:
                         names=", ".join(lacking),
                     )
                 )
-            for moved in await self._place(guest_id, copy, needed, log_line):
-                log_line(f"An older image of the same name was renamed to {moved}.")
+            await self._activate(guest_id, copy, needed, log_line)
             losses: list[str] = []
             await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
             log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
@@ -180,6 +236,10 @@ class Receiver:
                 log_line(line)
             for storage in {storage_of(volume) for volume in copy.disks}:
                 self._swept.get(storage, set()).add(guest_id)
+
+    async def _activate(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> None:
+        for moved in await self._place(guest_id, copy, needed, log_line):
+            log_line(f"An older image of the same name was renamed to {moved}.")
 
     async def _place(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> list[str]:
         sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
@@ -243,6 +303,16 @@ class Receiver:
                         else:
                             await process.ask("remove", images_folder=self._folder(storage), guest=guest_id)
                         self._swept[storage].remove(guest_id)
+        if is_pool:
+            await self._prune(storage)
+
+    async def _prune(self, storage: str) -> None:
+        """Deletes the replication snapshots of this node's guests whose last job was removed."""
+        replicated = {job.guest_id for job in records.all_jobs(self._store.tree)}
+        guests = {each for each in self._files.own_ids() if each not in replicated and self._copy(each) is None}
+        if new := guests - self._pruned.get(storage, set()):
+            await self._disks.on_storage(storage, "prune_generations", guests=sorted(new), keep=[])
+        self._pruned[storage] = guests
 
     async def _guests_on(self, storage: str) -> set[int]:
         if self._storages.one(storage).can.is_pool:
@@ -276,20 +346,28 @@ class Receiver:
         tree, node = self._store.tree, self._files.node
         if (stale := records.stale_on(tree, node).get(guest_id)) is None:
             return
-        left = {volume: 0 for volume in stale.volumes if not self._disks.ownership.obstacle(guest_id, volume)}
+        left = [volume for volume in stale.volumes if not self._disks.ownership.obstacle(guest_id, volume)]
         if left and not self._is_simulated:
             if await self._run_of(guest_id) is not None:
                 raise Conflict(
                     Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)
                 )
             reuse = self._is_target(guest_id) and self._copy(guest_id) is None
-            kept = [await self._disks.act(volume, "set_aside") for volume in left if on_pool(volume)]
-            kept += await process.ask("retire", disks=self._disks_of(guest_id, left), reuse=reuse)
-            for moved in filter(None, kept):
-                log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
-            for volume in left:
-                self._swept.get(storage_of(volume), set()).add(guest_id)
+            await self._demote(guest_id, left, reuse=reuse, with_snapshots=False)
         await self._store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
+
+    async def _demote(self, guest_id: int, unused: Sequence[str], *, reuse: bool, with_snapshots: bool) -> None:
+        """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name."""
+        kept = await process.ask("retire", disks=self._disks_of(guest_id, dict.fromkeys(unused, 0)), reuse=reuse)
+        for volume in filter(on_pool, unused):
+            if reuse:
+                kept.append(await self._disks.act(volume, "demote", with_snapshots=with_snapshots))
+            else:
+                kept.append(await self._disks.act(volume, "set_aside"))
+        for moved in filter(None, kept):
+            log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
+        for volume in unused:
+            self._swept.get(storage_of(volume), set()).add(guest_id)
 
     def _lock(self, guest_id: int) -> asyncio.Lock:
         return self._locks.setdefault(guest_id, asyncio.Lock())

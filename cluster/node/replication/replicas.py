@@ -5,6 +5,7 @@ from __future__ import annotations
 from functools import lru_cache
 
 from cluster.guests.config import parse
+from cluster.guests.migration import Replica
 from cluster.node.guests.files import KINDS, path_of
 from cluster.replica.tree import Tree
 from cluster.replication import records
@@ -17,6 +18,17 @@ def replica_times(tree: Tree, guest_id: int) -> dict[str, int]:
     held = {job.target: records.copy_on(tree, job.target, guest_id) for job in records.jobs_of(tree, guest_id)}
     needed = {disk.volume for disk in present_disks(tree, guest_id)} if held else set()
     return {node: copy.time_s for node, copy in held.items() if copy and needed and needed <= copy.disks.keys()}
+
+
+def for_migration(tree: Tree, guest_id: int) -> dict[str, Replica]:
+    """By node, for the guest's enabled jobs."""
+    found = {}
+    for job in records.jobs_of(tree, guest_id):
+        if not job.is_disabled and not job.removal:
+            copy = records.copy_on(tree, job.target, guest_id)
+            wanted = frozenset(disk.volume for disk in present_disks(tree, guest_id) if disk.is_wanted)
+            found[job.target] = Replica(wanted, frozenset(copy.disks if copy else ()))
+    return found
 
 
 def present_disks(tree: Tree, guest_id: int) -> tuple[LocalDisk, ...]:

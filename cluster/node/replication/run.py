@@ -13,7 +13,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any
 
-from cluster.errors import Changed, Conflict
+from cluster.errors import Changed, Conflict, PeerError, QuireError, Unavailable
 from cluster.formats.transport import read_transports
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
@@ -22,6 +22,7 @@ from cluster.node.guests.disks import Disks
 from cluster.node.guests.files import OPTIONS, GuestFiles, Store
 from cluster.node.migration.calls import call
 from cluster.node.migration.outbound import Outbound
+from cluster.node.migration.replica_transfer import Sync
 from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
@@ -54,16 +55,20 @@ class Source:
 
 
 class Run:
-    """Runs while holding the lock on the guest's disks. `sent` is in bytes."""
+    """Runs while holding the lock on the guest's disks. `sent` is in bytes.
 
-    def __init__(self, source: Source, job: Job, log: Callable[[str], None]) -> None:
+    A run for a `migration` uses its network and bandwidth limit."""
+
+    def __init__(self, source: Source, job: Job, log: Callable[[str], None], migration: Sync | None = None) -> None:
         self._source, self._job, self._log = source, job, log
+        self._migration = migration
         self._found = source.files.here(job.guest_id)
         self._before = records.copy_on(source.store.tree, job.target, job.guest_id)
         self._current = self._before.generation if self._before else ""
         self._generation, self._time_s = secrets.token_hex(8), source.now_s()
         self._header = (job.guest_id, source.files.node, self._current)
-        self._tunnel = Tunnel(source.transfers.offers, int(job.rate * 1_000_000))
+        limit = int(job.rate * 1_000_000)
+        self._tunnel = migration.outbound.tunnel if migration else Tunnel(source.transfers.offers, limit)
 
     @property
     def sent(self) -> int:
@@ -79,7 +84,17 @@ class Run:
                 )
             )
         wanted = volumes.copied_disks(self._found.config, job.guest_id, shared(source.store.tree))
-        is_zfs, disks = bool(volumes.zfs_storage(wanted, source.disks.storage)), {}
+        pool = volumes.zfs_storage(wanted, source.disks.storage)
+        try:
+            await self._copy(wanted, outcome, is_zfs=bool(pool))
+        finally:
+            if pool and not source.is_simulated:
+                keep = records.generations_of(source.store.tree, job.guest_id)
+                with contextlib.suppress(QuireError):  # the next run deletes them
+                    await source.disks.on_storage(pool, "prune_generations", guests=[job.guest_id], keep=keep)
+
+    async def _copy(self, wanted: list[volumes.LocalDisk], outcome: Callable[[], Outcome], *, is_zfs: bool) -> None:
+        job, source, disks = self._job, self._source, {}
         for each in wanted:
             where = await source.disks.source(each.volume)
             disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
@@ -120,12 +135,13 @@ class Run:
         tracked = await snapshots.open_disks(found.guest_id, paths, self._current)
         is_running = found.kind is Kind.CONTAINER and await snapshots.flush(found)
         stamps = await process.ask("stamps", paths=[disk.path for disk in disks.values()])
+        trusted = None if self._migration and self._migration.verify else self._before
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))
             for number, (each, stamp) in enumerate(zip(wanted, stamps, strict=True)):
                 volume, base = each.volume, bases[each.volume]
-                known = self._before.disks.get(volume) if self._before and base == self._current else None
-                if known and self._before and self._before.source == found.node:
+                known = trusted.disks.get(volume) if trusted and base == self._current else None
+                if known and trusted and trusted.source == found.node:
                     disks[volume] = replace(disks[volume], stamp=known.stamp)
                 if not base:
                     self._log(f"{volume}: full transfer")
@@ -137,11 +153,11 @@ class Run:
                     disks[volume] = replace(disks[volume], is_unchanged=True)
                 else:
                     self._log(f"{volume}: comparing with the replica on {self._job.target}")
-                    disks[volume] = await self._with_digests(volume, disks[volume], base, Path(folder, str(number)))
+                    disks[volume] = await self._with_digests(volume, disks[volume], bases, Path(folder, str(number)))
             if is_running and not all(disk.is_unchanged for disk in disks.values()):
                 for number, (volume, disk) in enumerate(disks.items()):
                     if disk.is_unchanged:  # so far
-                        disks[volume] = await self._with_digests(volume, disk, bases[volume], Path(folder, str(number)))
+                        disks[volume] = await self._with_digests(volume, disk, bases, Path(folder, str(number)))
                 return await self._of_container(outbound, disks, bases)
             self._time_s = self._source.now_s()
             if tracked:
@@ -152,6 +168,8 @@ class Run:
 
     async def _outbound(self) -> Outbound:
         """Raises Conflict if the replication network cannot be used."""
+        if self._migration:
+            return self._migration.outbound
         source, target = self._source, self._job.target
         transport = read_transports(source.store.tree.read(OPTIONS) or b"").replication
         routed = await source.transfers.routing(transport, target)
@@ -170,14 +188,23 @@ class Run:
 
             return await self._stream(outbound, disks, bases, serve)
 
-    async def _with_digests(self, volume: str, disk: SourceDisk, base: str, into: Path) -> SourceDisk:
-        """The digests are fetched before the snapshot, to keep it short."""
-        count = chunks.count(disk.size)
+    async def _with_digests(self, volume: str, disk: SourceDisk, bases: dict[str, str], into: Path) -> SourceDisk:
+        """The digests are fetched before the snapshot, to keep it short. Clears the base if it is unreadable."""
+        try:
+            await self._fetch_digests(volume, bases[volume], chunks.count(disk.size), into)
+        except PeerError:
+            raise
+        except Unavailable as error:
+            self._log(f"{volume}: full transfer, because the replica is damaged. {error.message}")
+            bases[volume] = ""
+            return replace(disk, stamp="", is_unchanged=False)
+        return replace(disk, digests=str(into), is_unchanged=False)
+
+    async def _fetch_digests(self, volume: str, base: str, count: int, into: Path) -> None:
         with await asyncio.to_thread(into.open, "wb") as file:
             for first in range(0, count, DIGESTS_AT_ONCE):
                 request = messages.CopyDigests(*self._header, volume, base, first, min(DIGESTS_AT_ONCE, count - first))
                 await asyncio.to_thread(file.write, base64.b64decode(await self._call(request)))
-        return replace(disk, digests=str(into), is_unchanged=False)
 
     async def _stream(
         self,

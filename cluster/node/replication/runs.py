@@ -19,6 +19,7 @@ from cluster.errors import Changed, PeerError, QuireError
 from cluster.message import Message
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
+from cluster.node.migration.replica_transfer import Sync
 from cluster.node.proposals import propose
 from cluster.node.replication.run import Run, Source
 from cluster.node.replication.status import next_run_s
@@ -69,6 +70,7 @@ class Runs:
         self._operations = operations
         self._holders, self._ended = holders, ended
         self._running: dict[int, _Running] = {}  # by guest
+        self._migrating: set[int] = set()
         self._requested: set[str] = set()
         self._not_before_s: dict[str, float] = {}
         self._aborted: dict[str, int] = {}
@@ -83,6 +85,22 @@ class Runs:
 
     def runs(self, guest_id: int) -> Job | None:
         return self._running[guest_id].job if guest_id in self._running else None
+
+    def is_busy(self, guest_id: int) -> bool:
+        return guest_id in self._running or guest_id in self._migrating
+
+    async def sync(self, request: Sync) -> None:
+        """Runs a job within a migration, which has the guest's turn and lock."""
+        jobs, now_s = records.jobs_of(self._store.tree, request.guest_id), self._source.now_s
+        if (job := next((each for each in jobs if each.target == request.outbound.target), None)) is None:
+            raise Changed("The replication job was removed. Try again.")
+        request.log(f"Updating the replica of job {job.name}.")
+        run, began_s = Run(self._source, job, request.log, request), now_s()
+        self._migrating.add(job.guest_id)
+        try:
+            await run.copy(lambda: Outcome(int(began_s), round(now_s() - began_s, 1), sent=run.sent))
+        finally:
+            self._migrating.remove(job.guest_id)
 
     def log_of(self, job: Job) -> list[str]:
         """The log of the current run, else of the last one on this node."""

@@ -63,8 +63,7 @@ class Snapshots:
     ) -> AsyncIterator[tuple[dict[str, Export], str]]:
         """Yields the exports by key, and the directory for overwritten blocks. Raises Changed if the VM stops."""
         guest_id, backups, tree = found.guest_id, self._hypervisor.backups, self._store.tree
-        held = (records.copy_on(tree, job.target, guest_id) for job in records.jobs_of(tree, guest_id))
-        current = {copy.generation for copy in held if copy}
+        current = records.generations_of(tree, guest_id)
         buffer = str(Path(next(iter(paths.values()))).parents[1] / "copy-buffers" / str(guest_id))
         try:
             async with self._noted(f"{guest_id}.machine", buffer):

@@ -135,7 +135,7 @@ class PoolVolumes:
         if act == "create":
             if snapshot in self._pool.snapshots(own):
                 raise snapshot_exists(self._id(name), snapshot)
-            _flush(self._pool.path(own))
+            flush_device(self._pool.path(own))
             self._pool.create_snapshot(own, snapshot)
             return
         later = self._check_has(own, snapshot)
@@ -267,7 +267,7 @@ def _volume(entry: Entry, unknown_use: int = UNKNOWN) -> Volume:
     return Volume(name, "images", found.format, entry.size, used, entry.made_s, found.guest, parent)
 
 
-def _flush(path: str) -> None:
+def flush_device(path: str) -> None:
     """With `cache=writeback`, a VM's writes wait in the host's page cache."""
     if images.is_device(path):
         with open(path, "rb", buffering=0) as device:

@@ -114,6 +114,25 @@ class ZfsPool:
     def snapshots(self, name: str) -> Sequence[str]:
         return [full.partition("@")[2] for (full,) in self._of_snapshots(name, "name")]
 
+    def all_snapshots(self) -> Sequence[tuple[str, str]]:
+        """The volume and the name of each."""
+        rows = _table("zfs", "list", "-H", "-t", "snapshot", "-d", "2", "-o", "name", self._parent)
+        parts = (full.removeprefix(f"{self._parent}/").partition("@") for (full,) in rows)
+        return [(name, snapshot) for name, _, snapshot in parts]
+
+    def bookmarks(self, name: str) -> dict[str, str]:
+        """The GUID of each, which is that of its snapshot on every pool."""
+        rows = _table("zfs", "list", "-Hp", "-t", "bookmark", "-d", "1", "-o", "name,guid", self.dataset(name))
+        return {full.partition("#")[2]: guid for full, guid in rows}
+
+    def create_bookmark(self, name: str, snapshot: str, bookmark: str) -> None:
+        run("zfs", "bookmark", self.dataset(f"{name}@{snapshot}"), self.dataset(f"{name}#{bookmark}"))
+
+    def delete_bookmarks(self, name: str, prefix: str, keep: str = "") -> None:
+        for each in self.bookmarks(name):
+            if each.startswith(prefix) and each != keep:
+                run("zfs", "destroy", self.dataset(f"{name}#{each}"))
+
     def create_snapshot(self, name: str, snapshot: str) -> None:
         quota = ["-o", f"{QUOTA}={self._get(name, 'refquota')[0]}"] if is_file_system(name) else []
         run("zfs", "snapshot", *quota, self.dataset(f"{name}@{snapshot}"))

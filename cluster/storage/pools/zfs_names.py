@@ -4,6 +4,8 @@ from __future__ import annotations
 
 REPLICA, INCOMING = "replica_", "incoming_"  # before a volume's name; a full copy is received beside the old replica
 SNAPSHOTS = "__replica_"
+BOOKMARKS = "replica_"
+ORIGIN = "origin"  # in place of a job, for the bookmark of the generation at which a replica became the volume
 
 
 def snapshot_of(generation: str) -> str:
@@ -11,4 +13,4 @@ def snapshot_of(generation: str) -> str:
 
 
 def bookmark_of(job: str, generation: str) -> str:
-    return f"replica_{job}_{generation}"
+    return f"{BOOKMARKS}{job}_{generation}"

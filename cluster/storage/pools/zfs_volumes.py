@@ -1,22 +1,24 @@
 """What only ZFS volumes need: both ends of `zfs send`, for migration and replication.
 
-The source keeps a bookmark of each job's last generation, which takes no space. The target keeps a replica as a dataset
-with a snapshot that is named after the generation that the store has committed.
+The target keeps a replica as a dataset with a snapshot that is named after the generation that the store has committed.
+The source sends the changes since its bookmark of that generation. It also keeps the snapshot, because only a snapshot
+can receive the changes after the job has reversed.
 """
 
 from __future__ import annotations
 
+import contextlib
 import json
 from collections.abc import Iterator, Mapping, Sequence
 
-from cluster.errors import Conflict
+from cluster.errors import Conflict, Unavailable
 from cluster.formats.pool_names import pool_name
 from cluster.storage import names
 from cluster.storage.definition import Storage
 from cluster.storage.pools import zfs_properties
-from cluster.storage.pools.volumes import PoolVolumes, is_internal
+from cluster.storage.pools.volumes import PoolVolumes, flush_device, is_internal
 from cluster.storage.pools.zfs import FILE_SYSTEM, ZfsPool, is_file_system
-from cluster.storage.pools.zfs_names import INCOMING, REPLICA, SNAPSHOTS, bookmark_of, snapshot_of
+from cluster.storage.pools.zfs_names import BOOKMARKS, INCOMING, ORIGIN, REPLICA, SNAPSHOTS, bookmark_of, snapshot_of
 from cluster.storage.pools.zfs_properties import DEFERRED, Properties
 from cluster.storage.programs import run
 
@@ -63,27 +65,47 @@ class ZfsVolumes(PoolVolumes):
 
     def rewind_replica(self, name: str, generation: str) -> tuple[Sequence[str], Sequence[str]]:
         """Discard the changes since this generation. Returns the newer snapshots that remain, and the deleted ones."""
-        replica, snapshot = REPLICA + self._own(name), snapshot_of(generation)
+        return self._rewind(REPLICA + self._own(name), snapshot_of(generation))
+
+    def _rewind(self, replica: str, snapshot: str) -> tuple[Sequence[str], Sequence[str]]:
         newer = self._check_has(replica, snapshot)
         if newer and self._zfs.value(replica, f"written@{snapshot}") == "0":
             return newer, ()
         run("zfs", "rollback", "-r", self._zfs.dataset(f"{replica}@{snapshot}"))
         return (), newer
 
-    def begin_replication(self, volumes: Sequence[str], job: str, current: str, generation: str) -> Sequence[str]:
-        """Snapshot the volumes at one instant. Returns those that can be sent as the changes since `current`."""
-        datasets, with_base = {name: self._zfs.dataset(self._existing(name).name) for name in volumes}, []
-        for name, dataset in datasets.items():
-            self.drop_snapshots(name, SNAPSHOTS)
-            for bookmark in run("zfs", "list", "-H", "-t", "bookmark", "-d", "1", "-o", "name", dataset).splitlines():
-                if bookmark == f"{dataset}#{bookmark_of(job, current)}":
-                    with_base.append(name)
-                elif bookmark.startswith(f"{dataset}#{bookmark_of(job, '')}"):
-                    run("zfs", "destroy", bookmark)
-        run("zfs", "snapshot", *(f"{each}@{snapshot_of(generation)}" for each in datasets.values()))
-        for each in datasets.values():
-            run("zfs", "bookmark", f"{each}@{snapshot_of(generation)}", f"{each}#{bookmark_of(job, generation)}")
-        return with_base
+    def replication_base(self, volumes: Sequence[str], job: str, current: str) -> tuple[str, Mapping[str, str]]:
+        """The generation that the next one can build on, and its GUID for each volume that has it.
+
+        Without a `current` one, it is the generation at which the guest moved here."""
+        bookmarks = {name: self._zfs.bookmarks(self._existing(name).name) for name in volumes}
+        prefix = bookmark_of(job if current else ORIGIN, "")
+        known = (each.removeprefix(prefix) for own in bookmarks.values() for each in own if each.startswith(prefix))
+        base = current or next(known, "")
+        return base, {name: own[prefix + base] for name, own in bookmarks.items() if prefix + base in own}
+
+    def matching_replicas(self, guids: Mapping[str, str], generation: str) -> Sequence[str]:
+        """The volumes whose replica has the source's snapshot, and not merely one of the same name."""
+        snapshots = {name: f"{REPLICA}{self._own(name)}@{snapshot_of(generation)}" for name in guids}
+        return [name for name, guid in guids.items() if self._zfs.value(snapshots[name], "guid") == guid]
+
+    def begin_replication(self, volumes: Sequence[str], job: str, current: str, generation: str) -> None:
+        """Snapshot the volumes at one instant."""
+        snapshot, owned = snapshot_of(generation), [self._own(name) for name in volumes]
+        for name in owned:
+            self._zfs.delete_bookmarks(name, bookmark_of(job, ""), keep=bookmark_of(job, current))
+            flush_device(self._zfs.path(name))
+        run("zfs", "snapshot", *(self._zfs.dataset(f"{name}@{snapshot}") for name in owned))
+        for name in owned:
+            self._zfs.create_bookmark(name, snapshot, bookmark_of(job, generation))
+
+    def prune_generations(self, guests: Sequence[int], keep: Sequence[str]) -> None:
+        """Delete the other replication snapshots of these guests' volumes. Replicas are not affected."""
+        wanted = set(map(snapshot_of, keep))
+        for name, snapshot in self._zfs.all_snapshots():
+            found = pool_name(name)
+            if found and found.guest in guests and snapshot.startswith(SNAPSHOTS) and snapshot not in wanted:
+                self._zfs.delete_snapshot(name, snapshot)
 
     def settle_replicas(self, guest: int, generation: str) -> tuple[Sequence[str], Sequence[str]]:
         """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings."""
@@ -111,12 +133,45 @@ class ZfsVolumes(PoolVolumes):
         warnings = [*deletions]
         if own in kept:
             moved = self.set_aside(own)
-            if deleted := self.rewind_replica(own, generation)[1]:
-                warnings.append(f"Snapshots that were newer than the replica were deleted: {', '.join(deleted)}.")
             self._zfs.rename(REPLICA + own, own)
         elif self._zfs.entry(own) is None or snapshot_of(generation) not in self._zfs.snapshots(own):
             raise Conflict(f"The replica of {self._id(own)} is missing.")
+        # A volume that already had its name may contain writes of an interrupted migration.
+        if deleted := self._rewind(own, snapshot_of(generation))[1]:
+            warnings.append(f"Snapshots that were newer than the replica were deleted: {', '.join(deleted)}.")
+        self._zfs.delete_bookmarks(own, BOOKMARKS)
+        self._zfs.create_bookmark(own, snapshot_of(generation), bookmark_of(ORIGIN, generation))
         return moved, [*warnings, *self.finish_receiving(own, size, {"": self._deferred(own)})]
+
+    def demote(self, name: str, with_snapshots: bool) -> str:
+        """Turn an unused volume into a replica, or else set it aside and return its new name. Idempotent.
+
+        Its data is unchanged until the next sync rolls it back, which would delete newer snapshots."""
+        own = self._own(name)
+        if self._zfs.entry(own) is None:
+            return ""
+        if not self._can_demote(own, with_snapshots):
+            return self.set_aside(own)
+        dataset, limits = self._zfs.dataset(own), ["refreservation=none"]
+        if is_file_system(own):
+            limits.append("refquota=none")
+            if self._zfs.value(own, "mounted") == "yes":
+                run("zfs", "unmount", dataset)
+        for each in self.properties(own).get("", ()):
+            with contextlib.suppress(Unavailable):  # a few, such as keylocation, cannot be reset
+                run("zfs", "inherit", "-S", each, dataset)
+        run("zfs", "set", *limits, dataset)
+        self._zfs.delete_bookmarks(own, BOOKMARKS)
+        self._zfs.rename(own, REPLICA + own)
+        return ""
+
+    def _can_demote(self, name: str, with_snapshots: bool) -> bool:
+        snapshots = self._zfs.snapshots(name)
+        generations = [each for each in snapshots if each.startswith(SNAPSHOTS)]
+        if not generations or (generations != snapshots and not with_snapshots) or self._zfs.entry(REPLICA + name):
+            return False
+        has_children = is_file_system(name) and self._zfs.children(name)
+        return not (has_children or self._zfs.clones(name) or self._zfs.value(name, "origin") != "-")
 
     def set_aside(self, name: str) -> str:
         """Rename an outdated volume, if it exists, and return its new name."""

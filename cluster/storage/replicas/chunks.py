@@ -15,6 +15,7 @@ from cluster.errors import Unavailable
 from cluster.message import Message
 
 CHUNK_BYTES, DIGEST_BYTES = 256 << 10, 16
+BLOCK_BYTES = 64 << 10  # the unit in which a live migration tracks writes
 NO_DIGEST = bytes(DIGEST_BYTES)  # of zeros, so that a list of digests has holes where its disk has
 ZEROS = bytes(CHUNK_BYTES)
 HEAD = struct.Struct(">BHQI")
@@ -74,13 +75,13 @@ class Truncated(Unavailable):
     """The stream ended before its last frame."""
 
 
-def frames(stream: BinaryIO) -> Iterator[Frame]:
+def frames(stream: BinaryIO, *, with_beats: bool = False) -> Iterator[Frame]:
     """Yields the frames that change a disk. Raises Truncated."""
     while True:
         kind, disk, offset, length = HEAD.unpack(_exactly(stream, HEAD.size))
         if kind == END:
             return
-        if kind != BEAT:
+        if kind != BEAT or with_beats:
             yield kind, disk, offset, length, _exactly(stream, length) if kind == DATA else b""
 
 

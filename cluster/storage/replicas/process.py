@@ -27,9 +27,13 @@ _COMMAND = command("cluster.storage.replicas.worker")
 
 
 class Worker:
-    def __init__(self, process: Process) -> None:
+    def __init__(self, process: Process, streams: list[int]) -> None:
         assert process.stdin is not None and process.stderr is not None
         self._input, self._output = process.stdin, process.stderr
+        self._streams = streams
+
+    def request(self, name: str, **given: Any) -> None:
+        self._input.write(codec.to_json({"act": name, "given": given, "streams": self._streams}) + b"\n")
 
     async def answer(self, serve: Callable[[str], Awaitable[None]] | None = None) -> Any:
         """`serve` handles the worker's requests meanwhile. Raises the operation's errors."""
@@ -63,6 +67,14 @@ async def ask(name: str, *, timeout_s: float = ACT_S, **given: Any) -> Any:
 @contextlib.asynccontextmanager
 async def started(name: str, stream: socket.socket | None = None, **given: Any) -> AsyncIterator[Worker]:
     """The worker sends its frames to `stream`, or receives them from it."""
+    async with idle(stream, cleans_up=name == "receive") as worker:
+        worker.request(name, **given)
+        yield worker
+
+
+@contextlib.asynccontextmanager
+async def idle(stream: socket.socket | None, *, cleans_up: bool = False) -> AsyncIterator[Worker]:
+    """A worker that waits for requests. One that `cleans_up` at the end of its stream gets time for that."""
     inherited = [stream.fileno()] if stream else []
     try:
         process = await asyncio.create_subprocess_exec(
@@ -80,11 +92,10 @@ async def started(name: str, stream: socket.socket | None = None, **given: Any) 
         raise Unavailable(f"Cannot start the replication worker: {error.strerror}.") from None
     assert process.stdin is not None
     try:
-        process.stdin.write(codec.to_json({"act": name, "given": given, "streams": inherited}) + b"\n")
-        yield Worker(process)
+        yield Worker(process, inherited)
     finally:
         process.stdin.close()
-        if name == "receive":  # it cleans up at the end of its stream
+        if cleans_up:
             with contextlib.suppress(TimeoutError):
                 await within(process.wait(), END_S)
         with contextlib.suppress(ProcessLookupError):

@@ -58,7 +58,7 @@ class ReplicaDisk:
 
 def prepare(disks: Sequence[ReplicaDisk], held: Sequence[ReplicaDisk], counting: str, generation: str) -> list[str]:
     """Returns the base generation of each disk. `held` are the disks of the current generation."""
-    with _locked([*disks, *held]):
+    with locked([*disks, *held]):
         whole = set()
         for disk in held:
             with contextlib.suppress(QuireError, OSError):  # a new one is made beside it
@@ -91,9 +91,12 @@ def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
 
 
 def digests(disk: ReplicaDisk, first: int, count: int) -> str:
-    """Of `count` chunks of its base, in base64."""
+    """Of `count` chunks of its base, in base64. Raises Unavailable if the image is damaged."""
+    if first == 0 and disk.format == "qcow2":  # with wrong reference counts it reads correctly, until it is written
+        with locked([disk]):
+            images.check(disk.folder / disk.base)
     found = bytearray(count * chunks.DIGEST_BYTES)
-    with _locked([disk]), contextlib.closing(open_image(str(disk.folder / disk.base), disk.format)) as image:
+    with locked([disk]), contextlib.closing(open_image(str(disk.folder / disk.base), disk.format)) as image:
         for number in itertools.takewhile(lambda number: number < first + count, chunks.numbers(image.data())):
             if number >= first:
                 offset, at = number * CHUNK_BYTES, (number - first) * chunks.DIGEST_BYTES
@@ -104,7 +107,7 @@ def digests(disk: ReplicaDisk, first: int, count: int) -> str:
 
 def receive(disks: Sequence[ReplicaDisk], counting: str, generation: str, stream: BinaryIO) -> None:
     """Receives everything that `settle` needs for this generation. The current generation is not modified."""
-    with _locked(disks):
+    with locked(disks):
         try:
             _receive(disks, counting, generation, stream)
         except BaseException as error:
@@ -122,7 +125,7 @@ def _receive(disks: Sequence[ReplicaDisk], counting: str, generation: str, strea
         unflushed = 0
         for frame in chunks.frames(stream):
             check_room(disks[frame[1]].folder)
-            _write(sinks[frame[1]], frame)
+            write_frame(sinks[frame[1]], frame)
             if (unflushed := unflushed + len(frame[4])) >= FLUSH_BYTES:
                 unflushed = 0
                 sinks[frame[1]].flush()
@@ -172,7 +175,7 @@ def _sink(disk: ReplicaDisk, counting: str, generation: str) -> Disk | _Patch:
     return open_image(str(path), disk.format, writable=True)
 
 
-def _write(sink: Disk | _Patch, frame: Frame) -> None:
+def write_frame(sink: Disk | _Patch, frame: Frame) -> None:
     kind, _, offset, length, data = frame
     if kind == chunks.DATA:
         sink.write(offset, data)
@@ -182,7 +185,7 @@ def _write(sink: Disk | _Patch, frame: Frame) -> None:
 
 def settle(disks: Sequence[ReplicaDisk], generation: str) -> None:
     """Builds the generation that the store now names, and deletes the guest's other replica files on these storages."""
-    with _locked(disks):
+    with locked(disks):
         for disk in disks:
             _settle(disk, generation)
         wanted = {disk.folder for disk in disks}
@@ -212,7 +215,7 @@ def _apply(patch: Path, base: Path, format: str) -> None:
     if patch.stat().st_size > chunks.HEAD.size:
         with patch.open("rb") as stream, contextlib.closing(open_image(str(base), format, writable=True)) as image:
             for frame in chunks.frames(stream):
-                _write(image, frame)
+                write_frame(image, frame)
             image.flush()
 
 
@@ -220,7 +223,7 @@ def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     """Links the replica as the guest's volumes; it stays until `remove`. Returns the new paths of displaced files."""
     settle(disks, generation)
     moved = []
-    with _locked(disks):
+    with locked(disks):
         for disk in disks:
             if disk.place.exists() and not disk.place.samefile(disk.folder / generation):
                 moved.append(_set_aside(disk))
@@ -236,7 +239,7 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
     """Removes the volumes of a guest that has failed over. With `reuse` they become the base of its next replica,
     unless they have snapshots or a backing file. Returns the new paths of the others."""
     moved = []
-    with _locked(disks):
+    with locked(disks):
         for disk in (each for each in disks if each.place.exists()):
             if reuse and _stands_alone(disk):
                 disk.folder.mkdir(exist_ok=True)
@@ -257,7 +260,7 @@ def guests(images_folder: str) -> list[int]:
 
 def remove(images_folder: str, guest: int) -> None:
     disk = ReplicaDisk(images_folder, guest, "any")
-    with _locked([disk]):
+    with locked([disk]):
         shutil.rmtree(disk.folder.parent)
 
 
@@ -306,7 +309,7 @@ def _grow(path: Path, disk: ReplicaDisk) -> None:
 
 
 @contextlib.contextmanager
-def _locked(disks: Sequence[ReplicaDisk]) -> Iterator[None]:
+def locked(disks: Sequence[ReplicaDisk]) -> Iterator[None]:
     """A worker of the previous daemon may still be running."""
     with contextlib.ExitStack() as opened:
         for folder in sorted({disk.folder.parent.resolve() for disk in disks}):

@@ -1,6 +1,6 @@
-"""Runs one replication operation for `process.py`.
+"""Runs replication operations for `process.py`.
 
-The first input line is `{act, given, streams}`. It writes `{answer}`, `{error}` or `{asks}` lines to standard error,
+Each request is a line `{act, given, streams}`. It writes `{answer}`, `{error}` or `{asks}` lines to standard error,
 and waits for a line after `{asks}`. `streams` has the inherited socket of an operation that sends or receives frames.
 """
 
@@ -16,7 +16,7 @@ from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, Unavailable
 from cluster.message import joined
 from cluster.storage import os_errors
-from cluster.storage.replicas import receiving, sending
+from cluster.storage.replicas import live_writes, receiving, sending
 from cluster.storage.replicas.chunks import SourceDisk
 from cluster.storage.replicas.disks import stamp_of
 
@@ -34,10 +34,15 @@ def act(name: str, given: dict[str, Any], streams: list[int], ask: Callable[[str
         return sending.send(
             disks, given["generation"], os.fdopen(streams[0], "wb"), ask if given["is_running"] else None
         )
+    if name == "send_writes":
+        with open(streams[0], "wb", closefd=False) as stream:
+            return live_writes.send(**given, stream=stream)
     given |= {key: [receiving.ReplicaDisk(**each) for each in given[key]] for key in ("disks", "held") if key in given}
     given |= {"disk": receiving.ReplicaDisk(**given["disk"])} if "disk" in given else {}
     if name == "receive":
         return receiving.receive(**given, stream=os.fdopen(streams[0], "rb"))
+    if name == "receive_writes":
+        return live_writes.receive(**given, stream=os.fdopen(streams[0], "rb"))
     return ACTS[name](**given)
 
 
@@ -56,14 +61,18 @@ def main() -> None:
         if not sys.stdin.buffer.readline():
             raise Changed("The daemon has exited.")
 
+    def respond(request: dict[str, Any]) -> dict[str, Any]:
+        try:
+            return {"answer": act(request["act"], request["given"], request["streams"], ask)}
+        except QuireError as error:
+            error.message = joined((error.message, os.pread(printed, 500, 0).decode(errors="replace").strip()))
+            return {"error": to_wire(Unavailable(error.message) if isinstance(error, Unavailable) else error)}
+        except OSError as error:
+            return {"error": to_wire(os_errors.unavailable(error, "Storage"))}
+
     try:
-        request = json.loads(sys.stdin.buffer.readline())
-        send({"answer": act(request["act"], request["given"], request["streams"], ask)})
-    except QuireError as error:
-        error.message = joined((error.message, os.pread(printed, 500, 0).decode(errors="replace").strip()))
-        send({"error": to_wire(Unavailable(error.message) if isinstance(error, Unavailable) else error)})
-    except OSError as error:
-        send({"error": to_wire(os_errors.unavailable(error, "Storage"))})
+        for line in sys.stdin.buffer:
+            send(respond(json.loads(line)))
     finally:
         os.dup2(errors, 2)
 

@@ -72,7 +72,9 @@ async def test_mirrors_end_in_one_pause_and_the_vm_resumes_before_the_thaw(offic
 
 async def test_replication_freezes_for_the_storages_snapshot(office: Office, monkeypatch: pytest.MonkeyPatch) -> None:
     async def on_storage(_storage, action, **_arguments):
-        calls.append((action, (await office.hypervisor.running())[100]))
+        if action == "begin_replication":
+            calls.append((action, (await office.hypervisor.running())[100]))
+        return "", {}
 
     calls, (_, tank) = await start(office), storages(b"zfspool: tank\n\tpool tank\n")
     await office.files.change(100, lambda config: config.main.update(scsi0="tank:vm-100-disk-0"), ROOT)

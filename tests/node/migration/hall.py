@@ -150,7 +150,9 @@ class Node:
     async def host(self) -> Host:
         free = MEMORY - sum(each.memory_host for each in await self.hypervisor.usage())
         spaces, addresses = {"local": Space(), "fast": Space()}, await self.endpoint.addresses()
-        return Host(self.name, memory=MEMORY, memory_free=free, storages=spaces, addresses=addresses)
+        return Host(
+            self.name, memory=MEMORY, memory_free=free, storages=spaces, addresses=addresses, lends_replicas=True
+        )
 
     async def make(self, guest_id: int = 100, more: str = "", *, memory: int = 100, runs: bool = True) -> None:
         name = await self.work("local", "allocate", guest=guest_id, size=0, format="raw")

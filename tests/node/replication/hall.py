@@ -31,7 +31,10 @@ class Copier:
         self.disks = Disks(own, node.storage, node.ownership)
         self.transfers = node.migration.transfers
         self.transfers.open_line = self.open_line
-        self.receiver = Receiver(node.files, own, self, self.disks, self.transfers, self.run_of)
+        leftovers = node.migration.leftovers
+        self.receiver = Receiver(node.files, own, self, self.disks, self.transfers, leftovers, self.run_of)
+        leftovers.releasing.connect(self.receiver.release)
+        node.migration.departure.syncing.connect(lambda request: self.runs.sync(request))
         self.edits = Edits(node.files, own, hall.nodes.keys)
         self.start()
 

@@ -1,0 +1,90 @@
+"""Migration over a replica, with real images and simulated guests."""
+
+from __future__ import annotations
+
+import os
+import random
+from pathlib import Path
+
+import pytest
+
+from cluster.hypervisor.base import Run
+from cluster.storage.replicas.chunks import CHUNK_BYTES
+from tests.node.migration.hall import ROOT
+from tests.node.replication import test_runs
+from tests.node.replication.hall import CopyHall
+from tests.node.replication.test_runs import qemu, write
+
+pytestmark = pytest.mark.slow
+
+hall, copied = test_runs.hall, test_runs.copied
+
+
+async def test_the_replica_becomes_the_disk_and_the_disk_becomes_the_replica(copied: CopyHall) -> None:
+    inodes = [each.stat().st_ino for each in (*copied.kept("beta"), copied.disk("alpha"))]
+    for source, target in [("alpha", "beta"), ("beta", "alpha"), ("alpha", "beta")]:  # with no sync in between
+        content = write(copied.disk(source), 0, os.urandom(CHUNK_BYTES))
+        assert await copied.nodes[source].migrate(target) == "OK"
+        assert copied.disk(target).read_bytes() == content and not copied.disk(source).exists()
+    assert (await copied.later(1))["sent"] < 100
+    assert [each.stat().st_ino for each in (copied.disk("beta"), *copied.kept("alpha"))] == inodes
+
+
+def overwrite_reference_counts(image: Path) -> None:
+    write(image, 2 << 16, bytes(1 << 16))
+
+
+def overwrite_data(image: Path) -> None:
+    write(image, image.stat().st_size - 6, b"rotten")
+
+
+def truncate(image: Path) -> None:
+    os.truncate(image, image.stat().st_size // 2)
+
+
+@pytest.mark.parametrize("damage", [Path.unlink, truncate, overwrite_data, overwrite_reference_counts])
+async def test_a_damaged_replica_never_becomes_the_disk(hall: CopyHall, tmp_path: Path, damage: object) -> None:
+    name = await hall.alpha.work("local", "allocate", guest=100, size=1 << 20, format="qcow2", name="b.qcow2")
+    (model := tmp_path / "model").write_bytes(random.Random(1).randbytes(1 << 20))
+    qemu("qemu-img", "convert", "-O", "qcow2", model, hall.disk("alpha", "b.qcow2"))
+    await hall.alpha.make(more=f"scsi0: local:{name}", runs=False)
+    await hall.add()
+    await hall.later()
+    damage(*hall.kept("beta"))
+    assert await hall.alpha.migrate("beta") == "OK"
+    qemu("qemu-img", "compare", model, hall.disk("beta", "b.qcow2"))
+    qemu("qemu-img", "check", hall.disk("beta", "b.qcow2"))
+
+
+async def test_a_container_arrives_with_what_it_wrote_after_the_first_sync(hall: CopyHall) -> None:
+    other = await hall.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name="b.raw")
+    image, last = await hall.alpha.make_container(more=f"mp0: local:{other},mp=/b,replicate=0"), []
+    unreplicated = write(hall.disk("alpha", "b.raw"), 0, b"copied")
+    await hall.add()
+    hall.at_step = lambda name: last.append(write(image, 9, b"last words")) if name == "alpha after resume" else None
+    assert await hall.alpha.migrate("beta") == "OK"
+    assert [hall.disk("beta").read_bytes()] == last and hall.machines() == {"beta": Run.RUNNING}
+    assert hall.disk("beta", "b.raw").read_bytes() == unreplicated and not image.parent.exists()
+
+
+@pytest.mark.parametrize("then", ["failover", "recovery", "job removal"])
+async def test_the_source_dies_while_the_replica_is_lent(copied: CopyHall, then: str) -> None:
+    content = write(copied.disk("alpha"), 0, b"newer")
+    copied.at_step = lambda name: copied.alpha.die() if copied.disk("beta").exists() else None
+    assert await copied.alpha.migrate("beta") != "OK"
+    copied.at_step = lambda name: None
+    if then == "failover":
+        await copied.recover_on("beta")
+    elif then == "job removal":
+        await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=False)
+    await copied.recover()
+    assert "error" not in await copied.later()
+    owner, other = ("beta", "alpha") if then == "failover" else ("alpha", "beta")
+    assert copied.disk(owner).read_bytes() == content and not copied.disk(other).exists()
+    assert [each.read_bytes() for each in copied.kept(other)] == ([] if then == "job removal" else [content])
+
+
+async def test_a_disabled_job_is_not_used(copied: CopyHall) -> None:
+    await copied.copiers["alpha"].edits.change("100-0", {"disable": "1"}, [], "", ROOT)
+    assert await copied.alpha.migrate("beta") == "OK"
+    assert not copied.disk("beta").samefile(*copied.kept("beta")) and copied.kept("alpha") == []
