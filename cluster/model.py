@@ -203,7 +203,6 @@ class NodeState:
     maintenance: bool = False  # until maintenance mode has been exited completely
     simulates: bool = False  # its guests are simulated
     is_witness: bool = False  # it votes and stores the configuration, but runs no guests
-    lacks_cpu_for: tuple[int, ...] = ()  # the HA VMs whose CPU it cannot provide
     unmet: Unmet = ()
 
     def storage(self, name: str) -> StorageState | None:

@@ -44,12 +44,12 @@ EXEMPT = {
         guests/inspection_handlers.rescan_containers guests/inspection_handlers.rescan_vms
         backup/missing_disk_handlers.recover replication/receiver.answer
     """,
-    "failover, which no user requests": "availability/actions.do replication/receiver.take_over",
+    "failover, which no user requests": "availability/actions.perform replication/receiver.take_over",
 }
 # The other way to write a config is to build its path.
 KNOW_THE_PATH = {
     "cluster/availability/files.py": "only reads configs",
-    "cluster/availability/mastership.py": "failover",
+    "cluster/availability/master_role.py": "failover",
     "cluster/node/guests/deleted.py": "the trash",
     "cluster/node/guests/files.py": "see WRITES",
     "cluster/node/store/default_layout.py": "only creates the directories",

@@ -7,10 +7,10 @@ from collections import Counter
 from dataclasses import dataclass
 
 from cluster.availability.disk_locks import LockWait
-from cluster.availability.effects import Completed, Effect, Sight, Work
+from cluster.availability.effects import Completed, Effect, GuestAction, Observation
 from cluster.availability.files import Files
+from cluster.availability.inputs import LAST
 from cluster.availability.lease import Lease
-from cluster.availability.situation import LAST
 from cluster.availability.status import ALREADY_RUNNING, FAILED, IDLE, MOVING, OK, AgentStatus, Result, Service
 from cluster.availability.timing import DEPENDENCY_TIMEOUT_S, RESTART_S
 
@@ -39,13 +39,13 @@ class Agent:
     def __init__(self, node: str, files: Files) -> None:
         self._node, self._files, self.lease = node, files, Lease(node, files)
         self.shutdown: ShutdownMode | None = None
-        self.in_progress: dict[str, Work] = {}
+        self.in_progress: dict[str, GuestAction] = {}
         self.waiting_s: dict[str, float] = {}  # by resource: when it began to wait for its dependencies
         self._results: dict[str, Result] = {}  # by uid
         self._failures, self._attempted_s = Counter[str](), dict[str, float]()
         self._lock_waits: dict[str, LockWait] = {}  # by uid
 
-    def may_start(self, sid: str, observed: Sight) -> bool:
+    def may_start(self, sid: str, observed: Observation) -> bool:
         """The check before every guest start on this node. The caller keeps the guest `busy` until it runs."""
         if self._files.owner(sid) != self._node and sid not in observed.incoming:
             return False
@@ -55,7 +55,7 @@ class Agent:
             return self.lease.covers(sid, observed.clock_s)
         return True
 
-    def may_exit(self, observed: Sight) -> bool:
+    def may_exit(self, observed: Observation) -> bool:
         """Whether the shutdown is complete, so that the daemon may exit."""
         if self.shutdown is None or self.in_progress or not self.lease.is_released:
             return False
@@ -67,9 +67,9 @@ class Agent:
             return False
         return self.lease.published.mode == self.shutdown.mode
 
-    def on_completed(self, completed: Completed, observed: Sight) -> None:
+    def on_completed(self, completed: Completed, observed: Observation) -> None:
         action, error = completed.effect, completed.error
-        if not isinstance(action, Work):
+        if not isinstance(action, GuestAction):
             return self.lease.on_completed(completed, observed)
         del self.in_progress[action.sid]
         self._attempted_s[action.sid], service = observed.clock_s, self._local_services().get(action.sid)
@@ -89,7 +89,7 @@ class Agent:
         self._results[action.uid] = Result(action.sid, service.state, FAILED if error else OK, error)
         return None
 
-    def step(self, observed: Sight) -> list[Effect]:
+    def step(self, observed: Observation) -> list[Effect]:
         services, to_guard = self._local_services(), self._to_guard(observed)
         uids = {each.uid for each in services.values()}
         self._results = {uid: result for uid, result in self._results.items() if uid in uids}
@@ -106,10 +106,10 @@ class Agent:
         linger = report.mode in ("active", "maintenance") and self.shutdown is None
         return [*actions, *self.lease.step(observed, report, to_guard, starting, linger)]
 
-    def _plan_actions(self, services: dict[str, Service], observed: Sight) -> list[Work]:
+    def _plan_actions(self, services: dict[str, Service], observed: Observation) -> list[GuestAction]:
         """As many actions as there are free workers, in startup order, or in reverse during a shutdown."""
         strays = (sid for sid in self._reassigned(observed) if sid not in observed.busy)
-        actions = [Work(sid, "", "stop", timeout_s=0) for sid in strays if self._may_retry(sid, observed)]
+        actions = [GuestAction(sid, "", "stop", timeout_s=0) for sid in strays if self._may_retry(sid, observed)]
         idle = services.keys() - self.in_progress.keys() - observed.busy
         ordered = sorted(idle, key=lambda sid: (observed.start_order.get(sid, LAST), sid))
         for sid in reversed(ordered) if self.shutdown else ordered:
@@ -117,7 +117,7 @@ class Agent:
                 actions.append(action)
         return actions[: max(self._files.settings.workers - len(self.in_progress), 0)]
 
-    def _waits_for_locks(self, service: Service, error: str, observed: Sight) -> bool:
+    def _waits_for_locks(self, service: Service, error: str, observed: Observation) -> bool:
         wait = self._lock_waits.pop(service.uid, None) or LockWait(observed.clock_s, observed.wall_s)
         if wait.should_retry(error, observed.clock_s, holder_is_online=service.source in observed.online):
             self._lock_waits[service.uid] = wait
@@ -138,7 +138,7 @@ class Agent:
             if service.node == self._node and files.is_managed(sid) and files.owner(sid) == self._node
         }
 
-    def _to_guard(self, observed: Sight) -> set[str]:
+    def _to_guard(self, observed: Observation) -> set[str]:
         """The guests that need the lease. One that cannot fail over is exempt: fencing it would only add downtime."""
         if self._mode() in ("restart", "disarm") or (observed.quorum_critical and observed.qdevice_quorate is None):
             return set()
@@ -146,40 +146,40 @@ class Agent:
         managed = filter(self._files.is_managed, {*owned, *observed.incoming})
         return {*managed, *self._reassigned(observed)} - observed.pinned
 
-    def _reassigned(self, observed: Sight) -> list[str]:
+    def _reassigned(self, observed: Observation) -> list[str]:
         """The guarded guests that still run here after a failover, because this node was wrongly confirmed off."""
         guarded = sorted(observed.running.intersection(self.lease.published.guards) - observed.incoming)
         return [sid for sid in guarded if self._files.owner(sid) not in (None, self._node)]
 
-    def _may_retry(self, sid: str, observed: Sight) -> bool:
+    def _may_retry(self, sid: str, observed: Observation) -> bool:
         return sid not in self.in_progress and observed.clock_s >= self._attempted_s.get(sid, -math.inf) + RESTART_S
 
-    def _next_action(self, sid: str, service: Service, observed: Sight) -> Work | None:
+    def _next_action(self, sid: str, service: Service, observed: Observation) -> GuestAction | None:
         result, is_running, recovered = self._results.get(service.uid), sid in observed.running, bool(service.source)
         if self.shutdown is not None and self.shutdown.stops_guests:
-            return Work(sid, "", "stop") if is_running else None
+            return GuestAction(sid, "", "stop") if is_running else None
         if result is not None and result.exit_code != OK:
             return None
         if service.state == "request_start_balance" and is_running:
             self._results[service.uid] = Result(sid, service.state, ALREADY_RUNNING)
         elif service.state in MOVING and result is None and self._mode() != "restart":
             kind = "migrate" if service.state == "migrate" else "relocate"
-            return Work(sid, service.uid, kind, service.target, reason=service.reason)
+            return GuestAction(sid, service.uid, kind, service.target, reason=service.reason)
         elif self._mode() in ("restart", "disarm"):
             return None
         elif service.state == "request_stop" and result is None:
             if is_running or recovered or sid[:2] in observed.unknown_kinds:
-                return Work(sid, service.uid, "stop", timeout_s=service.timeout, recovered=recovered)
+                return GuestAction(sid, service.uid, "stop", timeout_s=service.timeout, recovered=recovered)
             self._results[service.uid] = Result(sid, service.state, OK)
         elif service.state == "stopped" and is_running and self._may_retry(sid, observed):
-            return Work(sid, "", "stop")
+            return GuestAction(sid, "", "stop")
         elif service.state == "started" and is_running and not (recovered and result is None):
             self._results.setdefault(service.uid, Result(sid, service.state, OK))
         elif service.state == "started" and self._should_start(sid, service, observed):
-            return Work(sid, service.uid, "start", recovered=recovered)
+            return GuestAction(sid, service.uid, "start", recovered=recovered)
         return None
 
-    def _should_start(self, sid: str, service: Service, observed: Sight) -> bool:
+    def _should_start(self, sid: str, service: Service, observed: Observation) -> bool:
         is_retry = service.uid in self._results or service.uid in self._failures
         if self.shutdown is not None or self._files.resources[sid].state != "started":
             return False
@@ -195,7 +195,7 @@ class Agent:
             return True
         return observed.clock_s >= self.waiting_s.setdefault(sid, observed.clock_s) + DEPENDENCY_TIMEOUT_S
 
-    def _is_ready(self, guest_id: int, port: int, observed: Sight) -> bool:
+    def _is_ready(self, guest_id: int, port: int, observed: Observation) -> bool:
         """Whether a dependency's node reports it as ready. A deleted guest counts as ready."""
         sid = self._files.sid(guest_id)
         node = sid and self._files.owner(sid)

@@ -5,9 +5,9 @@ from __future__ import annotations
 import math
 from collections.abc import Collection, Iterator
 
+from cluster.availability.inputs import Inputs
 from cluster.availability.loads import Usage, closeness, criteria
 from cluster.availability.placement import Placement, highest, is_running
-from cluster.availability.situation import Situation
 from cluster.availability.status import MOVING
 
 
@@ -19,7 +19,7 @@ def imbalance(usage: Collection[Usage]) -> float:
     return round(spread / mean, 12) if spread else 0.0
 
 
-def is_imbalanced(inputs: Situation, placement: Placement) -> bool:
+def is_imbalanced(inputs: Inputs, placement: Placement) -> bool:
     """False during a migration, because the guest's load then counts on both nodes."""
     if not inputs.settings.rebalance or placement.loads.scheduler == "basic":
         return False
@@ -28,7 +28,7 @@ def is_imbalanced(inputs: Situation, placement: Placement) -> bool:
     return imbalance(placement.loads.usage().values()) > inputs.settings.threshold
 
 
-def best_move(inputs: Situation, placement: Placement) -> tuple[str, str] | None:
+def best_move(inputs: Inputs, placement: Placement) -> tuple[str, str] | None:
     """A resource and its new node, or None if no migration improves the balance by the configured margin."""
     usage, moves = placement.loads.usage(), list(_moves(inputs, placement))
     if not moves:
@@ -48,7 +48,7 @@ def best_move(inputs: Situation, placement: Placement) -> tuple[str, str] | None
     return best if gain > 0 and gain >= inputs.settings.margin else None
 
 
-def _moves(inputs: Situation, placement: Placement) -> Iterator[tuple[str, str]]:
+def _moves(inputs: Inputs, placement: Placement) -> Iterator[tuple[str, str]]:
     for sid, service in placement.services.items():
         bundle = placement.bundle(sid)
         if sid != min(bundle) or service.node not in placement.eligible or service.moves_s > inputs.now_s:

@@ -5,8 +5,8 @@ from __future__ import annotations
 import msgspec
 
 from cluster.availability import master, status
+from cluster.availability.inputs import Inputs
 from cluster.availability.master import Move
-from cluster.availability.situation import Situation
 from cluster.errors import NotFound
 from cluster.message import Message, joined
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
@@ -24,10 +24,10 @@ class Decision(msgspec.Struct, frozen=True):
 
 
 class StoredDecision(Decision, frozen=True):
-    situation: Situation | None = None  # omitted if it would exceed the store's file size limit
+    situation: Inputs | None = None  # omitted if it would exceed the store's file size limit
 
 
-def record(tree: Tree, serial: int, inputs: Situation, moves: list[Move]) -> list[AnyOperation]:
+def record(tree: Tree, serial: int, inputs: Inputs, moves: list[Move]) -> list[AnyOperation]:
     """The operations that store a decision and prune the oldest ones."""
     data = status.render(StoredDecision(serial, inputs.now_s, inputs.master, moves, inputs))
     if len(data) > FILE_SIZE_MAX:

@@ -6,13 +6,13 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from typing import Literal
 
-from cluster.availability.situation import Guest, Host
+from cluster.availability.inputs import Guest, Host
 from cluster.availability.timing import Timing
 from cluster.replica.operations import AnyOperation
 
 
 @dataclass(slots=True)
-class Sight:
+class Observation:
     """The state of this node and its guests at one step. Guests are identified by their resource IDs."""
 
     clock_s: float  # monotonic, and shared with the watchdog process
@@ -67,7 +67,7 @@ class Propose:
 
 
 @dataclass(frozen=True, slots=True)
-class Work:
+class GuestAction:
     sid: str
     uid: str  # of the master's request; empty if the agent acts on its own
     kind: str  # start, stop, migrate or relocate
@@ -83,7 +83,7 @@ class PowerOff:
     serial: int  # of the node's `Fence`
 
 
-Effect = RenewLease | SetWatchdog | Propose | Work | PowerOff
+Effect = RenewLease | SetWatchdog | Propose | GuestAction | PowerOff
 
 
 @dataclass(frozen=True, slots=True)

@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from msgspec.structs import replace
 
 from cluster.availability import master
-from cluster.availability.situation import Situation
+from cluster.availability.inputs import Inputs
 from cluster.message import Message
 
 NO_MAJORITY = Message("The remaining nodes have no quorum, so failover is not possible.")
@@ -27,7 +27,7 @@ class Prediction:
     copy_s: int = 0  # the Unix time of the target's replica
 
 
-def predict(inputs: Situation, failed: Set[str], fenceable: Set[str], *, has_majority: bool) -> list[Prediction]:
+def predict(inputs: Inputs, failed: Set[str], fenceable: Set[str], *, has_majority: bool) -> list[Prediction]:
     """The outcome for each guest of the `failed` nodes, in placement order."""
     hosts = {name: replace(host, online=host.online and name not in failed) for name, host in inputs.hosts.items()}
     after_failure = replace(inputs, hosts=hosts, commands=(), uneven_s=0.0)
@@ -53,7 +53,7 @@ def predict(inputs: Situation, failed: Set[str], fenceable: Set[str], *, has_maj
     return predictions
 
 
-def _why_not_fenced(inputs: Situation, sid: str, node: str) -> str:
+def _why_not_fenced(inputs: Inputs, sid: str, node: str) -> str:
     if sid in inputs.agent(node).guards:
         return Message("{node} has no watchdog or fence device, so failover requires manual confirmation.", node=node)
     return Message("The HA lease of {node} does not cover the guest yet.", node=node)

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 from msgspec.structs import replace
 
-from cluster.availability.situation import Situation
+from cluster.availability.inputs import Inputs
 from cluster.availability.status import Fence, Status
 from cluster.message import Message
 
@@ -24,7 +24,7 @@ def explain(proof: str, node: str) -> str:
     }.get(proof, "")
 
 
-def node_states(inputs: Situation, status: Status) -> dict[str, str]:
+def node_states(inputs: Inputs, status: Status) -> dict[str, str]:
     """The state of each node, in Proxmox VE's terms. A removed node is listed while it has resources."""
     fenced = {each.node for each in status.service_status.values() if each.state == "fence"}
     states = {each.node: "gone" for each in status.service_status.values() if each.node not in inputs.hosts}
@@ -34,7 +34,7 @@ def node_states(inputs: Situation, status: Status) -> dict[str, str]:
     return states | {node: "fence" for node in fenced if not inputs.is_online(node)}
 
 
-def current_fences(inputs: Situation, confirmed: set[str]) -> dict[str, Fence]:
+def current_fences(inputs: Inputs, confirmed: set[str]) -> dict[str, Fence]:
     """The fences of the nodes that are still offline, with updated proofs. A node that returns may renew again."""
     fences = {}
     for node, fence in inputs.status.fences.items():
@@ -44,7 +44,7 @@ def current_fences(inputs: Situation, confirmed: set[str]) -> dict[str, Fence]:
     return fences
 
 
-def is_fenced(inputs: Situation, fence: Fence, sid: str, node: str, confirmed: set[str]) -> bool:
+def is_fenced(inputs: Inputs, fence: Fence, sid: str, node: str, confirmed: set[str]) -> bool:
     """An expired lease covers only guarded guests. A power-off covers all, but only in the round that sees it."""
     if node in confirmed or node in inputs.off:
         return True
@@ -52,7 +52,7 @@ def is_fenced(inputs: Situation, fence: Fence, sid: str, node: str, confirmed: s
     return bool(fence.proof) and (sid in agent.guards or (fence.proof == WATCHDOG and agent.resets))
 
 
-def _proof(inputs: Situation, node: str, confirmed: set[str]) -> str:
+def _proof(inputs: Inputs, node: str, confirmed: set[str]) -> str:
     agent = inputs.agent(node)
     if node in confirmed or node in inputs.off:
         return CONFIRMED if node in confirmed else DEVICE

@@ -16,7 +16,7 @@ from collections.abc import Iterable, Set
 from msgspec.structs import replace
 
 from cluster.availability import status
-from cluster.availability.effects import Completed, Effect, Propose, RenewLease, SetWatchdog, Sight
+from cluster.availability.effects import Completed, Effect, Observation, Propose, RenewLease, SetWatchdog
 from cluster.availability.files import Files
 from cluster.availability.status import ACTIVE, IDLE, NO_REPORT, AgentStatus
 from cluster.availability.timing import IDLE_S, RETRY_S
@@ -71,7 +71,7 @@ class Lease:
         is_armed = all(sid in each.guests and each.reset and clock_s < (each.until_s or 0) for each in possible)
         return is_armed and self.is_valid(clock_s) and sid in self.published.guards and not self.is_revoked
 
-    def on_completed(self, completed: Completed, observed: Sight) -> None:
+    def on_completed(self, completed: Completed, observed: Observation) -> None:
         effect = completed.effect
         if completed.error:
             self._failed_s = observed.clock_s
@@ -93,7 +93,7 @@ class Lease:
             self._is_writing = self._is_acquiring = False
 
     def step(
-        self, observed: Sight, report: AgentStatus, wanted: Set[str], starting: Set[str], linger: bool
+        self, observed: Observation, report: AgentStatus, wanted: Set[str], starting: Set[str], linger: bool
     ) -> list[Effect]:
         """Guard the `wanted` guests, and publish `report` with the lease's fields. `linger` keeps an idle lease."""
         is_needed = any(sid in starting or observed.may_be_running(sid) for sid in wanted)
@@ -106,7 +106,7 @@ class Lease:
         effects = [*self._renew(observed, hold), *self._update_watchdog(observed, wanted, hold)]
         return [*effects, *self._publish(observed, report, wanted, hold, acquire=is_needed and not self._token)]
 
-    def _renew(self, observed: Sight, hold: bool) -> list[Effect]:
+    def _renew(self, observed: Observation, hold: bool) -> list[Effect]:
         is_due = self._renewed_s is None or observed.clock_s >= self._renewed_s + observed.timing.renew_s
         if not hold or not is_due:
             return []
@@ -121,7 +121,7 @@ class Lease:
         self._is_renewing, self._requested_s = True, observed.clock_s
         return [RenewLease(observed.clock_s)]
 
-    def _update_watchdog(self, observed: Sight, wanted: Set[str], hold: bool) -> list[Effect]:
+    def _update_watchdog(self, observed: Observation, wanted: Set[str], hold: bool) -> list[Effect]:
         if self._pending is not None or (self.confirmed is None and observed.clock_s < self._failed_s + RETRY_S):
             return []
         if not hold:
@@ -139,7 +139,7 @@ class Lease:
         return [settings]
 
     def _publish(
-        self, observed: Sight, report: AgentStatus, wanted: Set[str], hold: bool, acquire: bool
+        self, observed: Observation, report: AgentStatus, wanted: Set[str], hold: bool, acquire: bool
     ) -> list[Effect]:
         old = self.published
         if self._is_writing or not observed.writable or observed.clock_s < self._failed_s + RETRY_S:
@@ -160,7 +160,9 @@ class Lease:
         self._in_doubt = [each for each in self._in_doubt if each.serial >= new.serial and each != new][-7:] + [new]
         return [Propose("agent", tuple(operations))]
 
-    def _next_status(self, observed: Sight, report: AgentStatus, wanted: Set[str], is_active: bool) -> AgentStatus:
+    def _next_status(
+        self, observed: Observation, report: AgentStatus, wanted: Set[str], is_active: bool
+    ) -> AgentStatus:
         """Promises the master no more than the watchdog is certain to enforce."""
         old, possible = self.published, self._possible_settings()
         watched = frozenset.intersection(*(each.guests for each in possible)) if self.is_valid(observed.clock_s) else ()
@@ -189,6 +191,6 @@ class Lease:
         return entry.inode if entry is not None else 0
 
 
-def _must_reset(observed: Sight, guests: Iterable[str]) -> bool:
+def _must_reset(observed: Observation, guests: Iterable[str]) -> bool:
     """Killing a container does not fence it: the kernel still writes back its file system."""
     return any(sid.startswith("ct:") and observed.may_be_running(sid) for sid in guests)

@@ -6,7 +6,7 @@ import math
 from collections import Counter
 from collections.abc import Iterable, Sequence
 
-from cluster.availability.situation import Guest, Situation
+from cluster.availability.inputs import Guest, Inputs
 from cluster.availability.status import MOVING, Service
 
 WEIGHTS = (1, 2, 5, 10)  # of mean CPU, peak CPU, mean memory and peak memory
@@ -25,7 +25,7 @@ def nodes_of(service: Service) -> list[str]:
 class Loads:
     """The load of `nodes`. Falls back to the basic scheduler if the capacity of one is unknown."""
 
-    def __init__(self, inputs: Situation, nodes: Iterable[str]) -> None:
+    def __init__(self, inputs: Inputs, nodes: Iterable[str]) -> None:
         self._guests, self._hosts = inputs.guests, {name: inputs.hosts[name] for name in nodes}
         self._resources = inputs.resources
         is_measured = all(host.cores and host.memory for host in self._hosts.values())

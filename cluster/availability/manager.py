@@ -3,14 +3,14 @@
 from __future__ import annotations
 
 from cluster.availability.agent import Agent
-from cluster.availability.effects import Completed, Effect, PowerOff, Propose, Sight
+from cluster.availability.effects import Completed, Effect, Observation, PowerOff, Propose
 from cluster.availability.files import Files
-from cluster.availability.mastership import Mastership
+from cluster.availability.master_role import MasterRole
 
 
 class Manager:
     def __init__(self, node: str, files: Files) -> None:
-        self._files, self.agent, self.mastership = files, Agent(node, files), Mastership(node, files)
+        self._files, self.agent, self.master_role = files, Agent(node, files), MasterRole(node, files)
 
     @property
     def is_idle(self) -> bool:
@@ -19,11 +19,11 @@ class Manager:
         is_wound_down = lease.is_released and not lease.published.guards and not self.agent.in_progress
         return is_wound_down and not self._files.is_in_use()
 
-    def on_completed(self, completed: Completed, observed: Sight) -> None:
+    def on_completed(self, completed: Completed, observed: Observation) -> None:
         effect = completed.effect
         from_master = isinstance(effect, PowerOff) or (isinstance(effect, Propose) and effect.by == "master")
-        (self.mastership if from_master else self.agent).on_completed(completed, observed)
+        (self.master_role if from_master else self.agent).on_completed(completed, observed)
 
-    def step(self, observed: Sight) -> list[Effect]:
+    def step(self, observed: Observation) -> list[Effect]:
         """Call after every change, and periodically. The driver reports each effect to `on_completed` exactly once."""
-        return [] if self.is_idle else [*self.agent.step(observed), *self.mastership.step(observed)]
+        return [] if self.is_idle else [*self.agent.step(observed), *self.master_role.step(observed)]

@@ -12,8 +12,8 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster.availability import balance, disk_locks, fencing
+from cluster.availability.inputs import Inputs
 from cluster.availability.placement import Choice, Placement
-from cluster.availability.situation import Situation
 from cluster.availability.status import ALREADY_RUNNING, MOVING, OK, Disarm, Fence, Result, Service, Status
 from cluster.availability.timing import MOVE_RETRY_S
 from cluster.message import Message
@@ -41,17 +41,17 @@ class Outcome:
     stopped: list[str] = field(default_factory=list)  # the resources whose requested state a stop command changed
 
 
-def decide(inputs: Situation) -> Outcome:
+def decide(inputs: Inputs) -> Outcome:
     return _Round(inputs).run()
 
 
-def initial_placement(inputs: Situation) -> Placement:
+def initial_placement(inputs: Inputs) -> Placement:
     """The placement that a round would start from."""
     return _Round(inputs).placement
 
 
 class _Round:
-    def __init__(self, inputs: Situation) -> None:
+    def __init__(self, inputs: Inputs) -> None:
         self.inputs, old = inputs, inputs.status
         self.status = replace(old, master_node=inputs.master, service_status={}, node_request=dict(old.node_request))
         self.outcome, self.services, self._confirmed = Outcome(self.status), self.status.service_status, set[str]()

@@ -8,8 +8,8 @@ from dataclasses import dataclass
 from typing import Literal
 
 from cluster.availability.affinities import Affinities, affinities
+from cluster.availability.inputs import Inputs
 from cluster.availability.loads import Loads, nodes_of
-from cluster.availability.situation import Situation
 from cluster.availability.status import Service, Status
 from cluster.message import Message
 
@@ -31,7 +31,7 @@ class Blocker:
 class Placement:
     """Works on a round's copy of the status. The round keeps `loads` in step with its changes."""
 
-    def __init__(self, inputs: Situation, status: Status) -> None:
+    def __init__(self, inputs: Inputs, status: Status) -> None:
         self._inputs, self.services = inputs, status.service_status
         online = (name for name, state in sorted(status.node_status.items()) if state == "online")
         self.online = [name for name in online if not inputs.hosts[name].witness]
@@ -192,7 +192,7 @@ def requested_node(service: Service) -> str:
     return service.cmd[1] if len(service.cmd) > 1 and service.cmd[0] != "stop" else ""
 
 
-def _accepts_guests(inputs: Situation, node: str) -> bool:
+def _accepts_guests(inputs: Inputs, node: str) -> bool:
     """A node without an agent status runs a release without HA."""
     agent = inputs.agents.get(node)
     return agent is not None and agent.mode not in ("restart", "shutdown") and not inputs.hosts[node].closed

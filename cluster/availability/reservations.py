@@ -89,7 +89,7 @@ class Reservations:
             return ""
         sids = {each: files.sid(each) or "" for each in (guest_id, *sorted(self.companions(guest_id)))}
         moving = {each: sid for each, sid in sids.items() if files.owner(sid) != target.name}
-        reasons = {sid: unmet_for(each, target.lacks_cpu_for, target.unmet) for each, sid in moving.items()}
+        reasons = {sid: unmet_for(each, target.unmet) for each, sid in moving.items()}
         return first_unmet(target.name, reasons)
 
     def conditions(self, guest_id: int) -> list[Expect]:

@@ -95,13 +95,13 @@ class LinkCount:
 
 
 @dataclass(frozen=True, slots=True)
-class Measured:
+class LinkStats:
     links: tuple[LinkCount, ...] = ()
     totem: TotemState | None = None
 
 
 @dataclass(frozen=True, slots=True)
-class Running:
+class LoadedConfig:
     """The configuration that the engine has loaded, which may differ from the file."""
 
     config_version: int = 0  # 0 if unknown
@@ -121,7 +121,7 @@ class EngineStatus:
     links: tuple[LinkStatus, ...] = ()
     devices: dict[int, str] | None = None  # each node's QDevice flags, as corosync-quorumtool prints them
     device_votes: int = 0  # as configured; the last entry of `votes` has those that the QDevice casts
-    configuration: Running = Running()
+    configuration: LoadedConfig = LoadedConfig()
     unanswered: str = ""  # the reason if the engine is slow or busy; `running` is then False
 
     @property
@@ -155,11 +155,11 @@ class Engine(Protocol):
     async def status(self) -> EngineStatus:
         """Never raises: an engine that does not answer within 5 s is reported as `unanswered`."""
 
-    async def configuration(self) -> Running:
+    async def configuration(self) -> LoadedConfig:
         """`status().configuration`, which an engine may have a cheaper way to read. Never raises."""
         return (await self.status()).configuration
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured | None:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats | None:
         """The counters of the known (peer ID, link) pairs. None while busy, empty after a timeout. Never raises."""
 
 

@@ -19,7 +19,16 @@ from cluster.corosync.cfg import Cfg
 from cluster.corosync.cpg import Cpg
 from cluster.corosync.quorum import QuorumNotice
 from cluster.corosync.status import is_lost, is_refused, is_try_again
-from cluster.engine.base import EngineEvent, EngineLost, EngineStatus, Listener, Measured, QuorumChanged, Running, emit
+from cluster.engine.base import (
+    EngineEvent,
+    EngineLost,
+    EngineStatus,
+    LinkStats,
+    Listener,
+    LoadedConfig,
+    QuorumChanged,
+    emit,
+)
 from cluster.engine.corosync_connection import Connection, Handle, close_all, close_in_background, close_with_timeout
 from cluster.engine.corosync_group import Group
 from cluster.engine.corosync_links import LinkReader
@@ -123,17 +132,17 @@ class CorosyncEngine:
                 return EngineStatus(running=False, unanswered=f"corosync is busy ({error.call}: {error.status})")
             return EngineStatus(running=False)
 
-    async def configuration(self) -> Running:
+    async def configuration(self) -> LoadedConfig:
         try:
             return await _poll(read_loaded_config, "asking corosync what it runs", STATUS_TIMEOUT_S)
         except Unavailable as error:
             log.debug("Nothing is known of what corosync runs: %s", error.message)
-            return Running()
+            return LoadedConfig()
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured | None:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats | None:
         connection = self._connection
         if connection is None:
-            return Measured()
+            return LinkStats()
         try:
             reader, stats = await _poll(
                 lambda: self._read_links(wanted), "asking corosync about its links", MEASURE_TIMEOUT_S,
@@ -141,14 +150,14 @@ class CorosyncEngine:
             )  # fmt: skip
         except (Unavailable, CorosyncError) as error:
             log.debug("Nothing measured: %s", error.message)
-            return Measured()
+            return LinkStats()
         if self._connection is connection and not self._link_readers:
             self._link_readers.append(reader)
         else:
             close_in_background([reader])
         return stats
 
-    def _read_links(self, wanted: Collection[tuple[int, int]]) -> tuple[LinkReader, Measured | None]:
+    def _read_links(self, wanted: Collection[tuple[int, int]]) -> tuple[LinkReader, LinkStats | None]:
         """Runs in a thread, and takes the reader out of the pool, so that a hung one is never reused."""
         try:
             reader = self._link_readers.pop()

@@ -7,7 +7,7 @@ from itertools import groupby
 
 from cluster.corosync.cfg import Cfg, KnetLink
 from cluster.corosync.statistics import Statistics
-from cluster.engine.base import LinkCount, Measured
+from cluster.engine.base import LinkCount, LinkStats
 from cluster.errors import CorosyncError
 from cluster.model import TotemState
 
@@ -27,7 +27,7 @@ class LinkReader:
         self._statistics.close()
         self._cfg.close()
 
-    def read(self, wanted: Collection[tuple[int, int]]) -> Measured:
+    def read(self, wanted: Collection[tuple[int, int]]) -> LinkStats:
         """Raises CorosyncError. A busy corosync refuses only `statistics` requests, so one precedes those to `cfg`."""
         statistics, number = self._statistics, self._statistics.number
         totem = TotemState(
@@ -37,7 +37,7 @@ class LinkReader:
         for peer, pairs in groupby(sorted(wanted), key=lambda pair: pair[0]):
             known = {link.number: link for link in links_to(self._cfg, peer)}
             links += [_read_link(statistics, peer, known[link]) for _, link in pairs if link in known]
-        return Measured(tuple(links), totem)
+        return LinkStats(tuple(links), totem)
 
 
 def links_to(cfg: Cfg, peer_id: int) -> tuple[KnetLink, ...]:

@@ -16,7 +16,7 @@ from cluster.corosync.cmap import Cmap, Map
 from cluster.corosync.conf import encrypts
 from cluster.corosync.quorum import QuorumNotice, QuorumTracker
 from cluster.corosync.votequorum import CASTS_VOTE, QDEVICE, Votequorum
-from cluster.engine.base import EngineStatus, LinkStatus, Running
+from cluster.engine.base import EngineStatus, LinkStatus, LoadedConfig
 from cluster.engine.corosync_links import links_to
 
 FIRST_NOTICE_MS = 3000
@@ -53,17 +53,17 @@ def read_status() -> EngineStatus:
     )
 
 
-def read_loaded_config() -> Running:
+def read_loaded_config() -> LoadedConfig:
     with closing(Cmap()) as cmap:
         return _loaded_config(cmap)
 
 
-def _loaded_config(cmap: Cmap) -> Running:
+def _loaded_config(cmap: Cmap) -> LoadedConfig:
     def totem(key: str, default: str) -> str:
         value = cmap.get(f"totem.{key}")
         return default if value is None else str(value)
 
-    return Running(cmap.number("totem.config_version") or 0, encrypts(totem))
+    return LoadedConfig(cmap.number("totem.config_version") or 0, encrypts(totem))
 
 
 def read_links(cfg: Cfg, statistics: Cmap, peers: Iterable[int]) -> tuple[LinkStatus, ...]:

@@ -23,11 +23,11 @@ from cluster.engine.base import (
     EngineLost,
     EngineStatus,
     GroupChanged,
+    LinkStats,
     LinkStatus,
     Listener,
-    Measured,
+    LoadedConfig,
     QuorumChanged,
-    Running,
     check_multicast,
     emit,
 )
@@ -122,7 +122,7 @@ class LoopbackEngine(Engine):
         return EngineStatus(
             running=True,
             node_id=configuration.node_id,
-            configuration=Running(configuration.version),
+            configuration=LoadedConfig(configuration.version),
             ring=changed.ring,
             nodes=changed.nodes,
             quorum=changed.quorum,
@@ -135,10 +135,10 @@ class LoopbackEngine(Engine):
             ),
         )
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats:
         configuration = self._configuration
         if self._client is None or configuration is None:
-            return Measured()
+            return LinkStats()
         links = configuration.links
         return self._meter.stats(
             {pair: links[pair[0]][pair[1]] for pair in wanted if pair[1] in links.get(pair[0], {})}

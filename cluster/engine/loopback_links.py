@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Collection, Mapping
 
-from cluster.engine.base import LinkCount, Measured
+from cluster.engine.base import LinkCount, LinkStats
 from cluster.model import TotemState
 
 MTU = 65_535  # in bytes; nominal, because the wire is a stream
@@ -36,7 +36,7 @@ class LinkMeter:
             self._flaps[gone] = self._flaps.get(gone, 0) + 1
         self._ring = frozenset(nodes)
 
-    def stats(self, addresses: Mapping[tuple[int, int], str]) -> Measured:
+    def stats(self, addresses: Mapping[tuple[int, int], str]) -> LinkStats:
         """`addresses` has the peer's address for each (peer ID, link)."""
         average_us = self._sum_us // self._samples if self._samples else None
         links = (
@@ -47,4 +47,4 @@ class LinkMeter:
             )
             for (peer_id, link), address in addresses.items()
         )  # fmt: skip
-        return Measured(tuple(links), TotemState(retransmits=0))
+        return LinkStats(tuple(links), TotemState(retransmits=0))

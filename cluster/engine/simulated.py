@@ -4,13 +4,10 @@ from __future__ import annotations
 
 from collections.abc import Collection
 
-from cluster.engine.base import Engine, EngineStatus, LinkCount, LinkStatus, Listener, Measured
-from cluster.engine.simulated_network import SimulatedNetwork, Timing
-from cluster.engine.simulated_node import SimulatedNode
+from cluster.engine.base import Engine, EngineStatus, LinkCount, LinkStats, LinkStatus, Listener
+from cluster.engine.simulated_network import SimulatedNetwork
 from cluster.errors import Unavailable
 from cluster.health.what_if import quorum
-
-__all__ = ["SimulatedEngine", "SimulatedNetwork", "SimulatedNode", "Timing"]
 
 
 class SimulatedEngine(Engine):
@@ -55,12 +52,12 @@ class SimulatedEngine(Engine):
             links=tuple(LinkStatus(peer, 0, peer in nodes) for peer in sorted(node.votes) if peer != node.node_id),
         )
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats:
         """Reports one lossless link, whose latency is the node's injected delay."""
         node, ring = self._node, self._node.ring
         if not node.running or ring is None:
-            return Measured()
+            return LinkStats()
         present = {member.node_id for member in ring.members}
         delay_us = max(1, round(node.delay_ms * 1000))
         known = [peer_id for peer_id, link in wanted if link == 0 and peer_id in node.votes]
-        return Measured(tuple(LinkCount(each, 0, each in present, delay_us, delay_us, 1, mtu=1500) for each in known))
+        return LinkStats(tuple(LinkCount(each, 0, each in present, delay_us, delay_us, 1, mtu=1500) for each in known))

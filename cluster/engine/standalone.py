@@ -12,8 +12,8 @@ from cluster.engine.base import (
     EngineEvent,
     EngineStatus,
     GroupChanged,
+    LinkStats,
     Listener,
-    Measured,
     QuorumChanged,
 )
 from cluster.model import Member, Quorum, RingId
@@ -56,8 +56,8 @@ class StandaloneEngine(Engine):
         running = self._on_event is not None
         return EngineStatus(running, self._member.node_id, RING, (self._member.node_id,), QUORUM)
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
-        return Measured()
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats:
+        return LinkStats()
 
     def _emit(self, event: EngineEvent) -> None:
         """Deferred, so that the listener does not re-enter the sender."""

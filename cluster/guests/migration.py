@@ -57,7 +57,6 @@ class Host:
     sets_zfs_properties: bool = False  # of a migrated volume; release 0.3.0 does not
     mappings: frozenset[str] = frozenset()  # those with an entry for this node, like pci/gpu
     cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
-    lacks_cpu_for: tuple[int, ...] = ()  # this and the next are what the node reports to HA
     unmet: Unmet = ()
     lends_replicas: bool = False  # to a migration; release 0.3.0 does not
 

@@ -11,7 +11,6 @@ from cluster.guests import changes, cloud_init
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import is_drive, is_mount, series_name
 from cluster.guests.properties import parse_properties
-from cluster.message import Message
 from cluster.model import Unmet
 
 
@@ -50,8 +49,6 @@ def snippets(values: Mapping[str, str]) -> list[str]:
     return list(filter(None, found))
 
 
-def unmet_for(guest_id: int, lacks_cpu_for: tuple[int, ...], unmet: Unmet) -> str:
+def unmet_for(guest_id: int, unmet: Unmet) -> str:
     """Why an HA guest could not start on a node, from that node's report. Empty if it could."""
-    if guest_id in lacks_cpu_for:
-        return Message("The node cannot provide the VM's CPU.")
     return next((reason for reason, guests in unmet if guest_id in guests), "")

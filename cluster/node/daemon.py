@@ -35,7 +35,7 @@ class Daemon(Services):
         await self.background.start(self.in_start_order())
         self.cluster_log.write("this node has started")
         subjects = [*build_handlers(self), self._api]
-        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.protected.before)
+        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.interceptor.wrap)
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():
             if response_type(kind) is Line:

@@ -9,7 +9,7 @@ from unittest.mock import patch
 from cluster.availability import fencing, lease, master
 from cluster.availability.agent import Agent
 from cluster.availability.lease import Lease
-from cluster.availability.mastership import Mastership
+from cluster.availability.master_role import MasterRole
 from cluster.guests import without_quorum
 from cluster.membership.partitions.withdrawal import Withdrawal
 
@@ -20,16 +20,16 @@ MUTANTS = {
         Lease, "step", "is_needed or is_in_use or (linger", "bool(starting - observed.running) or (False",
     ),
     "the master is never replaced": (
-        Mastership, "master", " if previous in candidates else", " or",
+        MasterRole, "master", " if previous in candidates else", " or",
     ),
     "containers are only killed": (lease, "_must_reset", 'sid.startswith("ct:")', "False"),
     "a start needs no lease": (Agent, "may_start", "return self.lease.covers(sid, observed.clock_s)", "return True"),
-    "the master does not wait": (Mastership, "_has_expired", " and left_s <= 0", ""),
-    "the watchdog's timeout is ignored": (Mastership, "fence_remaining_s", "agent.watchdog_s", "0"),
+    "the master does not wait": (MasterRole, "_has_expired", " and left_s <= 0", ""),
+    "the watchdog's timeout is ignored": (MasterRole, "fence_remaining_s", "agent.watchdog_s", "0"),
     "an earlier fence counts": (
-        Mastership, "_progress", "(serial, clock_s)", "(serial, vars(self).setdefault(node, clock_s))",
+        MasterRole, "_progress", "(serial, clock_s)", "(serial, vars(self).setdefault(node, clock_s))",
     ),
-    "a fence device error is ignored": (Mastership, "on_completed", "if not completed.error:", "if True:"),
+    "a fence device error is ignored": (MasterRole, "on_completed", "if not completed.error:", "if True:"),
     "no watchdog is needed": (fencing, "_proof", "WATCHDOG if agent.watchdog_s else", "WATCHDOG if True else"),
     "a lease covers every guest": (fencing, "is_fenced", "sid in agent.guards or", "True or"),
     "a node that is back stays fenced": (fencing, "current_fences", "if not inputs.is_online(node)", "if True"),

@@ -46,7 +46,7 @@ class Failover(Cluster):
 
     def raises_alert(self):
         daemon = self.daemons()[0]
-        return is_stuck(daemon.manager.mastership.situation(daemon.observe()), self.service)
+        return is_stuck(daemon.manager.master_role.inputs(daemon.observe()), self.service)
 
     @property
     def service(self):

@@ -3,7 +3,7 @@
 import pytest
 
 from cluster.availability import status
-from cluster.availability.effects import Completed, Propose, RenewLease, SetWatchdog, Sight
+from cluster.availability.effects import Completed, Observation, Propose, RenewLease, SetWatchdog
 from cluster.availability.files import Files
 from cluster.availability.lease import Lease
 from cluster.availability.status import NO_REPORT, Fence, Status
@@ -19,7 +19,7 @@ class Node:
     def __init__(self) -> None:
         self.tree = Tree()
         self.lease = Lease("alpha", Files(lambda: self.tree))
-        self.observed = Sight(100.0, 0, Timing(4), True, frozenset(), dict, running=GUEST)
+        self.observed = Observation(100.0, 0, Timing(4), True, frozenset(), dict, running=GUEST)
 
     def step(self, at_s: float = 0.0) -> list:
         self.observed.clock_s = at_s or self.observed.clock_s

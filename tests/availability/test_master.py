@@ -4,32 +4,32 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.availability.failure_simulation import predict
+from cluster.availability.inputs import Guest, Host, Inputs
 from cluster.availability.master import decide
 from cluster.availability.resources import Resource
 from cluster.availability.rules import Rule
-from cluster.availability.situation import Guest, Host, Situation
 from cluster.availability.status import ACTIVE, AgentStatus, Service, Status
 
 GIB = 1 << 30
 
 
-def running(guests: dict[str, Guest], watchdog_s: float = 4, hosts: dict[str, Host] | None = None, **more) -> Situation:
+def running(guests: dict[str, Guest], watchdog_s: float = 4, hosts: dict[str, Host] | None = None, **more) -> Inputs:
     hosts = dict.fromkeys(("alpha", "beta", "gamma"), Host()) | (hosts or {})
     agents = {
         name: AgentStatus(ACTIVE, "active", guards=tuple(guests), lease_s=12, watchdog_s=watchdog_s) for name in hosts
     }
     services = {sid: Service("started", guest.node, sid, running=1) for sid, guest in guests.items()}
-    inputs = Situation(
+    inputs = Inputs(
         "beta", 1000, Status(service_status=services), hosts, guests, dict.fromkeys(guests, Resource()), agents, **more
     )
     return replace(inputs, status=decide(inputs).status)
 
 
-def failovers(inputs: Situation, fenceable=frozenset()) -> list[tuple[str, str, str]]:
+def failovers(inputs: Inputs, fenceable=frozenset()) -> list[tuple[str, str, str]]:
     return [(each.sid, each.target, each.reason) for each in predict(inputs, {"alpha"}, fenceable, has_majority=True)]
 
 
-def with_alpha_offline(inputs: Situation) -> Situation:
+def with_alpha_offline(inputs: Inputs) -> Inputs:
     later = replace(inputs, hosts=inputs.hosts | {"alpha": Host(online=False)})
     return replace(later, status=decide(later).status)
 

@@ -10,10 +10,10 @@ from dataclasses import dataclass, field, replace
 
 from cluster.availability import resources
 from cluster.availability.agent import shutdown_mode
-from cluster.availability.effects import Completed, PowerOff, Propose, RenewLease, SetWatchdog, Sight, Work
+from cluster.availability.effects import Completed, GuestAction, Observation, PowerOff, Propose, RenewLease, SetWatchdog
 from cluster.availability.files import Files
+from cluster.availability.inputs import Guest, Host
 from cluster.availability.manager import Manager
-from cluster.availability.situation import Guest, Host
 from cluster.availability.timing import WATCHDOG_S, Timing
 from cluster.node.store.operations import writes
 from cluster.replica.effects import Done
@@ -82,12 +82,12 @@ class Daemon:
         elif self.process.alive:
             call(*arguments)
 
-    def observe(self) -> Sight:
+    def observe(self) -> Observation:
         cluster, machine, replica = self.cluster, self.machine, self.process.replica
         ring = cluster.network.hosts[machine.node_id].ring
         online = frozenset(cluster.names[each] for each in replica.members if not cluster.is_silent(each))
         is_stuck = cluster.clock.now_s < machine.stuck_until_s
-        return Sight(
+        return Observation(
             cluster.clock.now_s * machine.rate, int(cluster.clock.now_s), TIMING, replica.writable, online,
             lambda: cluster.survey(self.files, online), frozenset(map(cluster.names.get, ring.nodes if ring else ())),
             cluster.fenceable, frozenset(() if is_stuck else machine.running), frozenset(self.busy),
@@ -105,7 +105,7 @@ class Daemon:
     def step(self) -> None:
         observed = self.observe()
         for effect in self.manager.step(observed):
-            if isinstance(effect, Work):
+            if isinstance(effect, GuestAction):
                 self.busy.add(effect.sid)
             self.after(0.0, self.PERFORM[type(effect)], self, effect)
         for sid, (until_s, then) in list(self.pending_starts.items()):
@@ -157,7 +157,7 @@ class Daemon:
 
         self.cluster.clock.after(self.cluster.dice.uniform(0.1, 2.0), switch)
 
-    def _guest_action(self, action: Work) -> None:
+    def _guest_action(self, action: GuestAction) -> None:
         def done(error: str) -> None:
             self.busy.discard(action.sid)
             self.on_completed(action, error)
@@ -194,7 +194,7 @@ class Daemon:
         Propose: _propose,
         SetWatchdog: _set_watchdog,
         PowerOff: _power_off,
-        Work: _guest_action,
+        GuestAction: _guest_action,
     }
 
 
@@ -259,7 +259,7 @@ class Cluster(World):
     def on_response(self, daemon: Daemon, error: str) -> None:
         """Called after the store has responded, and before the HA manager is notified."""
 
-    def refusal(self, node: str, action: Work) -> str:
+    def refusal(self, node: str, action: GuestAction) -> str:
         return ""
 
     def proposed(self, daemon: Daemon, effect: Propose, then: Callable[[str], None]) -> None:

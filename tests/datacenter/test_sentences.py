@@ -43,7 +43,7 @@ from cluster.model import (
     WitnessSeen,
     WitnessState,
 )
-from cluster.node.engine.configuration import HeldConfiguration
+from cluster.node.engine.configuration import ActiveConfiguration
 from datacenter.api import parameters
 from datacenter.api.events import EventParameters
 from datacenter.language.translation import translate
@@ -125,8 +125,8 @@ def damages() -> Iterator[str]:
         None,
     ]
     for text, copy in itertools.product(spoiled, (None, GOLDEN.encode())):
-        held = HeldConfiguration("node1", 1, lambda kept=copy: kept)  # type: ignore[misc]
-        held.look(text)
+        held = ActiveConfiguration("node1", 1, lambda kept=copy: kept)  # type: ignore[misc]
+        held.update(text)
         yield held.fault
 
 

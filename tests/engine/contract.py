@@ -21,7 +21,7 @@ from cluster.engine.base import (
     EngineEvent,
     EngineLost,
     GroupChanged,
-    Measured,
+    LinkStats,
     QuorumChanged,
 )
 from cluster.errors import Busy, InvalidInput, QuireError
@@ -480,7 +480,7 @@ class EngineContract:
         assert measured is not None
         assert [(count.peer_id, count.link, count.connected) for count in measured.links] == [(2, 0, True)]
         await pairs[0][0].stop()
-        assert await pairs[0][0].measure([(2, 0)]) == Measured()
+        assert await pairs[0][0].measure([(2, 0)]) == LinkStats()
 
     async def test_configuration_agrees_with_the_status(self, world: World) -> None:
         pairs = await joined(world, 2)

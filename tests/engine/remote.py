@@ -15,7 +15,7 @@ from typing import Any
 import msgspec
 
 import cluster.errors
-from cluster.engine.base import EngineEvent, EngineStatus, Measured, Running
+from cluster.engine.base import EngineEvent, EngineStatus, LinkStats, LoadedConfig
 from lab import Lab
 from tests.engine.agent import decode_event, decode_status, receive_frame, send_frame
 
@@ -63,12 +63,12 @@ class RemoteEngine:
     async def status(self) -> EngineStatus:
         return decode_status(await asyncio.to_thread(self._call, self._calls, "status"))
 
-    async def configuration(self) -> Running:
-        return msgspec.convert(await asyncio.to_thread(self._call, self._calls, "configuration"), Running)
+    async def configuration(self) -> LoadedConfig:
+        return msgspec.convert(await asyncio.to_thread(self._call, self._calls, "configuration"), LoadedConfig)
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured | None:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats | None:
         result = await asyncio.to_thread(self._call, self._calls, "measure", [list(pair) for pair in wanted])
-        return msgspec.convert(result, Measured | None)
+        return msgspec.convert(result, LinkStats | None)
 
     def multicast(self, group: str, payload: bytes) -> None:
         self._call(self._sends, "multicast", group, payload)

@@ -14,7 +14,7 @@ from cluster.corosync import bounded as module
 from cluster.corosync.bounded import STUCK_MAX, bounded
 from cluster.corosync.status import check
 from cluster.engine import corosync
-from cluster.engine.base import EngineStatus, Measured
+from cluster.engine.base import EngineStatus, LinkStats
 from cluster.engine.corosync import CorosyncEngine
 from cluster.engine.corosync_connection import Connection
 from cluster.errors import Unavailable
@@ -107,10 +107,10 @@ class FakeLinkReader:
     def __init__(self, answered: threading.Event | None) -> None:
         self._answered, self.closed = answered, threading.Event()
 
-    def read(self, _wanted: object) -> Measured:
+    def read(self, _wanted: object) -> LinkStats:
         if self._answered is not None:
             self._answered.wait()
-        return Measured()
+        return LinkStats()
 
     def close(self) -> None:
         self.closed.set()
@@ -146,7 +146,7 @@ async def test_a_hung_connection_is_not_reused_and_is_closed_when_it_responds(
     created = link_readers(monkeypatch, hang)
     engine = await started()
     for _ in range(2):
-        assert await engine.measure([(2, 0)]) == Measured()
+        assert await engine.measure([(2, 0)]) == LinkStats()
     assert len(created) == 2 and not created[0].closed.is_set()
     hang.set()
     assert await asyncio.to_thread(created[0].closed.wait, 5)
@@ -162,7 +162,7 @@ async def test_a_busy_corosync_yields_no_statistics_and_the_connection_is_kept(
     with monkeypatch.context() as busy:
         busy.setattr(FakeLinkReader, "read", lambda *_: check("qb_ipcc_sendv_recv", 6))
         assert await engine.measure([(2, 0)]) is None
-    assert await engine.measure([(2, 0)]) == Measured()
+    assert await engine.measure([(2, 0)]) == LinkStats()
     assert len(created) == 1 and not created[0].closed.is_set()
     await engine.stop()
 

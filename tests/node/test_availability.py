@@ -5,7 +5,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.availability.mastership import Mastership
+from cluster.availability.master_role import MasterRole
 from cluster.control import availability_requests as requests
 from cluster.control import guest_requests as guests
 from cluster.control.store_requests import StoreRead
@@ -168,7 +168,7 @@ async def test_a_stop_command_in_the_queue_leaves_the_guest_stopped(node) -> Non
 async def test_a_start_cancels_a_stop_command_that_is_still_queued(node, monkeypatch) -> None:
     await node.ask(requests.ChangeResource("100", "add"))
     await wait_for_state(node, 100, "started", "running")
-    monkeypatch.setattr(Mastership, "step", lambda _self, _observed: [])  # no master reads the queue meanwhile
+    monkeypatch.setattr(MasterRole, "step", lambda _self, _observed: [])  # no master reads the queue meanwhile
     await node.ask(requests.Command("stop", "100"))
     await node.ask(requests.Command("retry", "100"))
     await node.ask(requests.ChangeResource("100", "change", {"state": "started"}))

@@ -12,7 +12,7 @@ import pytest
 from cluster.availability import decisions, resources, rules, status
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS
-from cluster.availability.situation import Guest, Host
+from cluster.availability.inputs import Guest, Host
 from cluster.node.power.shutdown import TOTAL_S
 from cluster.replica.operations import Mkdir, Rename, Write
 from tests.availability.world import Cluster, conf_path
@@ -253,7 +253,7 @@ class Scenario(Cluster):
     def proposed(self, daemon, effect, then):
         if effect.by != "master":
             return super().proposed(daemon, effect, then)
-        outcome, before = daemon.manager.mastership.outcome, daemon.files.status
+        outcome, before = daemon.manager.master_role.outcome, daemon.files.status
 
         def done(error):
             if not error and outcome is not None:

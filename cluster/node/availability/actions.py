@@ -7,7 +7,7 @@ import contextlib
 from collections.abc import Awaitable, Callable
 
 from cluster.access.names import ROOT
-from cluster.availability.effects import Work
+from cluster.availability.effects import GuestAction
 from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of, kind_of
 from cluster.deadline import time_limit
@@ -36,7 +36,7 @@ class Actions:
     def __init__(self, guests: Guests, tasks: TaskRunner, take_over: TakeOver, disk_fence: DiskFence) -> None:
         self._guests, self._runner, self._take_over, self._disk_fence = guests, tasks, take_over, disk_fence
 
-    async def do(self, action: Work) -> None:
+    async def perform(self, action: GuestAction) -> None:
         """Raises QuireError."""
         guest_id, is_vm = guest_of(action.sid), kind_of(action.sid) is Kind.MACHINE
         if action.kind == "start":
@@ -51,7 +51,9 @@ class Actions:
         if await self._is_up(sid):
             await self._power(sid).power_off(guest_of(sid))
 
-    async def _as_task(self, verb: str, action: Work, run: Callable[[Task, Work], Awaitable[None]]) -> None:
+    async def _as_task(
+        self, verb: str, action: GuestAction, run: Callable[[Task, GuestAction], Awaitable[None]]
+    ) -> None:
         async def logged(task: Task) -> None:
             task.log(_reason(action))
             if action.recovered:
@@ -64,12 +66,12 @@ class Actions:
         if result.status != "OK" and not result.status.startswith("WARNINGS"):
             raise TaskFailed(result.status or "The task timed out.")
 
-    async def _start(self, task: Task, action: Work) -> None:
+    async def _start(self, task: Task, action: GuestAction) -> None:
         may_start = await self._guests.boot.wait_for_requirements(task, guest_of(action.sid))
         if may_start and not await self._is_up(action.sid):
             await self._power(action.sid).power_on(task, guest_of(action.sid))
 
-    async def _stop(self, task: Task, action: Work) -> None:
+    async def _stop(self, task: Task, action: GuestAction) -> None:
         guest_id = guest_of(action.sid)
         if action.kind == "relocate":
             await self._guests.migration.planning.check_offline(self._guests.files.here(guest_id), action.target)
@@ -119,5 +121,5 @@ class Actions:
         return self._guests.power if kind_of(sid) is Kind.MACHINE else self._guests.containers.power
 
 
-def _reason(action: Work) -> str:
+def _reason(action: GuestAction) -> str:
     return f"Requested by HA. {action.reason}".strip()

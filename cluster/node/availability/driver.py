@@ -11,7 +11,16 @@ from collections.abc import Callable
 
 from cluster.access.names import ROOT
 from cluster.availability.agent import shutdown_mode
-from cluster.availability.effects import Completed, Effect, PowerOff, Propose, RenewLease, SetWatchdog, Sight, Work
+from cluster.availability.effects import (
+    Completed,
+    Effect,
+    GuestAction,
+    Observation,
+    PowerOff,
+    Propose,
+    RenewLease,
+    SetWatchdog,
+)
 from cluster.availability.files import Files
 from cluster.availability.manager import Manager
 from cluster.availability.resources import guest_of
@@ -23,9 +32,9 @@ from cluster.model import ClusterState
 from cluster.node.availability import fence_devices
 from cluster.node.availability.actions import Actions
 from cluster.node.availability.fence_devices import FenceAgents
+from cluster.node.availability.inventory import guest_facts, inventory, is_pinned
 from cluster.node.availability.local_guests import LocalGuests
 from cluster.node.availability.membership import Membership
-from cluster.node.availability.survey import described, is_tied, survey
 from cluster.node.availability.watchdog import HostWatchdog, SimulatedWatchdog, Watchdog, clock_s
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
@@ -115,27 +124,27 @@ class Driver:
                     if not self._store.replica.writable and not agent.in_progress:
                         break
 
-    def observe(self) -> Sight:
+    def observe(self) -> Observation:
         files, membership, local, state = self._files, self._membership, self.local, self._state()
         online, incoming = membership.online(), local.incoming()
         owned = {sid for sid in files.resources if files.owner(sid) == self._name}
         relevant = {*owned, *incoming, *self.manager.agent.lease.published.guards}
-        return Sight(
+        return Observation(
             clock_s=clock_s(),
             wall_s=int(time.time()),
             timing=membership.timing,
             writable=self._store.replica.writable,
             online=online,
-            inventory=lambda: survey(files, state.nodes if state else (), online),
+            inventory=lambda: inventory(files, state.nodes if state else (), online),
             in_ring=membership.in_ring(),
             fenceable=self.fenceable(),
             running=local.running,
             busy=frozenset(sid for sid in relevant if sid in self._admitting or local.is_busy(sid)),
             incoming=incoming,
             unknown_kinds=local.unknown_kinds,
-            pinned=frozenset(sid for sid in owned if is_tied(files.tree, self._name, sid)),
+            pinned=frozenset(sid for sid in owned if is_pinned(files.tree, self._name, sid)),
             ready=local.ready,
-            start_order={sid: described(files.tree, self._name, sid).order for sid in owned},
+            start_order={sid: guest_facts(files.tree, self._name, sid).order for sid in owned},
             quorum_critical=membership.is_quorum_critical(),
             qdevice_quorate=membership.qdevice_quorate(),
         )
@@ -177,7 +186,7 @@ class Driver:
             completed = Completed(effect, error.message)
             if isinstance(effect, SetWatchdog | PowerOff):
                 log.warning("High availability: %s", error.message)
-        if isinstance(effect, Work):
+        if isinstance(effect, GuestAction):
             self.last_errors[effect.sid] = completed.error
             with contextlib.suppress(TimeoutError):
                 await within(self.local.refresh(effect.sid[:2]), RENEW_TIMEOUT_S)
@@ -194,9 +203,9 @@ class Driver:
                 await self._store.driver.propose(effect.operations, user=ROOT, door="ha", timeout_s=WRITE_TIMEOUT_S)
                 for line in effect.log_lines:
                     self._cluster_log.write(line, tag="ha")
-            case Work():
+            case GuestAction():
                 with self._guests.tasks.expect(guest_of(effect.sid)):
-                    await self._actions.do(effect)
+                    await self._actions.perform(effect)
             case PowerOff():
                 device = self.devices().get(effect.node)
                 if device is None:

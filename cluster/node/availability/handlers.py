@@ -17,7 +17,7 @@ from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.availability import fence_devices
-from cluster.node.availability.assembly import Availability
+from cluster.node.availability.service import Availability
 from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
 
@@ -39,13 +39,13 @@ class AvailabilityHandlers:
 
     @handles(requests.ChangeResource, _CHANGE)
     async def change_resource(self, request: requests.ChangeResource) -> None:
-        changes, values = self.ha.changes, _values(request, RESOURCE_KEYS)
+        editor, values = self.ha.editor, _values(request, RESOURCE_KEYS)
         if request.act == "add":
-            await changes.add_resource(request.sid, values, request.user)
+            await editor.add_resource(request.sid, values, request.user)
         elif request.act == "change":
-            await changes.change_resource(request.sid, values, request.user, request.digest)
+            await editor.change_resource(request.sid, values, request.user, request.digest)
         else:
-            await changes.remove_resource(request.sid, request.user, purge=request.purge)
+            await editor.remove_resource(request.sid, request.user, purge=request.purge)
 
     @handles(requests.Rules, require.audit)
     async def rules(self, request: requests.Rules) -> requests.ConfigFile:
@@ -54,7 +54,7 @@ class AvailabilityHandlers:
     @handles(requests.ChangeRule, _CHANGE)
     async def change_rule(self, request: requests.ChangeRule) -> None:
         values = _values(request, RULE_KEYS)
-        await self.ha.changes.change_rule(request.rule, request.act, request.type, values, request.user, request.digest)
+        await self.ha.editor.change_rule(request.rule, request.act, request.type, values, request.user, request.digest)
 
     @handles(requests.HaGroups, require.audit)
     async def groups(self, request: requests.HaGroups) -> requests.ConfigFile:
@@ -63,27 +63,27 @@ class AvailabilityHandlers:
     @handles(requests.ChangeHaGroup, _CHANGE)
     async def change_group(self, request: requests.ChangeHaGroup) -> None:
         values = _values(request, GROUP_KEYS)
-        await self.ha.changes.change_group(request.group, request.act, values, request.user, request.digest)
+        await self.ha.editor.change_group(request.group, request.act, values, request.user, request.digest)
 
     @handles(requests.MoveResource, _CHANGE)
     async def move(self, request: requests.MoveResource) -> requests.MoveResult:
-        sid = self.ha.changes.resource(request.sid)
+        sid = self.ha.editor.resource(request.sid)
         if self.ha.files.status.disarm:
             raise Conflict(Message("High availability is disarmed."))
-        along, blocking = self.ha.changes.blocking(sid, self._require_node(request.node))
+        along, blocking = self.ha.editor.blocking(sid, self._require_node(request.node))
         if not blocking:
-            await self.ha.changes.command(f"{request.how} {sid} {request.node}", request.user)
+            await self.ha.editor.command(f"{request.how} {sid} {request.node}", request.user)
         causes = [{"sid": each.sid, "cause": each.cause} for each in blocking]
         return {"sid": sid, "requested-node": request.node, "comigrated-resources": along, "blocking-resources": causes}
 
     @handles(requests.Command, _CHANGE)
     async def command(self, request: requests.Command) -> None:
-        changes, name, subject, user = self.ha.changes, request.command, request.subject, request.user
+        editor, name, subject, user = self.ha.editor, request.command, request.subject, request.user
         if name == "stop":
-            line = f"stop {changes.resource(subject)} {request.timeout_s}"
-            return await changes.change_resource(subject, {"state": "stopped"}, user, command=line)
+            line = f"stop {editor.resource(subject)} {request.timeout_s}"
+            return await editor.change_resource(subject, {"state": "stopped"}, user, command=line)
         if name == "retry":
-            subject = changes.resource(subject)
+            subject = editor.resource(subject)
         elif name == "node-is-off":
             if (fence := self.ha.files.status.fences.get(subject)) is None:
                 raise Conflict(Message("No failover is waiting for {node} to be powered off.", node=subject[:64]))
@@ -93,7 +93,7 @@ class AvailabilityHandlers:
             raise wrong_field("resource-mode", Message("Must be freeze or ignore."))
         elif name.endswith("-maintenance"):
             self._require_node(subject)
-        return await changes.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)
+        return await editor.command("arm-ha" if name == "arm-ha" else f"{name} {subject}", user)
 
     @handles(requests.GetHaStatus, require.audit)
     async def status(self, request: requests.GetHaStatus) -> requests.HaStatus:
@@ -136,7 +136,7 @@ class AvailabilityHandlers:
         options = {name.strip().lstrip("-").lower(): value.strip() for name, _, value in lines}
         options |= {"password": request.password.reveal()} if request.password else {}
         node = self._require_node(request.node) if request.agent else request.node
-        await self.ha.changes.change_fence_device(node, request.agent, options, request.user)
+        await self.ha.editor.change_fence_device(node, request.agent, options, request.user)
 
     @handles(requests.TryFenceDevice, _CHANGE)
     async def test_device(self, request: requests.TryFenceDevice) -> Literal["on", "off"]:

@@ -21,7 +21,7 @@ from cluster.guests.properties import parse_properties
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.containers.lxc import FOLDER
-from cluster.node.availability.survey import described
+from cluster.node.availability.inventory import guest_facts
 from cluster.node.guests.assembly import Guests
 
 POLL_S, PROBE_S, CONNECT_S, ADDRESSES_MAX = 2.0, 1.0, 1.0, 8
@@ -50,7 +50,7 @@ class LocalGuests:
         node, guest_id = self._guests.files.node, guest_of(sid)
         if self._guests.tasks.is_held(guest_id):
             return True
-        is_locked = self._files.owner(sid) == node and described(self._files.tree, node, sid).locked
+        is_locked = self._files.owner(sid) == node and guest_facts(self._files.tree, node, sid).locked
         return is_locked and unfinished.read(self._guests.files.find(guest_id).config) is not None
 
     def incoming(self) -> frozenset[str]:

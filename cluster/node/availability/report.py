@@ -11,8 +11,8 @@ from cluster.availability import disk_locks, groups, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.failure_simulation import Prediction, predict
 from cluster.availability.files import Files
+from cluster.availability.inputs import Inputs
 from cluster.availability.resources import kind_of
-from cluster.availability.situation import Situation
 from cluster.availability.status import Service
 from cluster.availability.timing import fence_delay_s
 from cluster.control.availability_requests import ConfigFile, Failover, HaStatus, NodeRow, ServiceRow
@@ -42,7 +42,7 @@ def display_state(files: Files, sid: str) -> str:
     return states.get((service.state, resource.state), "stopping" if service.state == "request_stop" else service.state)
 
 
-def is_stuck(inputs: Situation, service: Service) -> bool:
+def is_stuck(inputs: Inputs, service: Service) -> bool:
     """The guest does not run, and probably will not without an administrator."""
     locked_since_s = inputs.agent(service.node).lock_waits.get(service.uid, inputs.now_s)
     if inputs.now_s - locked_since_s > disk_locks.RELEASE_S:
@@ -54,8 +54,8 @@ class Report:
     def __init__(self, name: str, files: Files, guests: GuestFiles, driver: Driver, membership: Membership) -> None:
         self._name, self._files, self._guests, self._driver, self._membership = name, files, guests, driver, membership
 
-    def situation(self) -> Situation:
-        return self._driver.manager.mastership.situation(self._driver.observe())
+    def inputs(self) -> Inputs:
+        return self._driver.manager.master_role.inputs(self._driver.observe())
 
     def of_guest(self, guest_id: int) -> dict[str, str]:
         """The field that HA adds to a guest's row in lists."""
@@ -119,7 +119,7 @@ class Report:
         return {"rows": rows, "digest": digest_of(data), "notes": rules.parse(data)[1]}
 
     async def status(self, *, foreseen: bool) -> HaStatus:
-        inputs, timing = self.situation(), self._membership.timing
+        inputs, timing = self.inputs(), self._membership.timing
         predictions = {each.sid: each for each in await self._predict_each_node(inputs)} if foreseen else {}
         return {
             "status": codec.to_builtins(inputs.status),
@@ -134,10 +134,10 @@ class Report:
 
     def status_lines(self) -> list[dict[str, str | int]]:
         states = {sid: display_state(self._files, sid) for sid in self._files.resources}
-        return list(status_lines(self.situation(), states, quorate=self._driver.observe().writable))
+        return list(status_lines(self.inputs(), states, quorate=self._driver.observe().writable))
 
     def simulate_failure(self, failed: Set[str]) -> list[Failover]:
-        failovers: list[Failover] = codec.to_builtins(self._predict(self.situation(), failed))
+        failovers: list[Failover] = codec.to_builtins(self._predict(self.inputs(), failed))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def summary(self, wall_s: float) -> AvailabilityState | None:
@@ -156,7 +156,7 @@ class Report:
         """The alert conditions. Only the master reports them."""
         if self._files.status.master_node != self._name:
             return
-        inputs = self.situation()
+        inputs = self.inputs()
         for sid, service in inputs.status.service_status.items():
             if is_stuck(inputs, service):
                 text = Message("{sid} is not running. {reason}", sid=sid, reason=service.reason)
@@ -171,20 +171,20 @@ class Report:
             )
             yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, text)
 
-    async def _predict_each_node(self, inputs: Situation) -> list[Prediction]:
+    async def _predict_each_node(self, inputs: Inputs) -> list[Prediction]:
         found = []
         for node in sorted({guest.node for guest in inputs.guests.values()}):
             found += self._predict(inputs, {node})
             await asyncio.sleep(0)  # with thousands of guests all nodes together take a second
         return found
 
-    def _predict(self, inputs: Situation, failed: Set[str]) -> list[Prediction]:
+    def _predict(self, inputs: Inputs, failed: Set[str]) -> list[Prediction]:
         has_majority = self._membership.has_majority_without(failed)
         return predict(inputs, failed, self._driver.fenceable(), has_majority=has_majority)
 
-    def _node_row(self, inputs: Situation, name: str) -> NodeRow:
+    def _node_row(self, inputs: Inputs, name: str) -> NodeRow:
         agent, fence = inputs.agent(name), inputs.status.fences.get(name)
-        left_s = self._driver.manager.mastership.fence_remaining_s(name, clock_s())
+        left_s = self._driver.manager.master_role.fence_remaining_s(name, clock_s())
         is_online = inputs.is_online(name)
         return {
             "node": name,

@@ -5,10 +5,10 @@ from __future__ import annotations
 import time
 from collections.abc import Iterator
 
-from cluster.availability.situation import Situation
+from cluster.availability.inputs import Inputs
 
 
-def status_lines(inputs: Situation, display_states: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
+def status_lines(inputs: Inputs, display_states: dict[str, str], *, quorate: bool) -> Iterator[dict[str, str | int]]:
     """Clients take an old timestamp for a dead node, so an online node's row gets the current time."""
     local, status = inputs.master, inputs.status
     quorum = "OK" if quorate else f"No quorum on node '{local}'!"

@@ -17,7 +17,7 @@ log = logging.getLogger(__name__)
 _NOT_LOADED = b"not loaded yet"
 
 
-class HeldConfiguration:
+class ActiveConfiguration:
     def __init__(self, name: str, node_id: int, read_own_copy: Callable[[], bytes | None]) -> None:
         self._name, self._node_id, self._read_own_copy = name, node_id, read_own_copy
         self._text: bytes | None = _NOT_LOADED
@@ -25,7 +25,7 @@ class HeldConfiguration:
         self.own: Node | None = None  # this node's entry
         self.fault = ""  # the problem with the committed file, if any
 
-    def look(self, text: bytes | None) -> None:
+    def update(self, text: bytes | None) -> None:
         """`text` is the committed file, or None if it is missing."""
         if text is self._text:
             return

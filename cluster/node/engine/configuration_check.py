@@ -30,7 +30,7 @@ class ConfigurationCheck:
     def __init__(self, local_store: LocalStore, backend: Backend) -> None:
         self._local_store, self._backend = local_store, backend
 
-    async def judge(self, data: bytes) -> Findings:
+    async def validate(self, data: bytes) -> Findings:
         """Check `data` as a replacement for the active corosync.conf."""
         active = self._local_store.document()
         data = conf.as_corosync_reads(data)
@@ -66,7 +66,7 @@ class ConfigurationCheck:
                     "leave the cluster."
                 )
             )
-        findings = await self.judge(data)
+        findings = await self.validate(data)
         if findings.errors:
             raise InvalidInput(joined(findings.errors), fields={"text": findings.errors[0]})
         for each in operations:  # the renamed file must still be the one that was validated

@@ -37,13 +37,7 @@ class NoService:
 
 
 class Connection:
-    def __init__(
-        self,
-        engine: Engine,
-        service: Service,
-        on_event: Listener,
-        on_problem: Callable[[str], None] = lambda problem: None,
-    ) -> None:
+    def __init__(self, engine: Engine, service: Service, on_event: Listener, on_problem: Callable[[str], None]) -> None:
         self.engine, self.service = engine, service
         self.connected = False
         self.problem = ""  # why the engine is not connected although it should be
@@ -68,7 +62,7 @@ class Connection:
             raise
         self.connected, self.problem = True, ""
 
-    def keep_trying(self) -> None:
+    def connect_in_background(self) -> None:
         """Retry with exponential backoff until connected."""
         if self._retrying is None or self._retrying.done():
             self._retrying = asyncio.get_running_loop().create_task(self._retry())
@@ -100,4 +94,4 @@ class Connection:
             self.connected, self.problem = False, event.reason
         self._on_event(event)
         if isinstance(event, EngineLost):
-            self.keep_trying()
+            self.connect_in_background()

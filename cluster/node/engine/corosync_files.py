@@ -47,9 +47,9 @@ class LocalFiles:
                 target.unlink(missing_ok=True)
             else:
                 write_durably(target, (self.backup / target.name).read_bytes(), mode)
-        self.forget()
+        self.discard_backup()
 
-    def forget(self) -> None:
+    def discard_backup(self) -> None:
         """Delete the backup, which makes the change final."""
         (self.backup / "manifest.json").unlink(missing_ok=True)
         shutil.rmtree(self.backup, ignore_errors=True)

@@ -12,9 +12,12 @@ from functools import partial
 from cluster.errors import QuireError
 from cluster.hypervisor.base import Abilities, Hypervisor, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ContainerHost
+from cluster.message import Message
 from cluster.model import MachineState, Unmet
 from cluster.node.status.messages import Machines
 from cluster.node.status.schedule import BEAT_S, until_beat_s
+
+NO_CPU = Message("The node cannot provide the VM's CPU.")
 
 
 class GuestWatch:
@@ -24,8 +27,8 @@ class GuestWatch:
         self._publish, self._latest = publish, [Machines(()), Machines(())]
         self._waiting: tuple[tuple[int, str], ...] = ()
         self._addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
-        self.unsupported: tuple[int, ...] = ()
-        self.unmet: Unmet = ()
+        self._unsupported: tuple[int, ...] = ()
+        self._unmet: Unmet = ()
         self._watches = (
             MachineWatch(hypervisor, partial(self._on_event, 0)),
             MachineWatch(containers, partial(self._on_event, 1)),
@@ -41,15 +44,18 @@ class GuestWatch:
                 self._waiting,
                 vms.simulated,
                 self._addresses,
-                self.unsupported,
                 self.unmet,
             )
         )
 
+    @property
+    def unmet(self) -> Unmet:
+        return ((NO_CPU, self._unsupported), *self._unmet) if self._unsupported else self._unmet
+
     def show_unsupported(self, guest_ids: tuple[int, ...]) -> None:
         """The HA VMs whose CPU this node cannot provide."""
-        if guest_ids != self.unsupported:
-            self.unsupported = guest_ids
+        if guest_ids != self._unsupported:
+            self._unsupported = guest_ids
             self.tell()
 
     def show_unmet(self, reasons: Mapping[int, str]) -> None:
@@ -57,8 +63,8 @@ class GuestWatch:
         guests = defaultdict[str, list[int]](list)
         for guest_id, reason in reasons.items():
             guests[reason].append(guest_id)
-        if (unmet := tuple((reason, tuple(ids)) for reason, ids in guests.items())) != self.unmet:
-            self.unmet = unmet
+        if (unmet := tuple((reason, tuple(ids)) for reason, ids in guests.items())) != self._unmet:
+            self._unmet = unmet
             self.tell()
 
     def set_addresses(self, addresses: Mapping[int, tuple[str, ...]]) -> None:

@@ -306,7 +306,7 @@ class NodeHost:
         self._cluster_log(sentence)
 
     async def settle(self) -> None:
-        self._files.forget()
+        self._files.discard_backup()
         self._former.open()
 
 

@@ -213,4 +213,4 @@ class Readmission:
         log.warning("This node was readmitted with the cluster's current configuration.")
         if not self._local_store.connection.idle:  # a running corosync has read the previous file
             await self._local_store.connection.disconnect(stop_service=True)
-        self._local_store.connection.keep_trying()
+        self._local_store.connection.connect_in_background()

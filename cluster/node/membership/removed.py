@@ -118,4 +118,4 @@ class Removed(NodeService):
         self._local_store.driver.on_engine_event(lost)
         self._local_store.engine_event.emit(lost)
         if not self.sentence:  # the removal was undone while corosync was stopping
-            self._local_store.connection.keep_trying()
+            self._local_store.connection.connect_in_background()

@@ -73,7 +73,6 @@ async def this_host(
         sets_zfs_properties=True,
         lends_replicas=True,
         addresses=await endpoint.addresses(),
-        lacks_cpu_for=watcher.unsupported,
         unmet=watcher.unmet,
     )
     if not hypervisor.opens_disks:  # simulated guests use none of the real memory

@@ -20,7 +20,7 @@ from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.model import ClusterState, TaskState
-from cluster.node.availability.assembly import Availability
+from cluster.node.availability.service import Availability
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.bulk_actions import start_order, startup_seconds

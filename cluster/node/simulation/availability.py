@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 from cluster.access.names import ROOT
 from cluster.availability.agent import Agent
-from cluster.availability.effects import Completed, Effect, Propose, RenewLease, SetWatchdog, Sight, Work
+from cluster.availability.effects import Completed, Effect, GuestAction, Observation, Propose, RenewLease, SetWatchdog
 from cluster.availability.files import Files
 from cluster.availability.resources import guest_of
 from cluster.availability.timing import Timing
@@ -41,10 +41,10 @@ class PeerAgent:
                 await asyncio.sleep(DEBOUNCE_S)
                 await wait_for_event(self._woken, TICK_S)
 
-    def _observe(self) -> Sight:
+    def _observe(self) -> Observation:
         replica = self._store.replica
         online = frozenset({self._node, *(self._names[each] for each in replica.members if each in self._names)})
-        return Sight(
+        return Observation(
             clock_s=clock_s(),
             wall_s=int(time.time()),
             timing=self._timing,
@@ -74,9 +74,9 @@ class PeerAgent:
                 return await self._watchdog.configure(effect)
             case Propose():
                 await self._store.propose(effect.operations, user=ROOT, door="ha", timeout_s=WRITE_TIMEOUT_S)
-            case Work(kind="start"):
+            case GuestAction(kind="start"):
                 self._guests.start(guest_of(effect.sid), time.time())
-            case Work(kind="stop"):
+            case GuestAction(kind="stop"):
                 self._guests.stop(guest_of(effect.sid))
             case _:
                 raise Unavailable("A simulated node cannot migrate guests.")

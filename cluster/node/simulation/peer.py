@@ -99,8 +99,8 @@ class SimulatedPeer:
         engine = SimulatedEngine(self._world.network, self.node.node_id)
         replica = Replica(self.disk.load(), votes_of, str(self.node.node_id))
         self.driver = Driver(replica, self.disk, engine, self, lambda changes, whole: None, lambda: None)
-        self._connection = Connection(engine, NoService(), self._hear)
-        self._connection.keep_trying()
+        self._connection = Connection(engine, NoService(), self._hear, on_problem=lambda problem: None)
+        self._connection.connect_in_background()
         agent = PeerAgent(self.node.name, self.driver, self._guests, self._world.names, self._world.timing)
         self._agent = self._world.spawn(agent.run())
 

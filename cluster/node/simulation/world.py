@@ -15,8 +15,9 @@ import msgspec
 
 from cluster import codec
 from cluster.corosync import conf
-from cluster.engine.base import Engine, LinkCount, Measured
-from cluster.engine.simulated import SimulatedEngine, SimulatedNetwork
+from cluster.engine.base import Engine, LinkCount, LinkStats
+from cluster.engine.simulated import SimulatedEngine
+from cluster.engine.simulated_network import SimulatedNetwork
 from cluster.errors import Unavailable
 from cluster.model import LinkState
 from cluster.node.availability.membership import timing_of
@@ -46,10 +47,10 @@ class OwnEngine(SimulatedEngine):
         super().__init__(world.network, 1)
         self._world = world
 
-    async def measure(self, wanted: Collection[tuple[int, int]]) -> Measured:
+    async def measure(self, wanted: Collection[tuple[int, int]]) -> LinkStats:
         took = {(peer_id, link): self._world.round_trip_us(1, peer_id, link) for peer_id, link in wanted}
         counts = (LinkCount(*key, us is not None, us, us, 1, mtu=MTU) for key, us in took.items())
-        return Measured(tuple(counts))
+        return LinkStats(tuple(counts))
 
 
 class World:

@@ -49,7 +49,6 @@ class Card:
     no_machines: str = ""
     emulates: bool = False
     simulates: bool = False
-    lacks_cpu_for: tuple[int, ...] = ()
     unmet: Unmet = ()
     waiting: tuple[tuple[int, str], ...] = ()
     guest_addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()
@@ -119,7 +118,7 @@ class Board:
                 show, card.waiting = self.measured if is_same else self.changed, message.waiting
                 card.machines, card.no_machines, card.emulates = message.machines, message.problem, message.emulated
                 card.simulates, card.guest_addresses = message.simulated, message.addresses
-                card.lacks_cpu_for, card.unmet = message.lacks_cpu_for, message.unmet
+                card.unmet = message.unmet
                 show()
             case Linked():
                 self._links_said(node_id, self.card(node_id), message)

@@ -108,7 +108,6 @@ def _node_state(node: Node, me: Self, board: Board, trends: Trends, replica: Rep
         machines=card.machines,
         no_machines=card.no_machines,
         emulates=card.emulates,
-        lacks_cpu_for=card.lacks_cpu_for,
         unmet=card.unmet,
         simulates=card.simulates,
         waiting=card.waiting,

@@ -7,7 +7,7 @@ from dataclasses import dataclass, field, replace
 from cluster.membership.rename.changes import note_path
 from cluster.model import ClusterState
 from cluster.node.alerts.watch import Alerting
-from cluster.node.availability.assembly import Availability
+from cluster.node.availability.service import Availability
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.host.notes import HostNotes
 from cluster.node.lifecycle import NodeService
@@ -77,7 +77,7 @@ class StateCollector(NodeService):
             host_notes=self.host_notes.found,
             configuration_fault=self.configuration_fault(),
             encrypted=self.files.encrypted,
-            availability=self.availability.shown,
+            availability=self.availability.summary,
             partition=self.partitions.shown,
         )
         state = replace(state, witness=self.witness.shown(state))

@@ -160,7 +160,6 @@ class Machines(msgspec.Struct, array_like=True, tag=True, frozen=True):
     waiting: tuple[tuple[int, str], ...] = ()  # guests that are due to start after a boot, and what each waits for
     simulated: bool = False
     addresses: tuple[tuple[int, tuple[str, ...]], ...] = ()  # the IP addresses of running guests, by guest ID
-    lacks_cpu_for: tuple[int, ...] = ()  # the HA VMs whose CPU the sender cannot provide
     unmet: Unmet = ()
 
 

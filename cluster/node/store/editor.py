@@ -51,7 +51,7 @@ class Editor:
             warnings = _whole_file([*map(str, users.notes), *advance_grants.warnings(self.store.tree, users)])
             return {"grammar": "users and rights", "errors": [], "warnings": warnings}
         if path == CONFIGURATION:
-            verdict = await self.check.judge(data)
+            verdict = await self.check.validate(data)
             return {"grammar": path, "errors": _whole_file(verdict.errors), "warnings": _whole_file(verdict.warnings)}
         errors = [SyntaxNote(line=error.line, sentence=error.sentence) for error in syntax.check(path, data)]
         return {"grammar": syntax.kind_of(path), "errors": errors, "warnings": []}

@@ -19,7 +19,7 @@ from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
 from cluster.model import Node
-from cluster.node.engine.configuration import HeldConfiguration
+from cluster.node.engine.configuration import ActiveConfiguration
 from cluster.node.engine.connection import Connection, NoService, Service
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.tombstones import was_removed
@@ -122,10 +122,10 @@ class LocalStore(NodeService):
             return own is not None
         return tree.find(f"nodes/{self._name}") is not None and not was_removed(tree, self._name)
 
-    def _configuration(self) -> HeldConfiguration:
+    def _configuration(self) -> ActiveConfiguration:
         text = self.tree.read(CONFIGURATION)
         if self.clustered and not (text is None and self.replica.blank):
-            self._held.look(text)
+            self._held.update(text)
         return self._held
 
     # --- lifecycle ----------------------------------------------------------------------------------------------------
@@ -136,7 +136,7 @@ class LocalStore(NodeService):
 
     def _attach(self, disk: Disk, durable: DurableState) -> None:
         self.disk, self.damage = disk, ""
-        self._held = HeldConfiguration(self._name, durable.node_id, self._read_own_copy)
+        self._held = ActiveConfiguration(self._name, durable.node_id, self._read_own_copy)
         self.replica = Replica(durable, votes_of, self._contact())
         self.opened.emit(disk, self.replica)
         engine: Engine
@@ -169,7 +169,7 @@ class LocalStore(NodeService):
         elif self.suspension:
             self._on_engine_event(EngineLost(self.suspension))
         else:
-            self.connection.keep_trying()
+            self.connection.connect_in_background()
 
     async def suspend(self, reason: str) -> None:
         """Disconnect until `resume`."""
@@ -180,7 +180,7 @@ class LocalStore(NodeService):
     def resume(self) -> None:
         self.suspension = ""
         if self.is_listed or self.replica.blank:
-            self.connection.keep_trying()
+            self.connection.connect_in_background()
 
     async def watch(self) -> None:
         """Trim the log periodically, which bounds the size of the database."""

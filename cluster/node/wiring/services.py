@@ -18,7 +18,7 @@ from cluster.node.access.tickets import FormerKeys
 from cluster.node.acme.certificates import AcmeCertificates
 from cluster.node.alerts.heartbeat import Heartbeat
 from cluster.node.alerts.watch import Alerting
-from cluster.node.availability.assembly import Availability
+from cluster.node.availability.service import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.certificates.own_files import OwnFiles

@@ -17,7 +17,7 @@ from cluster.control.store_requests import StoreCheck, StoreRead, StoreRestore
 from cluster.control.task_requests import TaskStatus
 from cluster.engine import wire
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
-from cluster.node.engine.configuration import HeldConfiguration
+from cluster.node.engine.configuration import ActiveConfiguration
 from cluster.replica.operations import Remove, Rename, Write
 from cluster.replica.tree import AnyOperation
 from cluster.store.mount.answers import errno_of
@@ -128,25 +128,25 @@ async def test_a_committed_invalid_configuration_does_not_make_the_node_standalo
 
 
 def test_after_a_restart_the_fallback_is_the_local_copy() -> None:
-    active = HeldConfiguration("node1", 1, lambda: GOLDEN.encode())
-    active.look(b"totem {\n")
+    active = ActiveConfiguration("node1", 1, lambda: GOLDEN.encode())
+    active.update(b"totem {\n")
     assert active.document is not None and active.document.cluster_name == "demo"
     assert active.fault.startswith("corosync.conf, line 1: section totem is not closed. Version 1 stays in effect")
-    active.look(GOLDEN.replace("version: 1", "version: 2").encode())
+    active.update(GOLDEN.replace("version: 1", "version: 2").encode())
     assert (active.document.config_version, active.fault) == (2, "")
 
 
 @pytest.mark.parametrize("copy", [None, b"", b"totem {\n"])
 def test_a_missing_file_without_a_fallback_is_reported(copy: bytes | None) -> None:
-    active = HeldConfiguration("node1", 1, lambda: copy)
-    active.look(None)
+    active = ActiveConfiguration("node1", 1, lambda: copy)
+    active.update(None)
     assert active.document is None
     assert active.fault == "The cluster's corosync.conf is missing. The file is ignored until it is fixed."
 
 
 def test_a_trailing_comment_is_reported_but_the_file_stays_in_effect() -> None:
-    active = HeldConfiguration("node1", 1, lambda: None)
-    active.look(GOLDEN.replace("secauth: on", "secauth: on  # note").encode())
+    active = ActiveConfiguration("node1", 1, lambda: None)
+    active.update(GOLDEN.replace("secauth: on", "secauth: on  # note").encode())
     assert active.document is not None and active.document.node("node1") is not None
     assert active.fault.startswith("corosync.conf: Line 27 gives secauth the value “on  # note”")
 

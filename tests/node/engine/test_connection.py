@@ -17,7 +17,7 @@ class Down(NoService):
 async def test_a_failed_attempt_reports_its_reason() -> None:
     problems: asyncio.Queue[str] = asyncio.Queue()
     connection = Connection(StandaloneEngine(), Down(), lambda event: None, problems.put_nowait)
-    connection.keep_trying()
+    connection.connect_in_background()
     async with asyncio.timeout(10):
         assert await problems.get() == connection.problem == "corosync found no interface"
     await connection.disconnect(stop_service=False)

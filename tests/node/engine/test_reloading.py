@@ -6,7 +6,7 @@ from dataclasses import dataclass, field
 from types import SimpleNamespace
 from typing import cast
 
-from cluster.engine.base import Running
+from cluster.engine.base import LoadedConfig
 from cluster.errors import Unavailable
 from cluster.node.engine.reloading import GRACE_S, RETRY_S, ConfigReloader
 from cluster.node.store.local_store import LocalStore
@@ -20,8 +20,8 @@ class Engine:
     reloads: list[float] = field(default_factory=list)
     now_s: float = 0.0
 
-    async def configuration(self) -> Running:
-        return Running(self.version, self.encrypted)
+    async def configuration(self) -> LoadedConfig:
+        return LoadedConfig(self.version, self.encrypted)
 
     async def reload(self) -> None:
         self.reloads.append(self.now_s)

@@ -16,7 +16,7 @@ from cluster.guests.migration import Host, Migrant
 from cluster.guests.migration_planner import plan
 from cluster.membership import references
 from cluster.membership.rename.changes import renamed
-from cluster.node.availability import survey
+from cluster.node.availability import inventory
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.claims import Claims
 from cluster.node.guests.settings import Wanted
@@ -133,7 +133,9 @@ async def test_migration_and_ha_choose_only_nodes_with_the_mapping(office):
     assert "migrate it offline" in plan(replace(stopped, running=True), beta, alpha).refusal
     await office.files.create(100, stopped.config, ROOT)
     nodes = dict.fromkeys(("alpha", "beta", "gamma"), SimpleNamespace(is_witness=False, no_machines=""))
-    assert survey._places(tree, "vm:100", "gamma", survey.described(tree, "alpha", "vm:100"), nodes)[0] == ("alpha",)
+    assert inventory._places(tree, "vm:100", "gamma", inventory.guest_facts(tree, "alpha", "vm:100"), nodes)[0] == (
+        "alpha",
+    )
 
 
 def test_a_mapping_file_passes_the_editor_and_follows_its_nodes():

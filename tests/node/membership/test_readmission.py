@@ -79,7 +79,7 @@ async def test_a_member_that_has_the_key_of_before_takes_that_of_now(tmp_path: P
     options.authkey.write_bytes(own)
     options.configuration.write_text(GOLDEN)
     tries: list[bool] = []
-    connection = SimpleNamespace(idle=True, keep_trying=lambda: tries.append(True))
+    connection = SimpleNamespace(idle=True, connect_in_background=lambda: tries.append(True))
     local_store = SimpleNamespace(is_open=True, is_listed=True, clustered=True, connection=connection)
     told = MembershipStatus(admission=Admission(GOLDEN, "now"))
     await Readmission(options, cast(LocalStore, local_store), lambda: parse(GOLDEN))._apply("beta", told)

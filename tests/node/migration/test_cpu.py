@@ -7,7 +7,7 @@ import pytest
 
 from cluster.availability.failure_simulation import predict
 from cluster.availability.files import Files
-from cluster.availability.situation import Situation
+from cluster.availability.inputs import Inputs
 from cluster.availability.status import ACTIVE, AgentStatus
 from cluster.errors import Conflict
 from cluster.guests.placement import emptying
@@ -15,8 +15,9 @@ from cluster.guests.processors import lacking
 from cluster.guests.required_cpu import RequiredCpu
 from cluster.hypervisor.cpus import SimulatedCpus
 from cluster.model import NodeState
-from cluster.node.availability.survey import survey
+from cluster.node.availability.inventory import inventory
 from cluster.node.guests.cpu_watch import CpuWatch
+from cluster.node.guests.watch import GuestWatch
 from tests.node.migration.hall import ROOT
 from tests.node.migration.test_ha_rules import TOGETHER, protect, write
 from tests.translatable import is_translatable
@@ -100,11 +101,12 @@ async def failover(hall, old, emulating=""):
     nodes = []
     for number, (name, node) in enumerate(hall.nodes.items(), 1):
         node.hypervisor.cpus = WithoutAvx2() if name in old else SimulatedCpus()
-        lacks = await watch_of(node).unsupported()
-        nodes.append(NodeState(name=name, node_id=number, votes=1, lacks_cpu_for=lacks, emulates=name in emulating))
+        watcher = GuestWatch(node.hypervisor, node.hypervisor, lambda message: None)
+        watcher.show_unsupported(await watch_of(node).unsupported())
+        nodes.append(NodeState(name=name, node_id=number, votes=1, unmet=watcher.unmet, emulates=name in emulating))
     files = Files(lambda: hall.store.tree)
     agents = dict.fromkeys(hall.nodes, AgentStatus(ACTIVE, "active", guards=("vm:100", "vm:101")))
-    now = Situation("beta", 1000, files.status, *survey(files, nodes, set(hall.nodes)), files.resources, agents)
+    now = Inputs("beta", 1000, files.status, *inventory(files, nodes, set(hall.nodes)), files.resources, agents)
     return predict(msgspec.structs.replace(now, rules=files.rules), {"alpha"}, {"alpha"}, has_majority=True)
 
 

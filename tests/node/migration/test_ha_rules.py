@@ -7,18 +7,18 @@ import pytest
 
 from cluster.availability import resources, rules, status
 from cluster.availability.agent import Agent
-from cluster.availability.effects import Sight, Work
+from cluster.availability.effects import GuestAction, Observation
 from cluster.availability.files import COMMANDS, Files
-from cluster.availability.mastership import Mastership
-from cluster.availability.situation import Host
+from cluster.availability.inputs import Host
+from cluster.availability.master_role import MasterRole
 from cluster.availability.status import ACTIVE, AgentStatus, Disarm, Service, Status
 from cluster.availability.timing import Timing
 from cluster.control.migration_requests import MigrateGuest
 from cluster.errors import Conflict, Forbidden, StoreRefusal
 from cluster.node.availability.actions import Actions
-from cluster.node.availability.changes import Changes
-from cluster.node.availability.protected_guests import ProtectedGuests
-from cluster.node.availability.survey import survey
+from cluster.node.availability.editor import Editor
+from cluster.node.availability.interceptor import Interceptor
+from cluster.node.availability.inventory import inventory
 from cluster.node.migration.maintenance import Selection
 from cluster.replica.operations import Mkdir, Write
 from tests.node.migration.hall import ROOT, Hall, Node
@@ -47,15 +47,15 @@ async def protect(hall: Hall, rule: str, *nodes: Node, **more) -> None:
         await write(hall, status.agent_path(name), status.render(AgentStatus(ACTIVE, "active")))
 
 
-def view(hall: Hall) -> tuple[Files, Sight]:
+def view(hall: Hall) -> tuple[Files, Observation]:
     files, online = Files(lambda: hall.store.tree), frozenset(hall.nodes)
-    surveyed = dict.fromkeys(online, Host()), survey(files, (), online)[1]
-    return files, Sight(0.0, 1000, Timing(4), True, online, lambda: surveyed, running=frozenset(files.resources))
+    surveyed = dict.fromkeys(online, Host()), inventory(files, (), online)[1]
+    return files, Observation(0.0, 1000, Timing(4), True, online, lambda: surveyed, running=frozenset(files.resources))
 
 
 def master_round(hall: Hall) -> list:
     files, sight = view(hall)
-    return [operation for each in Mastership("alpha", files).step(sight) for operation in each.operations]
+    return [operation for each in MasterRole("alpha", files).step(sight) for operation in each.operations]
 
 
 def around_next_commit(hall: Hall, around) -> None:
@@ -143,8 +143,8 @@ async def test_ha_repairs_a_violation_with_one_migration_whose_task_names_the_ru
     await protect(hall, APART, hall.beta, hall.beta)
     await hall.store.propose(master_round(hall), ROOT)
     files, sight = view(hall)
-    (work,) = (each for each in Agent("beta", files).step(sight) if isinstance(each, Work))
-    await Actions(SimpleNamespace(migration=hall.beta.migration), hall.beta.runner, None, None).do(work)
+    (work,) = (each for each in Agent("beta", files).step(sight) if isinstance(each, GuestAction))
+    await Actions(SimpleNamespace(migration=hall.beta.migration), hall.beta.runner, None, None).perform(work)
     await hall.store.propose(master_round(hall), ROOT)
     assert hall.owners() == {100: "alpha", 101: "beta"}
     assert {each.state for each in files.status.service_status.values()} == {"started"}
@@ -200,12 +200,10 @@ async def test_a_user_needs_the_permission_to_migrate_every_guest_of_an_affinity
     alpha, (files, sight) = hall.alpha, view(hall)
     service = alpha.migration.maintenance
     service._may = lambda user, guest_id: guest_id == 100
-    changes = Changes(files, hall.store, alpha.files, list, lambda: Mastership("alpha", files).situation(sight))
-    protected = ProtectedGuests(
-        hall.store, alpha.runner, alpha.files, files, changes, frozenset, service.check_permission
-    )
+    changes = Editor(files, hall.store, alpha.files, list, lambda: MasterRole("alpha", files).inputs(sight))
+    protected = Interceptor(hall.store, alpha.runner, alpha.files, files, changes, frozenset, service.check_permission)
     with pytest.raises(Forbidden, match="another one that you may not migrate") as refusal:
-        await protected.before(MigrateGuest, None)(MigrateGuest(100, "beta", online=True, user="bob@pve"))
+        await protected.wrap(MigrateGuest, None)(MigrateGuest(100, "beta", online=True, user="bob@pve"))
     await alpha.outcome(service.migrate_all([100], "beta", "bob@pve", None))
     assert refusal.value.message in logs(alpha)
     assert hall.owners() == {100: "alpha", 101: "alpha"} and not files.commands

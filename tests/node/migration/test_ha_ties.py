@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster.node.availability.survey import is_tied
+from cluster.node.availability.inventory import is_pinned
 from tests.node.migration.test_ha_rules import write
 
 DISK = "sata1: local:100/vm-100-disk-0.raw\n"
@@ -19,4 +19,4 @@ DISK = "sata1: local:100/vm-100-disk-0.raw\n"
 async def test_a_local_disk_ties_a_guest_to_its_node(hall, config, tied):
     await hall.alpha.make(runs=False)
     await write(hall, "nodes/alpha/qemu-server/100.conf", f"memory: 32\n{config}".encode())
-    assert is_tied(hall.store.tree, "alpha", "vm:100") is tied
+    assert is_pinned(hall.store.tree, "alpha", "vm:100") is tied

@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.availability import mastership
+from cluster.availability import master_role
 from cluster.model import ClusterState
 from cluster.node.daemon import Daemon, Options
 from cluster.node.metrics.rings import Ring, Shape
@@ -68,7 +68,7 @@ async def test_a_node_that_dies_is_offline_until_it_rises(tmp_path: Path) -> Non
 
 
 async def test_an_ha_guest_of_a_peer_that_dies_restarts_on_another_node(tmp_path: Path, monkeypatch) -> None:
-    monkeypatch.setattr(mastership, "fence_delay_s", lambda lease_s, watchdog_s: 1.0)
+    monkeypatch.setattr(master_role, "fence_delay_s", lambda lease_s, watchdog_s: 1.0)
 
     def hosts(state: ClusterState) -> list[str]:
         return [one.name for one in state.nodes if one.machines]

@@ -21,7 +21,7 @@ from cluster.control.request import Request
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, TaskFailed
 from cluster.message import Message
-from cluster.node.availability.changes import Changes
+from cluster.node.availability.editor import Editor
 from cluster.node.guests.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.store.local_store import LocalStore
@@ -38,22 +38,22 @@ GUEST_REQUESTS = (
 WAIT_S, POLL_S = 3600.0, 0.1
 
 
-class ProtectedGuests:
+class Interceptor:
     def __init__(
         self,
         store: LocalStore,
         tasks: TaskRunner,
         guest_files: GuestFiles,
         files: Files,
-        changes: Changes,
+        editor: Editor,
         online: Callable[[], frozenset[str]],
         check_may_migrate: Callable[[str, int], None],
     ) -> None:
         self._store, self._tasks, self._guest_files = store, tasks, guest_files
-        self._files, self._changes, self._online = files, changes, online
+        self._files, self._editor, self._online = files, editor, online
         self._check_may_migrate = check_may_migrate
 
-    def before(self, kind: type[Request], handler: Handler) -> Handler:
+    def wrap(self, kind: type[Request], handler: Handler) -> Handler:
         async def intercept(request: Any) -> Any:
             if isinstance(request, RemoveNode | Rename):
                 if isinstance(request, Rename) or not request.evacuate:
@@ -104,7 +104,7 @@ class ProtectedGuests:
         if service is not None and service.state == "error":
             command = f"retry {sid}"
         state = "started" if starts else "disabled" if self._files.resources[sid].state == "disabled" else "stopped"
-        await self._changes.change_resource(sid, {"state": state}, request.user, command=command if is_armed else "")
+        await self._editor.change_resource(sid, {"state": state}, request.user, command=command if is_armed else "")
         if not is_armed or (timeout_s == 0 and not starts and service is not None and service.state == "request_stop"):
             return ""
 
@@ -115,7 +115,7 @@ class ProtectedGuests:
 
     async def _migrate(self, request: MigrateGuest, sid: str, proceed: Callable[[], Awaitable[Any]]) -> Any:
         self._check_may_migrate(request.user, request.vmid)
-        companions, blocking = self._changes.blocking(sid, request.target)
+        companions, blocking = self._editor.blocking(sid, request.target)
         reservations = Reservations(self._files, self._guest_files.node, Purpose.OPTIONAL)
         if obstacle := reservations.obstacle(request.vmid, request.target):
             raise Conflict(obstacle)
@@ -123,7 +123,7 @@ class ProtectedGuests:
             raise Conflict(Message("An HA rule does not allow {sid} on {target}.", sid=sid, target=request.target))
         if not companions:
             return await proceed()
-        await self._changes.command(f"migrate {sid} {request.target}", request.user)
+        await self._editor.command(f"migrate {sid} {request.target}", request.user)
 
         def is_done(current: Service) -> bool:
             if current.state not in MOVING and not current.cmd and current.node != request.target:

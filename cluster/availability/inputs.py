@@ -39,7 +39,7 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True):
     unfit: dict[str, str] = {}  # the other nodes that lack its CPU, a network or a device, each with the reason
 
 
-class Situation(msgspec.Struct, frozen=True, omit_defaults=True):
+class Inputs(msgspec.Struct, frozen=True, omit_defaults=True):
     master: str
     now_s: int
     status: Status

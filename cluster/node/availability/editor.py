@@ -7,8 +7,8 @@ from collections.abc import Callable, Iterable, Mapping
 from cluster.availability import groups, master, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
+from cluster.availability.inputs import Inputs
 from cluster.availability.placement import Blocker
-from cluster.availability.situation import Situation
 from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
@@ -20,16 +20,16 @@ COMMANDS_MAX = 1000
 Values = Mapping[str, str | None]
 
 
-class Changes:
+class Editor:
     def __init__(
         self,
         files: Files,
         store: Store,
         guests: GuestFiles,
         nodes: Callable[[], list[str]],
-        situation: Callable[[], Situation],
+        inputs: Callable[[], Inputs],
     ) -> None:
-        self._files, self._store, self._guests, self._nodes, self._situation = files, store, guests, nodes, situation
+        self._files, self._store, self._guests, self._nodes, self._inputs = files, store, guests, nodes, inputs
 
     def sid(self, text: str) -> str:
         """Resolve `100` or `vm:100` to the ID of a resource or guest. Raises NotFound, InvalidInput."""
@@ -179,7 +179,7 @@ class Changes:
 
     def blocking(self, sid: str, node: str) -> tuple[list[str], list[Blocker]]:
         """The resources that would migrate along with `sid`, and the rules that forbid the migration."""
-        placement = master.initial_placement(self._situation())
+        placement = master.initial_placement(self._inputs())
         if sid not in placement.services:
             raise Conflict(Message("HA ignores {sid}, or its guest does not exist.", sid=sid))
         if node not in placement.eligible:

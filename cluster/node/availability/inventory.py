@@ -7,9 +7,9 @@ from dataclasses import dataclass
 from functools import lru_cache
 
 from cluster.availability.files import Files
+from cluster.availability.inputs import Guest, Host
 from cluster.availability.reservations import reserved_node
 from cluster.availability.resources import config_path, guest_of, kind_of
-from cluster.availability.situation import Guest, Host
 from cluster.devices.mappings import available_on
 from cluster.guests import adoption
 from cluster.guests.changes import next_start
@@ -44,13 +44,13 @@ class GuestFacts:
     added_disks: tuple[str, ...]  # pending; only a recovery from a replica drops them
 
 
-def described(tree: Tree, node: str, sid: str) -> GuestFacts:
+def guest_facts(tree: Tree, node: str, sid: str) -> GuestFacts:
     return _parse_facts(tree.read(config_path(node, sid)) or b"", kind_of(sid))
 
 
-def is_tied(tree: Tree, node: str, sid: str) -> bool:
+def is_pinned(tree: Tree, node: str, sid: str) -> bool:
     """Whether no other node could start the guest, regardless of which nodes are online."""
-    facts = described(tree, node, sid)
+    facts = guest_facts(tree, node, sid)
     return bool(facts.tie or (_local_volumes(tree, sid, facts) and not replica_times(tree, guest_of(sid))))
 
 
@@ -60,7 +60,7 @@ def _local_volumes(tree: Tree, sid: str, facts: GuestFacts) -> list[str]:
     return present + [each for each in facts.added_disks if storage_of(each) not in shared(tree)]
 
 
-def survey(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
+def inventory(files: Files, nodes: Iterable[NodeState], online: Set[str]) -> tuple[dict[str, Host], dict[str, Guest]]:
     tree, by_name = files.tree, {each.name: each for each in nodes}
     hosts = {name: _host(each, name in online, tree) for name, each in by_name.items()}
     states = {(name, each.guest_id): each for name, node in by_name.items() for each in node.machines}
@@ -82,13 +82,11 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
 
 
 def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: Mapping[str, NodeState]) -> Guest:
-    facts = described(tree, node, sid)
+    facts = guest_facts(tree, node, sid)
     places, tie, replicas = _places(tree, sid, node, facts, nodes)
     guest_id = guest_of(sid)
     unfit = {
-        name: reason
-        for name, each in nodes.items()
-        if name != node and (reason := unmet_for(guest_id, each.lacks_cpu_for, each.unmet))
+        name: reason for name, each in nodes.items() if name != node and (reason := unmet_for(guest_id, each.unmet))
     }
     return Guest(
         node=node,

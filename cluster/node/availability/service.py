@@ -11,11 +11,11 @@ from cluster.alerts.condition import Condition
 from cluster.availability.files import Files
 from cluster.model import AvailabilityState, ClusterState
 from cluster.node.availability.actions import Actions, TakeOver
-from cluster.node.availability.changes import Changes
 from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.availability.driver import Driver
+from cluster.node.availability.editor import Editor
+from cluster.node.availability.interceptor import Interceptor
 from cluster.node.availability.membership import Membership
-from cluster.node.availability.protected_guests import ProtectedGuests
 from cluster.node.availability.report import Report
 from cluster.node.availability.shutdown import ShutdownPolicy
 from cluster.node.events.cluster_log import ClusterLog
@@ -53,18 +53,18 @@ class Availability(NodeService):
         membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over, self._disk_fence)
         self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._on_step)
         self.report = Report(options.name, files, guests.files, self.driver, membership)
-        self.changes = Changes(files, ApiDoor(store), guests.files, self.nodes, self.report.situation)
-        self.protected = ProtectedGuests(
+        self.editor = Editor(files, ApiDoor(store), guests.files, self.nodes, self.report.inputs)
+        self.interceptor = Interceptor(
             store,
             tasks,
             guests.files,
             files,
-            self.changes,
+            self.editor,
             membership.online,
             guests.migration.maintenance.check_permission,
         )
         self.shutdown_policy = ShutdownPolicy(options.name, files, self.driver, membership.online)
-        self.shown: AvailabilityState | None = None
+        self.summary: AvailabilityState | None = None
         self._conditions: tuple[Condition, ...] = ()
 
     def nodes(self) -> list[str]:
@@ -93,9 +93,9 @@ class Availability(NodeService):
         await self.driver.fence_agents.close()
 
     def _on_step(self) -> None:
-        summary, old = self.report.summary(time.time()), self.shown
+        summary, old = self.report.summary(time.time()), self.summary
         if summary and old and summary.ends_s and old.ends_s and abs(summary.ends_s - old.ends_s) <= 1:
             summary = replace(summary, ends_s=old.ends_s)  # ignore rounding jitter between the two clocks
         if summary != old:
-            self.shown = summary
+            self.summary = summary
             self._show()

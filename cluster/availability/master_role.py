@@ -12,12 +12,12 @@ from dataclasses import dataclass
 
 from cluster.availability import decisions, master, resources, rules, status
 from cluster.availability.affinities import affinities
-from cluster.availability.effects import Completed, Effect, PowerOff, Propose, Sight
+from cluster.availability.effects import Completed, Effect, Observation, PowerOff, Propose
 from cluster.availability.files import COMMANDS, Files
+from cluster.availability.inputs import Inputs
 from cluster.availability.master import Move
 from cluster.availability.reservations import unchanged_guests
 from cluster.availability.resources import config_path, kind_of
-from cluster.availability.situation import Situation
 from cluster.availability.status import NO_REPORT
 from cluster.availability.timing import POWER_OFF_RETRY_S, RETRY_S, ROUND_S, STARTUP_GRACE_S, fence_delay_s
 from cluster.guests import config, unfinished
@@ -38,7 +38,7 @@ class _FenceProgress:
     error: str = ""
 
 
-class Mastership:
+class MasterRole:
     def __init__(self, node: str, files: Files) -> None:
         self._node, self._files = node, files
         self._fences: dict[str, _FenceProgress] = {}  # by node
@@ -48,7 +48,7 @@ class Mastership:
         self._last_trigger: object = None
         self.outcome: master.Outcome | None = None  # of the last round
 
-    def master(self, observed: Sight) -> str | None:
+    def master(self, observed: Observation) -> str | None:
         """The previous master while it is online, or else the first online node by name."""
         candidates = [node for node in sorted(observed.online) if self._files.agent(node) is not None]
         previous = self._files.status.master_node
@@ -61,7 +61,7 @@ class Mastership:
         agent = self._files.agent(node) or NO_REPORT
         return self._progress(node, clock_s).seen_s + fence_delay_s(agent.lease_s, agent.watchdog_s) - clock_s
 
-    def on_completed(self, completed: Completed, observed: Sight) -> None:
+    def on_completed(self, completed: Completed, observed: Observation) -> None:
         effect = completed.effect
         if not isinstance(effect, PowerOff):
             self._is_writing, self._failed_s = False, observed.clock_s if completed.error else -math.inf
@@ -70,7 +70,7 @@ class Mastership:
             if not completed.error:
                 progress.is_off = True
 
-    def step(self, observed: Sight) -> list[Effect]:
+    def step(self, observed: Observation) -> list[Effect]:
         fences = self._files.status.fences
         self._fences = {node: self._progress(node, observed.clock_s) for node in fences}
         for node, fence in fences.items():
@@ -92,7 +92,7 @@ class Mastership:
             effects.append(proposal)
         return effects
 
-    def _is_due(self, observed: Sight) -> bool:
+    def _is_due(self, observed: Observation) -> bool:
         """A round runs when the store, the membership or a fence has changed, and periodically for the loads."""
         if self._is_writing or observed.clock_s < self._failed_s + RETRY_S:
             return False
@@ -101,10 +101,10 @@ class Mastership:
         previous, self._last_trigger = self._last_trigger, trigger
         return trigger != previous
 
-    def situation(self, observed: Sight) -> Situation:
+    def inputs(self, observed: Observation) -> Inputs:
         files, (hosts, guests) = self._files, observed.inventory()
         nodes = {*hosts, *(guest.node for guest in guests.values())}
-        return Situation(
+        return Inputs(
             master=self._node,
             now_s=observed.wall_s,
             status=files.status,
@@ -126,11 +126,11 @@ class Mastership:
         serial, known = self._files.status.fences[node].serial, self._fences.get(node)
         return known if known and known.serial == serial else _FenceProgress(serial, clock_s)
 
-    def _has_expired(self, node: str, observed: Sight) -> bool:
+    def _has_expired(self, node: str, observed: Observation) -> bool:
         left_s = self.fence_remaining_s(node, observed.clock_s)
         return left_s is not None and left_s <= 0
 
-    def _should_power_off(self, node: str, observed: Sight) -> bool:
+    def _should_power_off(self, node: str, observed: Observation) -> bool:
         """A node that has lost only its daemon gets until its lease expires to restart it."""
         current, progress = self._files.status, self._fences[node]
         if node not in observed.fenceable or node in observed.online or progress.is_off or current.fences[node].proof:
@@ -142,8 +142,8 @@ class Mastership:
             return False  # without a lease, it runs no guarded guest
         return node not in observed.in_ring or (self._has_expired(node, observed) and not agent.watchdog_s)
 
-    def _round(self, observed: Sight) -> Propose | None:
-        files, inputs = self._files, self.situation(observed)
+    def _round(self, observed: Observation) -> Propose | None:
+        files, inputs = self._files, self.inputs(observed)
         outcome = self.outcome = master.decide(inputs)
         if not outcome.is_imbalanced:
             self._imbalanced_since_s = None
