@@ -72,13 +72,13 @@ class Expired(msgspec.Struct, frozen=True):
     request_id: str
 
 
-class ReadAsked(msgspec.Struct, frozen=True):
+class ReadRequested(msgspec.Struct, frozen=True):
     """A client requests a linearizable read. The response is `ReadReady` or `ReadRefused`."""
 
     read_id: str
 
 
-class ReadGivenUp(msgspec.Struct, frozen=True):
+class ReadCancelled(msgspec.Struct, frozen=True):
     read_id: str
 
 
@@ -108,8 +108,8 @@ Event = (
     | FetchFailed
     | Proposed
     | Expired
-    | ReadAsked
-    | ReadGivenUp
+    | ReadRequested
+    | ReadCancelled
     | DeclaredLost
     | Tick
     | TimerFired

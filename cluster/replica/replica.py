@@ -123,13 +123,13 @@ class Replica(WritePath):
 
     # --- linearizable reads; `reads.py` has the argument ------------------------------------------------------------
 
-    def _on_read_requested(self, event: events.ReadAsked, effects: list[Effect]) -> None:
+    def _on_read_requested(self, event: events.ReadRequested, effects: list[Effect]) -> None:
         if self.reads.accepts():
             self.reads.add(event.read_id)
         else:
             effects.append(ReadRefused((event.read_id,), "busy", "Too many reads are waiting on this node."))
 
-    def _on_read_cancelled(self, event: events.ReadGivenUp, effects: list[Effect]) -> None:
+    def _on_read_cancelled(self, event: events.ReadCancelled, effects: list[Effect]) -> None:
         self.reads.cancel(event.read_id)
 
     def _receive_barrier(self, sender: int, message: messages.Barrier, effects: list[Effect]) -> None:
@@ -194,7 +194,12 @@ class Replica(WritePath):
             self._leave_group(reason, effects)
 
 
-CLIENT_EVENTS = (events.Proposed, events.Expired, events.ReadAsked, events.ReadGivenUp)  # handled even when FAILED
+CLIENT_EVENTS = (
+    events.Proposed,
+    events.Expired,
+    events.ReadRequested,
+    events.ReadCancelled,
+)  # handled even when FAILED
 
 Handlers = dict[type, Callable[..., None]]
 
@@ -230,8 +235,8 @@ EVENT_HANDLERS: Handlers = {
     events.FetchFailed: Replica._on_fetch_failed,
     events.Proposed: Replica._on_proposed,
     events.Expired: Replica._on_expired,
-    events.ReadAsked: Replica._on_read_requested,
-    events.ReadGivenUp: Replica._on_read_cancelled,
+    events.ReadRequested: Replica._on_read_requested,
+    events.ReadCancelled: Replica._on_read_cancelled,
     events.DeclaredLost: Replica._on_declared_lost,
     events.Tick: Replica._on_tick,
     events.TimerFired: Replica._on_timer,

@@ -15,7 +15,7 @@ from cluster.membership.partitions.withdrawal import Withdrawal
 from cluster.node.guests import start_rule
 from cluster.node.guests.files import Found
 from cluster.node.store.quorum import StoreQuorum
-from cluster.replica.events import ReadAsked, ReadGivenUp
+from cluster.replica.events import ReadCancelled, ReadRequested
 from cluster.replica.operations import Mkdir, Rename
 from tests.availability.scenario import FAULTS_S, FaultScenario
 from tests.availability.world import conf_path
@@ -32,7 +32,7 @@ class PartitionScenario(FaultScenario):
     def __init__(self, seed, trace=None):
         super().__init__(seed, trace)
         self.cuts, self.policies, self.reach, self.reform_at_s = set(), {}, {}, 0.0
-        self.ambush_rate, self.gap_s = 0.0, self.dice.choice((3.0, 8.0))
+        self.ambush_rate, self.gap_s = 0.0, self.rng.choice((3.0, 8.0))
         self.kinds = [self.cut_link, self.cut_link, self.flap, self.isolate, self.misjudge, self.cut_power, self.kill]
         self.kinds += [self.start_manually, self.take_stopped_guest, self.migrate_offline]
         self.tick()
@@ -72,8 +72,8 @@ class PartitionScenario(FaultScenario):
                 reach[one].add(other)
         is_unstable = any(reach[one] != reach[other] for one in numbers for other in reach[one])
         if reach != self.reach or (is_unstable and cluster.clock.now_s > self.reform_at_s):
-            self.reach, self.reform_at_s, rings = reach, cluster.clock.now_s + self.dice.uniform(1, 6), []
-            for number in self.dice.sample(numbers, len(numbers)):
+            self.reach, self.reform_at_s, rings = reach, cluster.clock.now_s + self.rng.uniform(1, 6), []
+            for number in self.rng.sample(numbers, len(numbers)):
                 rings.append(set())
                 next(ring for ring in rings if ring <= reach[number]).add(number)
             cluster.network.split({number: min(ring) for ring in rings for number in ring})
@@ -84,8 +84,8 @@ class PartitionScenario(FaultScenario):
         self.later(self.cuts.difference_update, pairs)
 
     def random_link(self, name):
-        pair = self.number(name), self.number(self.dice.choice([each for each in self.names if each != name]))
-        return [pair, pair[::-1]][: self.dice.randint(1, 2)]
+        pair = self.number(name), self.number(self.rng.choice([each for each in self.names if each != name]))
+        return [pair, pair[::-1]][: self.rng.randint(1, 2)]
 
     def cut_link(self, name):
         self.cut(self.random_link(name))
@@ -94,7 +94,7 @@ class PartitionScenario(FaultScenario):
         self.cut([pair for pair in itertools.permutations(self.cluster.names, 2) if self.number(name) in pair])
 
     def flap(self, name):
-        link, period_s = self.random_link(name), self.dice.uniform(0.5, 3)
+        link, period_s = self.random_link(name), self.rng.uniform(0.5, 3)
         for turn in range(8):
             self.cluster.clock.after(turn * period_s, (self.cuts.update, self.cuts.difference_update)[turn % 2], link)
         self.healed_s = max(self.healed_s, self.cluster.clock.now_s + 8 * period_s)
@@ -107,7 +107,7 @@ class PartitionScenario(FaultScenario):
 
     def use_guests(self):
         if self.cluster.clock.now_s < FAULTS_S:
-            self.cluster.clock.after(self.dice.uniform(1, 6), self.use_guests)
+            self.cluster.clock.after(self.rng.uniform(1, 6), self.use_guests)
             for daemon, sid in itertools.product(self.cluster.daemons(), CONFIGS):
                 self.start_guest(daemon, sid)
 
@@ -125,7 +125,7 @@ class PartitionScenario(FaultScenario):
             if not (without_quorum.refusal(guest, {"nas"}, others_are_off=False) if no_quorum else LOCK in config):
                 self.cluster.begin(daemon.machine, sid)
 
-        daemon.ask(ReadAsked, ReadGivenUp, confirmed)
+        daemon.ask(ReadRequested, ReadCancelled, confirmed)
 
     def take_stopped_guest(self, name):
         """An administrator moves the config of a stopped guest away from a node that is cut off."""

@@ -20,21 +20,21 @@ class FaultScenario:
             f"ha: shutdown_policy={('conditional', 'failover', 'migrate')[seed % 7 % 3]}\n".encode()
         )
         self.cluster = cluster = Cluster(seed, names, files | self.other_files, trace)
-        self.dice, self.names, self.faults = cluster.dice, names, 0
+        self.rng, self.names, self.faults = cluster.rng, names, 0
         self.healed_s = 0.0
-        cluster.fenceable = frozenset(name for name in names if self.dice.random() < 0.25)
-        cluster.fence_failure_rate = self.dice.choice((0.0, 0.5))
+        cluster.fenceable = frozenset(name for name in names if self.rng.random() < 0.25)
+        cluster.fence_failure_rate = self.rng.choice((0.0, 0.5))
         for machine in cluster.machines.values():
-            machine.has_watchdog, machine.rate = self.dice.random() < 0.8, self.dice.uniform(0.991, 1.009)
+            machine.has_watchdog, machine.rate = self.rng.random() < 0.8, self.rng.uniform(0.991, 1.009)
             cluster.power_on(machine.name)
         faults = [
             self.isolate, self.isolate, self.split, self.cut_power, self.kill, self.hang_daemon, self.hang_host,
             self.break_disk, self.slow_disk, self.hang_hypervisor, self.leave, self.crash_guest, self.request_state,
             self.move, self.disarm, self.start_manually, self.protect_late,
         ]  # fmt: skip
-        self.kinds, self.gap_s = self.dice.sample(faults, self.dice.randint(2, 8)), self.dice.choice((3.0, 8.0, 30.0))
-        cluster.clock.after(self.dice.uniform(0, 12), self.next_fault)
-        self.ambush_rate, cluster.on_response = self.dice.choice((0.0, 0.01, 0.03)), self.on_response
+        self.kinds, self.gap_s = self.rng.sample(faults, self.rng.randint(2, 8)), self.rng.choice((3.0, 8.0, 30.0))
+        cluster.clock.after(self.rng.uniform(0, 12), self.next_fault)
+        self.ambush_rate, cluster.on_response = self.rng.choice((0.0, 0.01, 0.03)), self.on_response
 
     def on_response(self, daemon, error: str) -> None:
         """Inject faults at the worst times: between a response and its use, and on a revoked node's first response."""
@@ -42,7 +42,7 @@ class FaultScenario:
         if (
             not error
             and self.cluster.clock.now_s < FAULTS_S
-            and self.dice.random() < self.ambush_rate * (30 if is_revoked else 1)
+            and self.rng.random() < self.ambush_rate * (30 if is_revoked else 1)
         ):
             self.faults += 1
             self.isolate(name) if is_revoked else self.hang_daemon(name)
@@ -50,12 +50,12 @@ class FaultScenario:
     def next_fault(self) -> None:
         if self.cluster.clock.now_s < FAULTS_S:
             self.faults += 1
-            self.dice.choice(self.kinds)(self.dice.choice(self.names))
-            self.cluster.clock.after(self.dice.expovariate(1 / self.gap_s), self.next_fault)
+            self.rng.choice(self.kinds)(self.rng.choice(self.names))
+            self.cluster.clock.after(self.rng.expovariate(1 / self.gap_s), self.next_fault)
 
     def later(self, call, *arguments) -> None:
         """Schedule a call well before, around or well after the expiry of a lease."""
-        delay_s = self.dice.choice((1, 8, 15, 20, 40)) * self.dice.uniform(0.5, 1.3)
+        delay_s = self.rng.choice((1, 8, 15, 20, 40)) * self.rng.uniform(0.5, 1.3)
         self.healed_s = max(self.healed_s, self.cluster.clock.now_s + delay_s)
         self.cluster.clock.after(delay_s, call, *arguments)
 
@@ -68,7 +68,7 @@ class FaultScenario:
         self.cluster.tell(f"{name} is cut off")
         self.cluster.network.split({self.number(name): 100 + self.number(name)})
         self.later(self.rejoin, name)
-        if self.dice.random() < 0.5:
+        if self.rng.random() < 0.5:
             self.later(self.start_manually, name)
 
     def rejoin(self, name: str) -> None:
@@ -78,7 +78,7 @@ class FaultScenario:
     def split(self, name: str) -> None:
         for each in self.names:
             if not self.cluster.machines[each].hangs:
-                self.cluster.network.split({self.number(each): self.dice.randrange(2)})
+                self.cluster.network.split({self.number(each): self.rng.randrange(2)})
                 self.later(self.rejoin, each)
 
     def cut_power(self, name: str) -> None:
@@ -92,7 +92,7 @@ class FaultScenario:
 
     def hang_daemon(self, name: str) -> None:
         self.cluster.pause(name, whole_host=False)
-        if self.dice.random() < 0.5:
+        if self.rng.random() < 0.5:
             self.isolate(name)
         self.later(lambda: self.cluster.machines[name].hangs or self.cluster.resume(name))
 
@@ -105,35 +105,33 @@ class FaultScenario:
             process.feed(PersistFailed("The disk is full."))
 
     def slow_disk(self, name: str) -> None:
-        self.cluster.slow[self.number(name)] = self.dice.choice((0.5, 3.0))
+        self.cluster.slow[self.number(name)] = self.rng.choice((0.5, 3.0))
         self.later(self.cluster.slow.pop, self.number(name), None)
 
     def hang_hypervisor(self, name: str) -> None:
         """Sometimes while a start is in progress."""
         self.cluster.machines[name].hangs or self.cluster.machines[name].running.clear()
         machine, clock = self.cluster.machines[name], self.cluster.clock
-        clock.after(
-            self.dice.random(), lambda: setattr(machine, "stuck_until_s", clock.now_s + self.dice.uniform(5, 40))
-        )
+        clock.after(self.rng.random(), lambda: setattr(machine, "stuck_until_s", clock.now_s + self.rng.uniform(5, 40)))
         clock.after(1.0, self.isolate, name)
 
     def leave(self, name: str) -> None:
-        host = self.dice.choice(("stays", "reboot", "poweroff"))
+        host = self.rng.choice(("stays", "reboot", "poweroff"))
         self.cluster.tell(f"{name} leaves, and its host {host}")
         self.healed_s = max(self.healed_s, self.cluster.clock.now_s + 35)
         self.cluster.leave(name, host, lambda: (self.kill if host == "stays" else self.cut_power)(name))
 
     def crash_guest(self, name: str) -> None:
         if not self.cluster.machines[name].hangs:
-            self.cluster.machines[name].running.discard(self.dice.choice(self.sids))
+            self.cluster.machines[name].running.discard(self.rng.choice(self.sids))
 
     def request_state(self, name: str) -> None:
-        sid, state = self.dice.choice(self.sids), self.dice.choice(("started", "started", "stopped", "ignored", None))
+        sid, state = self.rng.choice(self.sids), self.rng.choice(("started", "started", "stopped", "ignored", None))
         self.cluster.tell(f"{sid} is wanted {state}")
         self.set_state(sid, state)
 
     def protect_late(self, name: str) -> None:
-        sid = self.dice.choice(self.sids)
+        sid = self.rng.choice(self.sids)
         self.set_state(sid, "ignored")
         for node in self.cluster.where(sid):
             self.cluster.clock.after(2.0, self.isolate, node)
@@ -149,10 +147,10 @@ class FaultScenario:
         self.cluster.change(changed)
 
     def move(self, name: str) -> None:
-        self.command(f"migrate {self.dice.choice(self.sids)} {name}")
+        self.command(f"migrate {self.rng.choice(self.sids)} {name}")
 
     def disarm(self, name: str) -> None:
-        self.command(f"disarm-ha {self.dice.choice(('freeze', 'ignore'))}")
+        self.command(f"disarm-ha {self.rng.choice(('freeze', 'ignore'))}")
         self.later(self.command, "arm-ha")
 
     def command(self, *lines: str) -> None:

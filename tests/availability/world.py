@@ -17,7 +17,7 @@ from cluster.availability.manager import Manager
 from cluster.availability.timing import WATCHDOG_S, Timing
 from cluster.node.store.operations import writes
 from cluster.replica.effects import Done
-from cluster.replica.events import Expired, Proposed, ReadAsked, ReadGivenUp
+from cluster.replica.events import Expired, Proposed, ReadCancelled, ReadRequested
 from cluster.replica.operations import Command, Mkdir, Rename, encode_body
 from cluster.replica.snapshot import Snapshot
 from cluster.replica.tree import Tree
@@ -71,7 +71,7 @@ class Daemon:
         self.pending_starts: dict[str, tuple[float, Callable[[str], None]]] = {}
         self.held: list = []
         self.then: Callable[[], None] | None = None
-        self.after(cluster.dice.random() * TICK_S, self._tick)
+        self.after(cluster.rng.random() * TICK_S, self._tick)
 
     def after(self, delay_s: float, call, *arguments) -> None:
         self.cluster.clock.after(delay_s, self.do, call, *arguments)
@@ -132,7 +132,7 @@ class Daemon:
         self.ask(proposed, Expired, then)
 
     def _renew(self, effect: RenewLease) -> None:
-        self.ask(ReadAsked, ReadGivenUp, lambda error: self.on_completed(effect, error))
+        self.ask(ReadRequested, ReadCancelled, lambda error: self.on_completed(effect, error))
 
     def _propose(self, effect: Propose) -> None:
         def done(error: str) -> None:
@@ -151,11 +151,11 @@ class Daemon:
 
     def _power_off(self, effect: PowerOff) -> None:
         def switch() -> None:
-            if not (error := "no answer" if self.cluster.dice.random() < self.cluster.fence_failure_rate else ""):
+            if not (error := "no answer" if self.cluster.rng.random() < self.cluster.fence_failure_rate else ""):
                 self.cluster.power_off(effect.node)
             self.after(0.01, self.on_completed, effect, error)
 
-        self.cluster.clock.after(self.cluster.dice.uniform(0.1, 2.0), switch)
+        self.cluster.clock.after(self.cluster.rng.uniform(0.1, 2.0), switch)
 
     def _guest_action(self, action: GuestAction) -> None:
         def done(error: str) -> None:
@@ -305,7 +305,7 @@ class Cluster(World):
 
     def _end(self, process) -> None:
         process.alive = False
-        process.disk.cut(survive=self.dice.randint(0, process.disk.waiting))
+        process.disk.cut(survive=self.rng.randint(0, process.disk.waiting))
 
     def power_on(self, name: str) -> None:
         machine = self.machines[name]
@@ -364,7 +364,7 @@ class Cluster(World):
             act()
             return daemon.after(0.0, then)
 
-        self.clock.after(self.dice.uniform(0.1, 1.0), self._on_host, machine, machine.boot_id, done)
+        self.clock.after(self.rng.uniform(0.1, 1.0), self._on_host, machine, machine.boot_id, done)
 
     def _on_host(self, machine: Machine, boot_id: int, call: Callable[[], None]) -> None:
         if machine.boot_id == boot_id:

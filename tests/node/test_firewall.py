@@ -13,7 +13,7 @@ from cluster.node.firewall.kernel import SimulatedKernel
 from cluster.node.firewall.loading import Loading
 from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.replica.operations import Write
 from tests.firewall.world import NETWORK
 from tests.node.alone import alone
@@ -23,7 +23,7 @@ ENABLE = Edit("options", "change", {"enable": "1"})
 
 
 class Node:
-    def __init__(self, store: ApiDoor, copy: Path) -> None:
+    def __init__(self, store: ApiStore, copy: Path) -> None:
         self.now_s, self.told, self.kernel, self.store = 0.0, [], SimulatedKernel(), store
         self.trials = Trials(store, lambda: self.now_s)
         files = FirewallFiles(store, GuestFiles("alpha", store), self.trials, lambda _: NETWORK)
@@ -43,7 +43,7 @@ async def node(tmp_path: Path):
         await running.write(
             "nodes/alpha/qemu-server/100.conf", "net0: virtio=02:00:00:00:00:01,bridge=vmbr0,firewall=1\n"
         )
-        yield Node(ApiDoor(running.daemon.local_store), tmp_path / "copy")
+        yield Node(ApiStore(running.daemon.local_store), tmp_path / "copy")
 
 
 def rule(action: str, **more: str) -> Edit:

@@ -17,7 +17,7 @@ from cluster.node.power.shutdown import TOTAL_S
 from cluster.replica.operations import Mkdir, Rename, Write
 from tests.availability.world import Cluster, conf_path
 from tests.peers import peer_cases
-from tests.simulation.network import Weather
+from tests.simulation.network import Timings
 
 SCENARIOS = {each["name"]: each for each in peer_cases("ha/scenarios.json", "scenarios")}
 RULES = {each["name"]: each for each in peer_cases("ha/rules.json", "cases")}
@@ -112,7 +112,7 @@ class Scenario(Cluster):
 
     def __init__(self, given):
         super().__init__(1, sorted(given["nodes"]), files_of(given))
-        self.weather = self.network.weather = Weather(0.0005, 0.0005, 0.3, False)
+        self.timings = self.network.timings = Timings(0.0005, 0.0005, 0.3, False)
         self.given, self.paths, self.moves, self.fenced, self.tries, self.last_s = given, {}, [], [], {}, 0.0
         self.commands = []
         self.failing_guests = {ours(sid) for sid in given["services"] if sid.startswith("fa:")}

@@ -29,7 +29,7 @@ from cluster.replica.events import (
     Persisted,
     PersistFailed,
     Proposed,
-    ReadAsked,
+    ReadRequested,
     TimerFired,
     ViewChanged,
 )
@@ -228,7 +228,7 @@ class Cluster:
         """Request a linearizable read without settling, and return its ID."""
         self.requests += 1
         read_id = f"reader-{self.requests}"
-        self.nodes[node_id].step(ReadAsked(read_id))
+        self.nodes[node_id].step(ReadRequested(read_id))
         return read_id
 
     def configure(self, node_id: int, *node_ids: int) -> Outcome | None:

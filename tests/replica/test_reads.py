@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.model import RingId
 from cluster.replica.effects import Alarm, Done, Persist, ReadReady, ReadRefused
-from cluster.replica.events import Delivered, PersistFailed, ReadAsked, ReadGivenUp, ViewChanged, ViewLost
+from cluster.replica.events import Delivered, PersistFailed, ReadCancelled, ReadRequested, ViewChanged, ViewLost
 from cluster.replica.messages import Ack, Barrier, Confirm
 from cluster.replica.operations import Write
 from cluster.replica.reads import WAITING_MAX
@@ -190,8 +190,8 @@ def test_excess_reads_are_refused() -> None:
     readers = [cluster.request_read(ALPHA) for _ in range(WAITING_MAX + 2)]
     refused = cluster[ALPHA].readers[readers[-1]]
     assert isinstance(refused, ReadRefused) and refused.code == "busy"
-    cluster[ALPHA].step(ReadGivenUp(readers[5]))
-    cluster[ALPHA].step(ReadAsked("another"))
+    cluster[ALPHA].step(ReadCancelled(readers[5]))
+    cluster[ALPHA].step(ReadRequested("another"))
     assert "another" not in cluster[ALPHA].readers
     cluster.settle()
     assert is_ready(cluster, ALPHA, "another") and is_ready(cluster, ALPHA, readers[4])

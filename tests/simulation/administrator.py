@@ -40,7 +40,7 @@ class Administrator:
 
     def remove_node(self) -> None:
         world = self.world
-        victim = world.dice.choice(sorted(world.votes))
+        victim = world.rng.choice(sorted(world.votes))
         process = world.processes.get(victim)
         if process is not None and process.replica.machine.proposals.pending:
             world.judge.saw("S11 removal of a proposer")
@@ -51,7 +51,7 @@ class Administrator:
         """Repeat the declaration in every partition until one can write, and then remove the node."""
         self.busy = True
         self.world.tell(f"node {victim} is declared lost")
-        self.world.clock.after(3 * self.world.weather.reform_s, self._declare, victim)  # after the view change
+        self.world.clock.after(3 * self.world.timings.reform_s, self._declare, victim)  # after the view change
 
     def _declare(self, victim: int) -> None:
         world = self.world

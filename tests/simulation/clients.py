@@ -9,7 +9,7 @@ import errno
 from typing import TYPE_CHECKING
 
 from cluster.replica.effects import Done, NotSent, Outcome, Refused, Unknown
-from cluster.replica.events import ReadAsked, ReadGivenUp
+from cluster.replica.events import ReadCancelled, ReadRequested
 from cluster.replica.operations import AnyOperation, Expect, Expire, Holding, Mkdir, Remove, Write, digest_of
 from tests.history.call import Call, Recorder
 from tests.simulation.requests import Request
@@ -39,7 +39,7 @@ class Client:
 
 class Clients:
     def __init__(self, world: World) -> None:
-        self.world, self.dice = world, world.dice
+        self.world, self.rng = world, world.rng
         self.clients = [Client(f"client {number}", world) for number in range(1, CLIENTS + 1)]
         self._used: dict[int, int] = {}
         self._values = 0
@@ -56,13 +56,13 @@ class Clients:
 
     def start_call(self) -> None:
         """A random client starts its next call, unless it is busy."""
-        client = self.dice.choice(self.clients)
+        client = self.rng.choice(self.clients)
         if client.busy:
             return
         running = [node_id for node_id in self.world.votes if node_id in self.world.processes]
-        if running and (client.node_id not in running or self.dice.random() < 0.1):
-            client.node_id = self.dice.choice(running)
-        choice = self.dice.random()
+        if running and (client.node_id not in running or self.rng.random() < 0.1):
+            client.node_id = self.rng.choice(running)
+        choice = self.rng.random()
         if choice < 0.25:
             self._session_read(client, self._path(), self.world.clock.now_s)
         elif choice < 0.45:
@@ -70,11 +70,11 @@ class Clients:
         elif choice < 0.85:
             self._change(client, self._path())
         else:
-            self._use_lock(client, f"priv/lock/L{self.dice.randrange(LOCKS)}")
+            self._use_lock(client, f"priv/lock/L{self.rng.randrange(LOCKS)}")
 
     def _path(self) -> str:
         """A hot path. Paths rotate, to bound the linearizability checker's search."""
-        slot = self.dice.randrange(HOT_PATHS)
+        slot = self.rng.randrange(HOT_PATHS)
         used = self._used[slot] = self._used.get(slot, 0) + 1
         return f"k{slot}.{used // CALLS_PER_PATH}"
 
@@ -85,7 +85,7 @@ class Clients:
     # --- changes ----------------------------------------------------------------------------------------------------
 
     def _change(self, client: Client, path: str) -> None:
-        kind = self.dice.choice(("write", "write", "create", "cas", "cas", "remove"))
+        kind = self.rng.choice(("write", "write", "create", "cas", "cas", "remove"))
         value = None if kind == "remove" else self._value()
         content = (value or "").encode()
         expect = client.known.get(path)
@@ -99,7 +99,7 @@ class Clients:
 
     def _submit(self, client: Client, call: Call, operations: tuple[AnyOperation, ...]) -> None:
         client.busy = True
-        retry_unknown = self.dice.random() < 0.8
+        retry_unknown = self.rng.random() < 0.8
         node_id = client.node_id
 
         def then(request: Request) -> None:
@@ -133,7 +133,7 @@ class Clients:
         """Make a fenced write, or release, acquire or expire the lock."""
         guarded = f"guarded.{lock.rpartition('/')[2]}"
         token = client.tokens.get(lock)
-        choice = self.dice.random()
+        choice = self.rng.random()
         if token is not None and choice < 0.6:
             value = self._value()
             call = client.recorder.invoke("write", guarded, value=value, lock=lock, token=token)
@@ -197,7 +197,7 @@ class Clients:
         read_id = f"read{self._reads}"
         client.busy = True
         self._reading[read_id] = client, client.recorder.invoke("read", path, node_id=client.node_id)
-        process.feed(ReadAsked(read_id))
+        process.feed(ReadRequested(read_id))
         if read_id in self._reading:
             self.world.clock.after(READ_WAITS_S, self._cancel_read, read_id, process)
 
@@ -217,7 +217,7 @@ class Clients:
 
     def _cancel_read(self, read_id: str, process: Process) -> None:
         if read_id in self._reading:
-            process.feed(ReadGivenUp(read_id))
+            process.feed(ReadCancelled(read_id))
             self.may_not_read(read_id)
 
     def _record_read(self, client: Client, call: Call, process: Process) -> None:

@@ -37,41 +37,41 @@ def pace_of(seed: int) -> Pace:
 
 class Load:
     def __init__(self, world: World, pace: Pace) -> None:
-        self.world, self.dice, self.pace = world, world.dice, pace
-        self.gap_s = self.dice.choice(pace.request_gaps_s)
+        self.world, self.rng, self.pace = world, world.rng, pace
+        self.gap_s = self.rng.choice(pace.request_gaps_s)
         self.active = True
-        world.clock.after(self.dice.uniform(0.0, 4.0), self._next)
+        world.clock.after(self.rng.uniform(0.0, 4.0), self._next)
 
     def _next(self) -> None:
         if self.active:
-            for _ in range(self.dice.choice((1, 1, 1, 1, 8))):
+            for _ in range(self.rng.choice((1, 1, 1, 1, 8))):
                 self.act()
-            self.world.clock.after(self.dice.expovariate(1 / self.gap_s), self._next)
+            self.world.clock.after(self.rng.expovariate(1 / self.gap_s), self._next)
 
     def calm(self) -> None:
         """Leave enough load that returning nodes must catch up."""
         self.gap_s = max(self.gap_s, 1.0)
 
     def burst(self) -> None:
-        for _ in range(self.dice.randint(0, 2 * self.pace.burst)):
-            self.world.clock.after(self.dice.expovariate(1 / 2.0), self.act)
+        for _ in range(self.rng.randint(0, 2 * self.pace.burst)):
+            self.world.clock.after(self.rng.expovariate(1 / 2.0), self.act)
 
     def act(self) -> None:
         if not self.active:
             return
-        if self.dice.random() < 0.6:
+        if self.rng.random() < 0.6:
             self.world.clients.start_call()
         elif len(self.world.requests.open) < OPEN_REQUESTS_MAX:
             self.world.requests.submit(self.random_operations())
 
     def random_operations(self) -> tuple[AnyOperation, ...]:
         """Any kind of command, on paths that the recording clients do not use."""
-        dice, content = (
-            self.dice,
-            b"hunter2 %d " % len(self.world.requests.submitted) * self.dice.choice((1, 1, 1, 200)),
+        rng, content = (
+            self.rng,
+            b"hunter2 %d " % len(self.world.requests.submitted) * self.rng.choice((1, 1, 1, 200)),
         )
-        file, folder = f"f{dice.randrange(5)}", f"d{dice.randrange(3)}"
-        choice = dice.random()
+        file, folder = f"f{rng.randrange(5)}", f"d{rng.randrange(3)}"
+        choice = rng.random()
         if choice < 0.6:
             return (Write(file, content),)
         if choice < 0.66:
@@ -83,5 +83,5 @@ class Load:
         if choice < 0.84:
             return (Write(file, content), Remove(folder))
         if choice < 0.9:
-            return (Touch(file, dice.randrange(1 << 31)),)
-        return (Expect(file, dice.choice(("", digest_of(content)))), Write(file, content, create=dice.random() < 0.5))
+            return (Touch(file, rng.randrange(1 << 31)),)
+        return (Expect(file, rng.choice(("", digest_of(content)))), Write(file, content, create=rng.random() < 0.5))

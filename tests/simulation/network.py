@@ -42,7 +42,7 @@ class Clock:
 
 
 @dataclass(frozen=True, slots=True)
-class Weather:
+class Timings:
     """A seed's latencies. With `random_ring_ids`, ring sequences are not monotonic."""
 
     latency_s: float
@@ -51,12 +51,12 @@ class Weather:
     random_ring_ids: bool
 
     @classmethod
-    def drawn(cls, dice: random.Random) -> Weather:
+    def drawn(cls, rng: random.Random) -> Timings:
         return cls(
-            dice.choice((0.0005, 0.005, 0.03)),
-            dice.choice((0.0005, 0.003, 0.03)),
-            dice.choice((0.05, 0.3, 1.5)),
-            dice.random() < 0.25,
+            rng.choice((0.0005, 0.005, 0.03)),
+            rng.choice((0.0005, 0.003, 0.03)),
+            rng.choice((0.05, 0.3, 1.5)),
+            rng.random() < 0.25,
         )
 
 
@@ -112,8 +112,8 @@ class Host:
 
 
 class Network:
-    def __init__(self, clock: Clock, dice: random.Random, weather: Weather, tell: Callable[[str], None]) -> None:
-        self.clock, self.dice, self.weather, self.tell = clock, dice, weather, tell
+    def __init__(self, clock: Clock, rng: random.Random, timings: Timings, tell: Callable[[str], None]) -> None:
+        self.clock, self.rng, self.timings, self.tell = clock, rng, timings, tell
         self.hosts: dict[int, Host] = {}
         self.side: dict[int, int] = {}
         self.on_view: Callable[[tuple[Member, ...]], None] = lambda members: None
@@ -173,9 +173,9 @@ class Network:
         self._order_soon(host)
 
     def _order_soon(self, host: Host) -> None:
-        slow = self.dice.random() < 0.02
-        delay_s = 0.4 if slow else 2 * self.weather.latency_s
-        self.clock.after(self.dice.random() * delay_s, self._order_one, host)
+        slow = self.rng.random() < 0.02
+        delay_s = 0.4 if slow else 2 * self.timings.latency_s
+        self.clock.after(self.rng.random() * delay_s, self._order_one, host)
 
     def _order_one(self, host: Host) -> None:
         ring = host.ring
@@ -197,9 +197,9 @@ class Network:
     def _place(self, ring: Ring, item: Item) -> None:
         ring.order.append(item)
         for node_id in ring.nodes:
-            delay_s = 0.0001 if node_id == item.sender else self.dice.expovariate(1 / self.weather.latency_s) + 0.0001
-            if node_id != item.sender and self.dice.random() < 0.01:
-                delay_s += self.dice.random() * 0.2
+            delay_s = 0.0001 if node_id == item.sender else self.rng.expovariate(1 / self.timings.latency_s) + 0.0001
+            if node_id != item.sender and self.rng.random() < 0.01:
+                delay_s += self.rng.random() * 0.2
             self.clock.after(delay_s, self._arrive, ring, node_id, len(ring.order) - 1)
 
     def _arrive(self, ring: Ring, node_id: int, place: int) -> None:
@@ -242,11 +242,11 @@ class Network:
             alive = [node_id for node_id in ring.nodes if self.hosts[node_id].ring is ring]
             sides = {self.side[node_id] for node_id in alive}
             if ring.token_side is None and (len(alive) < len(ring.nodes) or len(sides) > 1):
-                side = self.side[token_to] if token_to in alive else self.dice.choice(sorted(sides))
+                side = self.side[token_to] if token_to in alive else self.rng.choice(sorted(sides))
                 ring.token_side = frozenset(node_id for node_id in alive if self.side[node_id] == side)
-                left_s = TOKEN_LEFT_S[-1] if token_to in alive else self.dice.random() * self.dice.choice(TOKEN_LEFT_S)
+                left_s = TOKEN_LEFT_S[-1] if token_to in alive else self.rng.random() * self.rng.choice(TOKEN_LEFT_S)
                 self.clock.after(left_s, self._lose_token, ring)
-        self.clock.after(self.dice.uniform(0.2, 1.8) * self.weather.reform_s, self._reform, self._reforms)
+        self.clock.after(self.rng.uniform(0.2, 1.8) * self.timings.reform_s, self._reform, self._reforms)
 
     def _lose_token(self, ring: Ring) -> None:
         if ring.token_side is not None:
@@ -279,8 +279,8 @@ class Network:
         if not hosts:
             return
         sequence = max(host.ring_sequence for host in hosts) + 4
-        if self.weather.random_ring_ids:
-            sequence = self.dice.randrange(1, 1 << 30)
+        if self.timings.random_ring_ids:
+            sequence = self.rng.randrange(1, 1 << 30)
         ring = Ring(RingId(sequence, hosts[0].node_id), tuple(host.node_id for host in hosts))
         ring.members = tuple(sorted(one for one in joined if self.hosts[one.node_id] in hosts))
         ring.first_members = ring.members
@@ -331,7 +331,7 @@ class Network:
     def _deliver_transitional_views(self, ring: Ring, parts: list[list[Host]]) -> None:
         """Nodes that stayed together may see a view of only themselves before the merged one."""
         for group in parts:
-            if self.dice.random() < 0.3 or id(group) in self._gapped:
+            if self.rng.random() < 0.3 or id(group) in self._gapped:
                 node_ids = {host.node_id for host in group}
                 members = tuple(member for member in ring.members if member.node_id in node_ids)
                 for host in group:

@@ -47,7 +47,7 @@ class Process:
         self.disk.cut()
         self.replica = Replica(self.disk.load(), nodelist, contact=str(node_id))
         self.alive, self.paused = True, False
-        self.version = world.dice.choice((1, 2)) if world.versions_mix else 1
+        self.version = world.rng.choice((1, 2)) if world.versions_mix else 1
         self._inbox: deque[Event] = deque()
         self._flushing = False
         self._timers: dict[str, int] = {}
@@ -123,7 +123,7 @@ class Process:
             self.world.judge.saw_snapshot(self)
 
     def _fetch(self, effect: Fetch) -> None:
-        self.world.clock.after(self.world.dice.random() * 0.1, self.world.serve, self, effect)
+        self.world.clock.after(self.world.rng.random() * 0.1, self.world.serve, self, effect)
 
     def _set_timer(self, effect: SetTimer) -> None:
         number = self._timers[effect.name] = self._timers.get(effect.name, 0) + 1

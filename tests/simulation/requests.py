@@ -60,7 +60,7 @@ class Requests:
         request.then = then or request.then
         self.submitted[request_id] = self.open[request_id] = request
         self.send(request, node_id)
-        if self.world.dice.random() < 0.03:
+        if self.world.rng.random() < 0.03:
             self.send(request)  # a concurrent duplicate
         return request
 
@@ -73,7 +73,7 @@ class Requests:
         if not running:
             world.clock.after(1.0, self.send, request)
             return
-        process = world.processes[node_id if node_id in running else world.dice.choice(running)]
+        process = world.processes[node_id if node_id in running else world.rng.choice(running)]
         if request.was_unknown:
             world.judge.saw("S8 duplicate request after UNKNOWN")
         request.tries += 1
@@ -102,8 +102,8 @@ class Requests:
             self._settle(request, outcome)
         elif isinstance(outcome, Unknown | NotSent):
             must_retry = request.tries > 1 or request.retry_failed or isinstance(outcome, Unknown)
-            if must_retry or self.world.dice.random() < 0.5:
-                self.world.clock.after(self.world.dice.uniform(0.3, 4.0), self.send, request)  # perhaps to another node
+            if must_retry or self.world.rng.random() < 0.5:
+                self.world.clock.after(self.world.rng.uniform(0.3, 4.0), self.send, request)  # perhaps to another node
             else:
                 self._settle(request, outcome)
                 self.world.judge.saw_given_up(request)

@@ -37,7 +37,7 @@ class Witness:
             if host.up:
                 sides.setdefault(network.side[node_id], set()).add(node_id)
         most = max(map(len, sides.values()), default=0)
-        self.side = network.dice.choice([nodes for _, nodes in sorted(sides.items()) if len(nodes) == most] or [set()])
+        self.side = network.rng.choice([nodes for _, nodes in sorted(sides.items()) if len(nodes) == most] or [set()])
 
     def needed(self, votes: Votes) -> int:
         return (sum(votes.values()) + self._weight(votes)) // 2 + 1

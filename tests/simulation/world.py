@@ -18,7 +18,7 @@ from tests.simulation.administrator import Administrator
 from tests.simulation.clients import Clients
 from tests.simulation.disk import WatchedDisk
 from tests.simulation.judge import Judge
-from tests.simulation.network import Clock, Network, Weather
+from tests.simulation.network import Clock, Network, Timings
 from tests.simulation.process import Process, configuration
 from tests.simulation.properties import sometimes
 from tests.simulation.requests import Request, Requests
@@ -32,10 +32,10 @@ RESTART_S = 1.5
 class World:
     def __init__(self, seed: int, size: int, told: Callable[[str], None] | None = None, *, strict: bool = True) -> None:
         self.seed, self.told = seed, told
-        self.dice = random.Random(seed)
+        self.rng = random.Random(seed)
         self.clock = Clock()
-        self.weather = Weather.drawn(self.dice)
-        self.network = Network(self.clock, self.dice, self.weather, self.tell)
+        self.timings = Timings.drawn(self.rng)
+        self.network = Network(self.clock, self.rng, self.timings, self.tell)
         self.judge = Judge(self, strict)
         self.disks: dict[int, MemoryDisk] = {}
         self.processes: dict[int, Process] = {}
@@ -46,15 +46,15 @@ class World:
         self.administrator = Administrator(self)
         self.still_down: tuple[int, ...] = ()
         self.probe: Request | None = None
-        self.fetches_across_splits = self.dice.random() < 0.3
-        self.versions_mix = self.dice.random() < 0.2
+        self.fetches_across_splits = self.rng.random() < 0.3
+        self.versions_mix = self.rng.random() < 0.2
         self.versions: dict[int, int] = {}
         self._pids = 100
         self._form(dict.fromkeys(range(1, size + 1), 1))
 
     def _form(self, votes: dict[int, int]) -> None:
         self.votes = votes
-        if self.dice.random() < 0.15 and len(votes) > 1:
+        if self.rng.random() < 0.15 and len(votes) > 1:
             self.votes[1] = 2
         self.judge.electorate = dict(self.votes)
         self.judge.ever_configured.update(votes)
@@ -121,7 +121,7 @@ class World:
         self.network.power_off(node_id)
         if not any(host.up for host in self.network.hosts.values()):
             self.judge.saw("S7 all nodes power-cut")
-        if self.dice.random() < 0.03:
+        if self.rng.random() < 0.03:
             self.network.hosts[node_id].ring_sequence = 0  # corosync's own state directory did not survive
         return True
 
@@ -135,7 +135,7 @@ class World:
     def _end(self, process: Process) -> None:
         sometimes.on_crash(self.judge, process)
         process.alive = False
-        process.disk.cut(survive=self.dice.randint(0, process.disk.waiting))
+        process.disk.cut(survive=self.rng.randint(0, process.disk.waiting))
         self.requests.connection_lost(process.member)
 
     def resigned(self, process: Process) -> None:
@@ -145,7 +145,7 @@ class World:
         if process.replica.phase is Phase.FAILED:
             self.clock.after(RESTART_S, self._replace, process)
         else:
-            self.clock.after(self.dice.choice((0.001, 0.02, 1.0)), self._rejoin, process)
+            self.clock.after(self.rng.choice((0.001, 0.02, 1.0)), self._rejoin, process)
 
     def _rejoin(self, process: Process) -> None:
         if process.alive:
@@ -157,7 +157,7 @@ class World:
             self.start(process.member.node_id)
 
     def flush_s(self, node_id: int) -> float:
-        return self.dice.expovariate(1 / self.slow.get(node_id, self.weather.flush_s)) + 0.0002
+        return self.rng.expovariate(1 / self.slow.get(node_id, self.timings.flush_s)) + 0.0002
 
     def add_foreign_node(self) -> None:
         """A node of another cluster joins the ring."""
@@ -173,7 +173,7 @@ class World:
         """Simulate `cluster/node/store/catch_up.py`, with delays and failures."""
         source = self.processes.get(wanted.source)
         reachable = self.fetches_across_splits or self.network.connected(process.member.node_id, wanted.source)
-        if source is None or source.paused or not reachable or self.dice.random() < 0.1:
+        if source is None or source.paused or not reachable or self.rng.random() < 0.1:
             self.judge.saw("fetch failed")
             process.feed(FetchFailed(wanted.epoch, "no answer"))
             return
@@ -185,8 +185,8 @@ class World:
             missing = tuple(entry for entry in machine.log.suffix if entry.point.index <= wanted.want.index)
             fetched = HistoryFetched(wanted.epoch, None, machine.snapshot(), missing)
             self.judge.saw("S4 snapshot needed")
-        slow = self.dice.random() < 0.1
-        self.clock.after(self.dice.random() * (3.0 if slow else 0.05), self._arrive, process, fetched)
+        slow = self.rng.random() < 0.1
+        self.clock.after(self.rng.random() * (3.0 if slow else 0.05), self._arrive, process, fetched)
 
     def _arrive(self, process: Process, fetched: HistoryFetched) -> None:
         if fetched.snapshot is not None and not (process.alive and process.replica.view.epoch == fetched.epoch):

@@ -6,8 +6,8 @@ import errno
 import random
 from collections import Counter
 
-from cluster.store.mount.answers import Failure
 from cluster.store.mount.drafts import Draft
+from cluster.store.mount.results import Failure
 
 
 def edit(chance: random.Random, draft: Draft, content: bytes, letter: bytes) -> bytes:

@@ -8,8 +8,8 @@ import pytest
 
 from cluster.replica.operations import AnyOperation, Command, Mkdir, Remove, Rename, Write
 from cluster.replica.tree import Tree
-from cluster.store.mount.answers import Failure
 from cluster.store.mount.protocol import ROOT_NODE
+from cluster.store.mount.results import Failure
 from cluster.store.mount.view import View
 
 

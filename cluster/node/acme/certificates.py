@@ -23,7 +23,7 @@ from cluster.node.guests.tasks import Task
 from cluster.node.host import node_config
 from cluster.node.lifecycle import NodeService
 from cluster.node.outgoing.proxy import ProxyOption
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.node.tasks.task_runner import TaskRunner
@@ -72,7 +72,7 @@ class AcmeCertificates(NodeService):
                 await self.authority.call(task, account, "revoke", certificate=certificate["pem"])
                 if self.installed() == certificate:
                     paths = custom.certificate_paths(self._node)
-                    await ApiDoor(self._store).propose([Remove(each, missing_ok=True) for each in paths], user)
+                    await ApiStore(self._store).propose([Remove(each, missing_ok=True) for each in paths], user)
 
         return self._tasks.start("acmerevoke", "", user, work)
 
@@ -119,7 +119,7 @@ class AcmeCertificates(NodeService):
             chain, key = (each.encode() for each in pems)
             custom.check(chain, key, datetime.now(UTC))
             written = dict(zip(custom.certificate_paths(self._node), (chain, key), strict=True))
-            await ApiDoor(self._store).propose(writes(written), task.user)
+            await ApiStore(self._store).propose(writes(written), task.user)
             task.log("The certificate is installed, and is used for new connections.")
         self._changed.set()
 

@@ -22,7 +22,7 @@ from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.effects import Committed
@@ -53,7 +53,7 @@ class Availability(NodeService):
         membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over, self._disk_fence)
         self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._on_step)
         self.report = Report(options.name, files, guests.files, self.driver, membership)
-        self.editor = Editor(files, ApiDoor(store), guests.files, self.nodes, self.report.inputs)
+        self.editor = Editor(files, ApiStore(store), guests.files, self.nodes, self.report.inputs)
         self.interceptor = Interceptor(
             store,
             tasks,

@@ -19,7 +19,7 @@ from cluster.node.firewall.trials import Trials
 from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 
 
@@ -34,7 +34,7 @@ class Firewall(NodeService):
         cluster_log: Callable[[str], object],
         node_addresses: Callable[[], Mapping[str, str]],
     ) -> None:
-        store, self._local_store, self.is_real = ApiDoor(local_store), local_store, options.engine == "corosync"
+        store, self._local_store, self.is_real = ApiStore(local_store), local_store, options.engine == "corosync"
 
         def network(name: str) -> Network:
             return network_of(name, state(), options.address, options.port, store.tree.read, node_addresses())

@@ -25,7 +25,7 @@ from cluster.node.guests.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 
 SETTLE_S = 0.05  # short, because a new port is isolated only by the next pass
@@ -48,7 +48,7 @@ class GuestNetworks(NodeService):
         state: Callable[[], ClusterState | None],
     ) -> None:
         node, folder = options.name, options.machines_dir.parent / "vnets"
-        self._store, self._files, self._due = local_store, GuestFiles(node, ApiDoor(local_store)), asyncio.Event()
+        self._store, self._files, self._due = local_store, GuestFiles(node, ApiStore(local_store)), asyncio.Event()
         unmanaged = Unmanaged()
         self._host = VnetHost(node, folder, unmanaged) if options.engine == "corosync" else None
         self._inputs: object = None

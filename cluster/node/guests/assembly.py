@@ -61,7 +61,7 @@ from cluster.node.storage.downloads import Downloads
 from cluster.node.storage.peer_images import PeerImages
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.quorum import StoreQuorum
 from cluster.node.tasks.task_runner import TaskRunner
@@ -103,7 +103,7 @@ class Guests(NodeService):
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
         self.tasks = guest_tasks = GuestTasks(tasks)
-        store = ApiDoor(local_store)
+        store = ApiStore(local_store)
         self.files = files = GuestFiles(name, store)
         self.usage = UsageHistory(figures, files, time.time)
         self.watcher = GuestWatch(hypervisor, container_host, self._publish_states)

@@ -12,7 +12,7 @@ from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.guests import trash
 from cluster.node.membership.preconditions import cluster_document
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.replica.operations import Remove
@@ -30,7 +30,7 @@ class RoleHandlers:
             raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
         if request.witness:
             self._check_unused(name)
-        await ApiDoor(self.store).propose(
+        await ApiStore(self.store).propose(
             writes({path: b""}) if request.witness else [Remove(path, missing_ok=True)], request.user
         )
 

@@ -28,7 +28,7 @@ from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
 from cluster.node.replication.snapshots import Snapshots
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.replication import jobs
 from cluster.replication.jobs import Job
@@ -48,7 +48,7 @@ class Replication(NodeService):
         guests: Guests,
     ) -> None:
         self._store, self._state, self._guests = store, state, guests
-        files, disks, api = guests.files, guests.disks, ApiDoor(store)
+        files, disks, api = guests.files, guests.disks, ApiStore(store)
         folder, is_simulated = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
         transfers, leftovers = guests.migration.transfers, guests.migration.leftovers

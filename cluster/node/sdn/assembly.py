@@ -16,7 +16,7 @@ from cluster.node.sdn.environment import Environment
 from cluster.node.sdn.handlers import SdnHandlers
 from cluster.node.sdn.ipam_handlers import IpamHandlers
 from cluster.node.sdn.rollout import Rollout
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -25,7 +25,7 @@ class SdnConfig(NodeService):
     def __init__(
         self, options: Options, local_store: LocalStore, reports: VnetReports, state: Callable[[], ClusterState | None]
     ) -> None:
-        self._store, self._state = ApiDoor(local_store), state
+        self._store, self._state = ApiStore(local_store), state
         environment = Environment(self._store, reports, options.port)
         self._changes, self._rollout = SdnChanges(self._store, environment, reports), Rollout(reports, state)
         self.addresses = AddressSync(

@@ -15,7 +15,7 @@ from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, Unavailable
 from cluster.message import Message
 from cluster.replica.effects import NotSent, ReadReady, ReadRefused
-from cluster.replica.events import Event, ReadAsked, ReadGivenUp
+from cluster.replica.events import Event, ReadCancelled, ReadRequested
 from cluster.replica.replica import Replica
 
 BARRIER_TIMEOUT_S = 5.0
@@ -54,7 +54,7 @@ class Readers:
         """See `Driver.barrier`."""
         read_id = uuid.uuid4().hex
         waiting = self._barriers[read_id] = asyncio.get_running_loop().create_future()
-        self._feed(ReadAsked(read_id))
+        self._feed(ReadRequested(read_id))
         try:
             async with time_limit(timeout_s):
                 refused = await waiting
@@ -64,7 +64,7 @@ class Readers:
         finally:
             del self._barriers[read_id]
             if not waiting.done() or waiting.cancelled():
-                self._feed(ReadGivenUp(read_id))
+                self._feed(ReadCancelled(read_id))
         if refused is not None:
             raise error_of(refused)
 

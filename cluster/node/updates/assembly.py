@@ -14,7 +14,7 @@ from cluster.node.guests.assembly import Guests
 from cluster.node.host.system import System
 from cluster.node.options import Options
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.driver import UpdateDriver
@@ -36,7 +36,7 @@ class Updates:
         rights: Rights,
         is_shutting_down: Callable[[], bool],
     ) -> None:
-        self.record = Record(ApiDoor(store))
+        self.record = Record(ApiStore(store))
         self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance)
         steps = Steps(system, self.local, self.record, state, guests, storages, tasks, partial(_is_serving, options))
         self.driver = UpdateDriver(options.name, store, steps, rights, is_shutting_down)

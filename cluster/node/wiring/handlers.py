@@ -81,7 +81,7 @@ from cluster.node.storage.registries import Registries
 from cluster.node.storage.scan_handlers import ScanHandlers
 from cluster.node.storage.upload_handlers import UploadHandlers
 from cluster.node.storage.volume_handlers import VolumeHandlers
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.conflict_handlers import ConflictHandlers
 from cluster.node.store.editor import Editor
 from cluster.node.store.exchange_handlers import ExchangeHandlers
@@ -153,7 +153,7 @@ def _access(node: Services) -> list[object]:
 
 
 def _administration(node: Services) -> list[object]:
-    name, rights, store = node.options.name, node.access.rights, ApiDoor(node.local_store)
+    name, rights, store = node.options.name, node.access.rights, ApiStore(node.local_store)
     state, open_line = node.publisher.current, node.peer_lines.open
     return [
         HostHandlers(name, rights, node.system, store, node.forwarding),
@@ -308,7 +308,7 @@ def _guests(node: Services) -> list[object]:
                 node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
             ),
         ),
-        DeviceHandlers(guests.power.devices, files, ApiDoor(node.local_store), rights),
+        DeviceHandlers(guests.power.devices, files, ApiStore(node.local_store), rights),
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
         PowerHandlers(

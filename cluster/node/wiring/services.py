@@ -87,7 +87,7 @@ from cluster.node.storage.peer_images import PeerImages
 from cluster.node.storage.uploads import Uploads
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.catch_up import PeerHistories
 from cluster.node.store.health import StoreHealth
 from cluster.node.store.local_store import LocalStore
@@ -227,11 +227,11 @@ class Services:
         for by_node in (board, self.status_keys, self.link_history):
             self.files.nodes_changed.connect(by_node.forget)
         self.forwarding = Forwarding(self.publisher.current, lambda node_id: board.card(node_id).announcement)
-        self.door = MountBackend(
+        self.mount_backend = MountBackend(
             options.name, store, self.status_keys, self.publisher.current, log.rows, self.check, log.write
         )
-        self.mount = StoreMount(self.door, options.mount)
-        store.committed.connect(self.door.committed)
+        self.mount = StoreMount(self.mount_backend, options.mount)
+        store.committed.connect(self.mount_backend.committed)
         store.committed.connect(self.mount.committed)
         self.health.writable_changed.connect(self.mount.writable_changed)
         self.access = Access(options, store, self.keys, self.sender.say)
@@ -338,7 +338,7 @@ class Services:
         store = self.local_store
         options, state, tasks, rights = self.options, self.publisher.current, self.tasks, self.access.rights
         storages, guests, open_line = self.storages, self.guests, self.peer_lines.open
-        self.backups = Backups(options, ApiDoor(store), state, tasks, rights, storages, self.volumes, guests)
+        self.backups = Backups(options, ApiStore(store), state, tasks, rights, storages, self.volumes, guests)
         self.replication = Replication(options, store, state, storages, guests)
         self.availability = Availability(
             options,
@@ -495,6 +495,6 @@ class Services:
             partitions=self.partitions,
             publisher=self.publisher,
         )
-        self.collector.collected.connect(self.door.on_cluster_state)
+        self.collector.collected.connect(self.mount_backend.on_cluster_state)
         self.collector.collected.connect(self.timeline.shown)
         self.refresh.due.connect(self.collector.publish)

@@ -9,9 +9,9 @@ import errno
 from collections.abc import Callable
 
 from cluster.store.mount import protocol as p
-from cluster.store.mount.answers import Deferred, Failure, after
 from cluster.store.mount.operations import AttributeChange, StoreFileSystem
 from cluster.store.mount.protocol import Request
+from cluster.store.mount.results import Deferred, Failure, after
 
 Result = bytes | None | Deferred[bytes]
 Call = Callable[[StoreFileSystem, Request], Result]

@@ -18,10 +18,10 @@ from cluster.deadline import time_limit
 from cluster.errors import QuireError
 from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.replica.operations import AnyOperation, Expect, Touch, Write, digest_of
-from cluster.store.mount.answers import Failure, errno_of
 from cluster.store.mount.backend import StoreBackend
 from cluster.store.mount.drafts import Draft, check_replaceable
 from cluster.store.mount.handles import Handle, Handles
+from cluster.store.mount.results import Failure, errno_of
 from cluster.store.mount.view import View
 
 PROPOSALS_MAX = 48

@@ -5,7 +5,7 @@ from __future__ import annotations
 import errno
 
 from cluster.replica.entry import Entry
-from cluster.store.mount.answers import Failure
+from cluster.store.mount.results import Failure
 
 
 class Draft:

@@ -16,13 +16,13 @@ from cluster.errors import StoreRefusal
 from cluster.replica.entry import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from cluster.replica.operations import AnyOperation, Write
 from cluster.store.mount import virtual
-from cluster.store.mount.answers import Deferred, Failure, decode_name
 from cluster.store.mount.backend import StoreBackend
 from cluster.store.mount.commits import Committer
 from cluster.store.mount.drafts import Draft, KnownContent, check_replaceable
 from cluster.store.mount.handles import READING, Handle
 from cluster.store.mount.protocol import DIRECT_IO, KEEP_CACHE, NO_FLUSH, Attributes, Request
 from cluster.store.mount.read_operations import MetadataOperations
+from cluster.store.mount.results import Deferred, Failure, decode_name
 from cluster.store.mount.view import View
 
 T = TypeVar("T")

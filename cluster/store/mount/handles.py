@@ -10,8 +10,8 @@ import asyncio
 import errno
 from dataclasses import dataclass, field
 
-from cluster.store.mount.answers import Failure
 from cluster.store.mount.drafts import Draft, KnownContent
+from cluster.store.mount.results import Failure
 
 READING = 0
 

@@ -8,10 +8,10 @@ from dataclasses import dataclass
 
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch
 from cluster.store.mount import attributes, virtual
-from cluster.store.mount.answers import Deferred, Failure, after
 from cluster.store.mount.file_operations import FileOperations
 from cluster.store.mount.handles import Handle
 from cluster.store.mount.protocol import Attributes, Request
+from cluster.store.mount.results import Deferred, Failure, after
 
 
 @dataclass(frozen=True, slots=True)

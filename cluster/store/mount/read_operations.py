@@ -13,10 +13,10 @@ from typing import TypeVar
 
 from cluster.replica.entry import ENTRIES_MAX, NAME_BYTES_MAX, ROOT, TREE_SIZE_MAX, Entry
 from cluster.store.mount import attributes, protocol, virtual
-from cluster.store.mount.answers import Deferred, after, decode_name
 from cluster.store.mount.backend import StoreBackend
 from cluster.store.mount.handles import Handles
 from cluster.store.mount.protocol import BLOCK_BYTES, Attributes, Request, directory_entry, entry_out
+from cluster.store.mount.results import Deferred, after, decode_name
 from cluster.store.mount.view import View
 
 CACHE_S = 10

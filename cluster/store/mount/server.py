@@ -11,12 +11,12 @@ import logging
 import threading
 
 from cluster.store.mount import protocol
-from cluster.store.mount.answers import Deferred, Failure
 from cluster.store.mount.calls import CALLS, Result
 from cluster.store.mount.channel import POLLS, Channel
 from cluster.store.mount.fast_path import fast_reply
 from cluster.store.mount.invalidation import Invalidator
 from cluster.store.mount.operations import StoreFileSystem
+from cluster.store.mount.results import Deferred, Failure
 
 STOP_TIMEOUT_S = 5.0
 

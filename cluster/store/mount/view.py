@@ -14,8 +14,8 @@ import errno
 from cluster.replica.entry import ROOT, Applied, Entry
 from cluster.replica.tree import Tree
 from cluster.store.mount import virtual
-from cluster.store.mount.answers import Failure
 from cluster.store.mount.protocol import ROOT_NODE
+from cluster.store.mount.results import Failure
 
 LISTED_MAX = 8
 

@@ -22,7 +22,7 @@ async def test_a_new_node_has_its_storage_cfg_and_guest_directories_and_is_still
 async def test_the_guest_list_has_one_line_for_each_guest(site):
     for vmid in ("100", "101"):
         await site.api("POST", f"{NODE}/qemu", vmid=vmid)
-    text = site.daemon.door.virtual(".vmlist").decode()
+    text = site.daemon.mount_backend.virtual(".vmlist").decode()
     version = json.loads(text)["ids"]["100"]["version"]
     assert f'"100": {{ "node": "alpha", "type": "qemu", "version": {version} }},' in text.splitlines()
 

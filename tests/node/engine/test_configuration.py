@@ -20,7 +20,7 @@ from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
 from cluster.node.engine.configuration import ActiveConfiguration
 from cluster.replica.operations import Remove, Rename, Write
 from cluster.replica.tree import AnyOperation
-from cluster.store.mount.answers import errno_of
+from cluster.store.mount.results import errno_of
 from tests.corosync.test_conf import GOLDEN
 from tests.node.alone import Alone, alone
 
@@ -55,7 +55,7 @@ def with_next_version(text: str) -> str:
 
 
 async def through_mount(node: Alone, *operations: AnyOperation) -> None:
-    await node.daemon.door.propose(operations, 0)
+    await node.daemon.mount_backend.propose(operations, 0)
 
 
 async def state(node: Alone) -> dict[str, object]:

@@ -18,7 +18,7 @@ from cluster.node.migration.addresses import Endpoint
 from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Command, Write
 from cluster.replica.tree import Tree
@@ -70,7 +70,7 @@ class Node:
             quorum=Quorum(),
         )
         self.backups = Backups(
-            options, ApiDoor(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests
+            options, ApiStore(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests
         )
 
     async def outcome(self, upid):

@@ -31,7 +31,7 @@ from cluster.node.migration.calls import Answer, call
 from cluster.node.options import Options
 from cluster.node.peer_lines import JobWanted, OpenLine
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
@@ -57,7 +57,7 @@ class Jobs(NodeService):
         self._options, self._store, self._open_line = options, store, open_line
         self._is_shutting_down = is_shutting_down
         self._work = BackupWork(options.name, tasks, storages, backups, ConfigBackups(options, store, storages))
-        self.files = JobFiles(ApiDoor(store), guest_files)
+        self.files = JobFiles(ApiStore(store), guest_files)
         self.changes = JobChanges(self.files, rights, storages)
         self.overview = Overview(self.files, self._nodes, time.time)
         self._scheduler = Scheduler(options.name, self.files, self._work, options.state_dir / "jobs.json", time.time)

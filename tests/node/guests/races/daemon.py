@@ -10,7 +10,7 @@ import sys
 from cluster.node.guests import recovery
 from cluster.node.migration import assembly
 from cluster.node.storage.volumes import NodeVolumes
-from cluster.node.store.api_door import ApiDoor
+from cluster.node.store.api_store import ApiStore
 
 GUEST_FOLDERS = ("/qemu-server/", "/deleted-guests/", "/migration-leftovers/")
 
@@ -42,7 +42,7 @@ def commit_name(operations, *_):
 
 if __name__ == "__main__":
     NodeVolumes.work = with_steps(NodeVolumes.work, lambda storage, name: name)
-    ApiDoor.propose = with_steps(ApiDoor.propose, commit_name)
+    ApiStore.propose = with_steps(ApiStore.propose, commit_name)
     recovery.LOOK_EVERY_S = assembly.CLEAR_EVERY_S = 0.1
     os.environ.setdefault("DJANGO_SETTINGS_MODULE", "datacenter.settings")
     from django.core.management import execute_from_command_line

@@ -9,7 +9,7 @@ from cluster.replica.operations import AnyOperation
 from cluster.replica.tree import Tree
 
 
-class ApiDoor:
+class ApiStore:
     """Reads the committed tree, and records changes with the entry point `api`."""
 
     def __init__(self, local_store: LocalStore) -> None:
