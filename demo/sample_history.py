@@ -8,7 +8,7 @@ from collections.abc import Iterator, Sequence
 from pathlib import Path
 
 from cluster.hypervisor.simulated_load import Workload
-from cluster.node.guests.usage_history import COLUMNS
+from cluster.node.guests.status.usage_history import COLUMNS
 from cluster.node.metrics.archive import HALF_HOUR, MINUTE, SHAPES, Archive
 from cluster.node.simulation.hardware import SimulatedServer
 from demo.sample_guests import Guest

@@ -277,6 +277,16 @@ def test_no_packages_of_the_cluster_import_each_other_in_a_cycle() -> None:
     assert circles(arrows) == []
 
 
+@pytest.mark.parametrize("package", ["datacenter/api", "cluster/node/guests"])
+def test_no_subpackages_import_each_other_in_a_cycle(package: str) -> None:
+    folders = {name_of(path.parent) for path in below(package)} - {package}
+
+    def used_by(folder: str) -> set[str]:
+        return {module.rpartition(".")[0].replace(".", "/") for path in below(folder) for module in imports(path)}
+
+    assert folders and circles({folder: used_by(folder) & folders - {folder} for folder in folders}) == []
+
+
 def test_only_the_daemon_sees_the_composition_root() -> None:
     root = ("cluster/node/wiring/", "cluster/node/daemon.py")
     others = [path for path in below("cluster") if not name_of(path).startswith(root)]

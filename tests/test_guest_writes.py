@@ -14,34 +14,35 @@ WRITES = re.compile(
 OTHER_FILES = ("cluster/node/backup/jobs/",)  # whose `files` are not guest configs
 EXEMPT = {
     "the means of writing, whose callers this test checks": """
-        guests/files.change guests/files.change_two guests/files.commit guests/files.create guests/files.hand_over
-        guests/files.remove guests/operations.lock guests/operations.locked guests/provisioning.claim
-        guests/provisioning.reserve containers/volumes.commit containers/volumes.locked
+        guests/config/files.change guests/config/files.change_two guests/config/files.commit guests/config/files.create
+        guests/config/files.hand_over guests/config/files.remove guests/operations.lock guests/operations.locked
+        guests/lifecycle/provisioning.claim guests/lifecycle/provisioning.reserve containers/volumes.commit
+        containers/volumes.locked
     """,
     "changes only the lock or the record of an operation": """
         backup/locks.locked backup/locks.note backup/locks.release containers/volumes.copy_moment
-        containers/volumes.frozen guests/config_handlers.unlock guests/live_copies.hold_moment guests/live_copies.mirror
-        guests/operations.reading guests/operations.settle migration/restart.send
+        containers/volumes.frozen guests/handlers/config_handlers.unlock guests/volumes/live_copies.hold_moment
+        guests/volumes/live_copies.mirror guests/operations.reading guests/operations.settle migration/restart.send
     """,
     "finishes or undoes an admitted operation": """
-        containers/volumes.settle guests/disk_moves.settle guests/hibernation.discard guests/hibernation.finish
-        guests/hibernation.leave guests/snapshots.go_back migration/arrival.expect migration/arrival.take_up
-        migration/departure.settle migration/restart.settle
+        containers/volumes.settle guests/lifecycle/disk_moves.settle guests/runtime/hibernation.discard
+        guests/runtime/hibernation.finish guests/runtime/hibernation.leave guests/lifecycle/snapshots.go_back
+        migration/arrival.expect migration/arrival.take_up migration/departure.settle migration/restart.settle
     """,
     "applies pending changes, which were admitted": """
-        containers/power.end containers/power.power_on containers/power.start guests/cloud_init.renew
-        guests/power.power_on guests/power.reboot guests/power.resume guests/power.start guests/start_rule.begin
-        guests/start_rule.watch
+        containers/power.end containers/power.power_on containers/power.start guests/runtime/cloud_init.renew
+        guests/runtime/power.power_on guests/runtime/power.reboot guests/runtime/power.resume guests/runtime/power.start
+        guests/runtime/start_rule.begin guests/runtime/start_rule.watch
     """,
     "copies, marks or deletes what the guest has, and adds no setting": """
         containers/provisioning.make_template containers/snapshots.delete containers/snapshots.take
-        guests/deleted.delete guests/deleted.discard guests/provisioning.finish_template
-        guests/provisioning.make_template guests/snapshots.delete guests/snapshots.describe guests/snapshots.forget
-        guests/snapshots.take
+        guests/lifecycle/deleted.delete guests/lifecycle/deleted.discard guests/lifecycle/provisioning.finish_template
+        guests/lifecycle/provisioning.make_template guests/lifecycle/snapshots.delete
+        guests/lifecycle/snapshots.describe guests/lifecycle/snapshots.forget guests/lifecycle/snapshots.take
     """,
     "only for root@pam": """
-        containers/file_system_handlers.mount containers/file_system_handlers.unmount guests/adoption.convert
-        guests/inspection_handlers.rescan_containers guests/inspection_handlers.rescan_vms
+        containers/file_system_handlers.mount containers/file_system_handlers.unmount guests/lifecycle/adoption.convert
+        guests/handlers/inspection_handlers.rescan_containers guests/handlers/inspection_handlers.rescan_vms
         backup/missing_disk_handlers.recover replication/receiver.answer
     """,
     "failover, which no user requests": "availability/actions.perform replication/receiver.take_over",
@@ -50,8 +51,8 @@ EXEMPT = {
 KNOW_THE_PATH = {
     "cluster/availability/files.py": "only reads configs",
     "cluster/availability/master_role.py": "failover",
-    "cluster/node/guests/deleted.py": "the trash",
-    "cluster/node/guests/files.py": "see WRITES",
+    "cluster/node/guests/lifecycle/deleted.py": "the trash",
+    "cluster/node/guests/config/files.py": "see WRITES",
     "cluster/node/store/default_layout.py": "only creates the directories",
     "cluster/store_files/guest_lifecycle.py": "see WRITES",
 }
@@ -102,7 +103,7 @@ def test_a_guests_config_is_written_only_after_the_admission_check():
 
 def test_few_modules_that_write_to_the_store_know_the_path_of_a_config():
     knows = re.compile(
-        r"(kind|Kind\.\w+)\.folder|qemu-server|\bconfig_path\(|guests\.files import .*\bpath_of|found\.path|\.guests\["
+        r"(kind|Kind\.\w+)\.folder|qemu-server|\bconfig_path\(|config\.files import .*\bpath_of|found\.path|\.guests\["
     )
     texts = {name_of(path): path.read_text() for path in below("cluster")}
     found = {name for name, text in texts.items() if knows.search(text) and re.search(r"\b(Write|Rename)\(", text)}
@@ -113,7 +114,7 @@ def test_only_the_operation_runner_locks_a_guest():
     locking = {name for name, module in calls().items() if any("unfinished.begin" in each for each in module.values())}
     assert locking == {
         "guests/operations",
-        "guests/provisioning",  # a new guest is created with its lock
-        "guests/disk_moves",  # updates the record of its own operation
+        "guests/lifecycle/provisioning",  # a new guest is created with its lock
+        "guests/lifecycle/disk_moves",  # updates the record of its own operation
         "migration/departure",  # locks and reserves the target in one change, under the runner's mutex
     }

@@ -19,7 +19,7 @@ WITHOUT_MESSAGES = {
     "cluster/store/records.py",
     "cluster/store/schema.py",
     "cluster/store_files/guest_rights.py",
-    "datacenter/api/backup_content.py",
+    "datacenter/api/backup/backup_content.py",
 }
 ENCODERS = {f"msgspec.{form}.{name}" for form in ("json", "msgpack") for name in ("encode", "Encoder")}
 

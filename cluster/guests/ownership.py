@@ -1,7 +1,7 @@
 """Who owns a volume, who refers to it, and what may therefore be done with it. Pure.
 
 A disk image belongs to the guest in whose directory it is stored, or whose ID is in its name on a pool. Only that guest
-may delete, rename or roll back the image, and only while nothing else refers to it. `cluster/node/guests/ownership.py`
+may delete, rename or roll back the image, and only while nothing else refers to it. `node/guests/volumes/ownership.py`
 finds the references.
 """
 

@@ -19,7 +19,7 @@ from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.dispatch import handles
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.messages import EvacuationCall
-from cluster.node.guests.consoles import Consoles
+from cluster.node.guests.console.consoles import Consoles
 from cluster.node.migration.assembly import Migration
 from cluster.node.migration.calls import Answer
 from cluster.node.migration.messages import FetchDisc

@@ -8,7 +8,7 @@ from collections.abc import Callable, Sequence
 from cluster.access.names import ROOT
 from cluster.errors import Changed, StoreRefusal
 from cluster.message import Message
-from cluster.node.guests.files import TRIES, Store
+from cluster.node.guests.config.files import TRIES, Store
 from cluster.replica.operations import AnyOperation, digest_of
 
 

@@ -151,7 +151,7 @@ _HA = (
     _state("ha/crm_commands"),
     _state("ha/decisions/*"),
 )
-# A deleted guest's addresses and port forwards are released by `cluster/node/guests/address_changes.py`.
+# A deleted guest's addresses and port forwards are released by `node/guests/config/address_changes.py`.
 _NETWORKS = (
     *(_shared(path, nodes=node_references.zones(path)) for path in (sdn.PATHS["zones"], sdn.RUNNING)),
     *(_shared(path) for kind, path in sdn.PATHS.items() if kind != "zones"),

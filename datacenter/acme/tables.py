@@ -13,7 +13,8 @@ from django.views.decorators.http import require_GET
 
 from cluster.control.acme_requests import DIRECTORIES
 from cluster.errors import Conflict, QuireError, wrong_field
-from datacenter.api import acme, internal_call
+from datacenter.api import internal_call
+from datacenter.api.hosts import acme
 from datacenter.api.permission import ROOT
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page

@@ -17,11 +17,12 @@ from django.views.decorators.csrf import csrf_exempt
 from cluster.errors import QuireError
 from datacenter.access import reverse_proxy, tickets
 from datacenter.access.middleware import CSRF_HEADER, is_from_our_page
-from datacenter.api import attachments, envelope, forward, not_implemented, parameters, uploads
+from datacenter.api import attachments, envelope, forward, not_implemented, parameters
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
 from datacenter.api.error_status import status_for, wants_detailed
 from datacenter.api.permission import PUBLIC, require
+from datacenter.api.storage import uploads
 from datacenter.api.table import ENDPOINTS
 from datacenter.web.uploads import UPLOAD
 

@@ -7,8 +7,9 @@ from cluster.errors import QuireError
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.formats.sections import is_true
 from datacenter import gateway
-from datacenter.api import envelope, options
+from datacenter.api import envelope
 from datacenter.api.call import Call
+from datacenter.api.config import options
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.permission import PUBLIC
 

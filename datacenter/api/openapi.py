@@ -66,7 +66,7 @@ def document(endpoints: tuple[Endpoint, ...], version: str) -> bytes:
             "responses": {"200": FILE if endpoint.returns is bytes else _answer(answer), **refused},
         }
     used = {asked["$ref"].rpartition("/")[2] for asked in schemas[len(endpoints) : -1]}
-    return codec.to_json(
+    encoded = codec.to_json(
         {
             "openapi": "3.1.0",
             "info": {
@@ -86,6 +86,8 @@ def document(endpoints: tuple[Endpoint, ...], version: str) -> bytes:
             },
         }
     )
+    # msgspec qualifies ambiguous schema names by module. Generated clients use them, so they omit the subpackage.
+    return re.sub(rb'(datacenter\.api\.)\w+\.(?=\w+\.\w+")', rb"\1", encoded)
 
 
 def _operation(endpoint: Endpoint, parameters: dict[str, Any]) -> dict[str, Any]:

@@ -11,27 +11,19 @@ from typing import Any
 
 import msgspec
 
-from datacenter.api import (
-    access,
-    acme,
+from datacenter.api import empty_lists
+from datacenter.api.access import openid, realms, rights, second_factors, sessions, tickets, user_tokens, users
+from datacenter.api.availability import ha, ha_status, what_if
+from datacenter.api.backup import backup_jobs, missing_disks, replication, vzdump
+from datacenter.api.call import Call
+from datacenter.api.config import conflicts, mappings, options, store
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.guests import (
     adoption,
     agent_control,
-    alerts,
     appliances,
-    apt_repositories,
-    backup_jobs,
-    bridges,
-    ceph,
-    checks,
-    conflicts,
     containers,
     deleted_guests,
-    downloads,
-    empty_lists,
-    events,
-    expected,
-    firewall,
-    firewall_effects,
     guest_agent,
     guest_cloud_init,
     guest_commands,
@@ -40,67 +32,62 @@ from datacenter.api import (
     guest_settings,
     guest_snapshots,
     guest_usage,
-    guests,
-    ha,
-    ha_status,
-    hardware,
-    health,
-    history,
-    host,
-    host_actions,
-    host_disks,
-    host_network,
+    migration,
+    node_guests,
+    suspend_all,
+    vms,
+)
+from datacenter.api.hosts import acme, apt_repositories, hardware, host, host_actions, report, updates
+from datacenter.api.membership import (
+    checks,
+    expected,
     importing,
     join_tokens,
     key_rotation,
     links,
-    log,
-    mappings,
     membership,
-    metrics_export,
-    migration,
-    missing_disks,
-    network_rollout,
-    network_test,
-    node_guests,
-    node_sdn,
-    nodes,
-    openid,
-    options,
-    pools,
-    realms,
     removal,
     renaming,
-    replication,
-    report,
-    rights,
-    sdn,
-    second_factors,
-    sessions,
-    status,
-    storage,
-    storage_scan,
-    store,
-    suspend_all,
-    tasks,
-    updates,
-    uploads,
-    user_tokens,
-    users,
-    version,
-    volume_copies,
-    volumes,
-    vzdump,
-    what_if,
     witness,
 )
-from datacenter.api.call import Call
-from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.monitoring import (
+    alerts,
+    events,
+    health,
+    history,
+    log,
+    metrics_export,
+    nodes,
+    status,
+    tasks,
+    version,
+)
+from datacenter.api.network import (
+    bridges,
+    firewall,
+    firewall_effects,
+    host_network,
+    network_rollout,
+    network_test,
+    node_sdn,
+    sdn,
+)
 from datacenter.api.permission import SIGNED_IN
+from datacenter.api.storage import (
+    ceph,
+    downloads,
+    host_disks,
+    pools,
+    storage_scan,
+    storages,
+    uploads,
+    volume_copies,
+    volumes,
+)
 
 _ANSWERING = (
     *version.ENDPOINTS,
-    *guests.ENDPOINTS,
+    *vms.ENDPOINTS,
     *guest_cloud_init.ENDPOINTS,
     *guest_settings.ENDPOINTS,
     *guest_snapshots.ENDPOINTS,
@@ -125,7 +112,7 @@ _ANSWERING = (
     *node_sdn.ENDPOINTS,
     *network_test.ENDPOINTS,
     *guest_consoles.ENDPOINTS,
-    *access.ENDPOINTS,
+    *tickets.ENDPOINTS,
     *users.ENDPOINTS,
     *user_tokens.ENDPOINTS,
     *rights.ENDPOINTS,
@@ -160,7 +147,7 @@ _ANSWERING = (
     *metrics_export.ENDPOINTS,
     *report.ENDPOINTS,
     *tasks.ENDPOINTS,
-    *storage.ENDPOINTS,
+    *storages.ENDPOINTS,
     *storage_scan.ENDPOINTS,
     *host_disks.ENDPOINTS,
     *ceph.ENDPOINTS,
@@ -268,4 +255,4 @@ def _leading() -> list[str]:
     return sorted(beginnings - {each.path for each in _ANSWERING if each.method == "GET"})
 
 
-ENDPOINTS: tuple[Endpoint, ...] = (*map(guests.of_its_kind, _ANSWERING), *map(_index, _leading()))
+ENDPOINTS: tuple[Endpoint, ...] = (*map(vms.of_its_kind, _ANSWERING), *map(_index, _leading()))

@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.api.ha import PATH
+from datacenter.api.availability.ha import PATH
 from datacenter.sheets.actions import Action, ApiCall, Guard
 from datacenter.sheets.fields import Field
 from datacenter.sheets.privileges import Privileges

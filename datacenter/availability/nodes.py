@@ -8,7 +8,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.api.ha import PATH
+from datacenter.api.availability.ha import PATH
 from datacenter.availability import fence_devices
 from datacenter.availability.common import change, overview
 from datacenter.cells import status_cell

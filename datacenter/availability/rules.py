@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
-from datacenter.api.ha import PATH
+from datacenter.api.availability.ha import PATH
 from datacenter.availability.common import change, overview
 from datacenter.cells import status_cell
 from datacenter.firewall.places import guest_of

@@ -8,7 +8,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.message import joined
 from datacenter.api import internal_call
-from datacenter.api.ha import PATH
+from datacenter.api.availability.ha import PATH
 from datacenter.availability import guests, nodes, rules
 from datacenter.sheets.actions import Action, ApiCall, Dialog
 from datacenter.sheets.fields import Values

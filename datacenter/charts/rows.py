@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 
 from cluster.model import NodeState
-from datacenter.api.history import METRICS
+from datacenter.api.monitoring.history import METRICS
 
 Row = dict[str, float]
 SUMMED = ("memused", "memtotal", "netin", "netout")

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.api.firewall import rows_of
+from datacenter.api.network.firewall import rows_of
 from datacenter.firewall.places import COMMENT, change, guest_of, problem, read
 from datacenter.sheets.actions import ApiCall, Button
 from datacenter.sheets.fields import Choices, Field

@@ -9,7 +9,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.api.firewall import rows_of
+from datacenter.api.network.firewall import rows_of
 from datacenter.firewall.places import CLUSTER, COMMENT, GUEST, NODE, change, guest_of, problem, read
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
 from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Values

@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.appliances import plan
 from datacenter.api import internal_call
-from datacenter.api.appliances import METADATA
+from datacenter.api.guests.appliances import METADATA
 from datacenter.guest_forms import lookups
 from datacenter.guest_forms.create_vm import GUEST_ID, NAT, NODE, START, chosen_storage
 from datacenter.guest_forms.labels import VM_OS_TYPES

@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.api.adoption import PATH
+from datacenter.api.guests.adoption import PATH
 from datacenter.api.internal_call import ask_nodes
 from datacenter.machines.dialogs import action
 from datacenter.machines.inventory import STATUS_LABELS

@@ -14,7 +14,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.store_requests import StoreHistory, StoreShow
 from cluster.formats.key_values import read_key_values
 from datacenter import gateway
-from datacenter.api.guests import FOLDERS
+from datacenter.api.guests.vms import FOLDERS
 from datacenter.configs.content import named
 from datacenter.machines import devices, listed
 from datacenter.machines.dialogs import ONE

@@ -8,8 +8,8 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from cluster.message import Message, joined
+from datacenter.api.backup.missing_disks import PATH
 from datacenter.api.internal_call import ask_nodes
-from datacenter.api.missing_disks import PATH
 from datacenter.cells import guest_cell
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, OpenTask
 from datacenter.sheets.fields import Values

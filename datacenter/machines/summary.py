@@ -14,7 +14,7 @@ from cluster.errors import QuireError
 from cluster.model import NodeState
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.api.ha import PATH as HA
+from datacenter.api.availability.ha import PATH as HA
 from datacenter.backups.guests import STANDINGS
 from datacenter.consoles import picture as console
 from datacenter.guest_forms.labels import OS_TYPES

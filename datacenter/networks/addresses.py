@@ -8,8 +8,8 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.internal_call import ask
-from datacenter.api.sdn import SDN
-from datacenter.api.sdn_addresses import BUILT_IN, IPAMS, IPS
+from datacenter.api.network.sdn import SDN
+from datacenter.api.network.sdn_addresses import BUILT_IN, IPAMS, IPS
 from datacenter.networks import sdn
 from datacenter.sheets.actions import ApiCall, Button, Dialog
 from datacenter.sheets.fields import Choices, Field

@@ -14,7 +14,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.api.internal_call import ask
-from datacenter.api.sdn import SDN
+from datacenter.api.network.sdn import SDN
 from datacenter.networks import labels, sdn, subnets, zones
 from datacenter.sheets.actions import Action, ApiCall, Button
 from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values

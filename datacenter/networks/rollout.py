@@ -14,7 +14,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
 from cluster.message import Message, joined, listed
 from datacenter.api.internal_call import ask
-from datacenter.api.network_rollout import PATH
+from datacenter.api.network.network_rollout import PATH
 from datacenter.configs.content import DiffLine, diff_lines
 from datacenter.networks import hosts, progress
 from datacenter.networks.hosts import Host, grouped

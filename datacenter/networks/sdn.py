@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.vnet_requests import ZoneStatuses
 from datacenter import gateway
 from datacenter.api.internal_call import ask
-from datacenter.api.sdn import SDN
+from datacenter.api.network.sdn import SDN
 from datacenter.networks import labels
 from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
 from datacenter.sheets.fields import Field, Values

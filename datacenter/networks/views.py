@@ -13,7 +13,7 @@ from django.views.decorators.http import require_GET, require_http_methods, requ
 
 from cluster.errors import NotFound, QuireError
 from datacenter.api.internal_call import ask
-from datacenter.api.sdn import SDN
+from datacenter.api.network.sdn import SDN
 from datacenter.networks import hosts, interfaces, new_network, overview, progress, rollout, sdn
 from datacenter.networks.addresses import ADDRESSES
 from datacenter.networks.interfaces import INTERFACES

@@ -14,7 +14,7 @@ from django.views.decorators.http import require_GET, require_http_methods
 from cluster.errors import NotFound, QuireError
 from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
-from datacenter.api.migration import MAINTENANCE, PLACEMENT
+from datacenter.api.guests.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
 from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE
 from datacenter.pages import fragment, load_snapshot, needs

@@ -12,7 +12,8 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import Conflict
 from cluster.formats.key_values import read_property_string
-from datacenter.api import acme, internal_call
+from datacenter.api import internal_call
+from datacenter.api.hosts import acme
 from datacenter.nodes import tables
 from datacenter.nodes.options import CONFIG
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, OpenTask

@@ -8,7 +8,7 @@ from cluster.errors import Forbidden, QuireError
 from cluster.model import NodeState
 from datacenter.api import internal_call
 from datacenter.api.call import Call
-from datacenter.api.migration import PLACEMENT
+from datacenter.api.guests.migration import PLACEMENT
 from datacenter.api.permission import permitted
 from datacenter.live.topics import Update, topic
 from datacenter.nodes import actions, sections, views

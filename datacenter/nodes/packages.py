@@ -6,7 +6,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.api.updates import REFRESH, UPGRADE
+from datacenter.api.hosts.updates import REFRESH, UPGRADE
 from datacenter.nodes import tables
 from datacenter.pages import load_snapshot
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, OpenTask

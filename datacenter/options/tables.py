@@ -12,7 +12,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
-from datacenter.api.option_keys import FLAG, OPTIONS, Check, OneOf, Option
+from datacenter.api.config.option_keys import FLAG, OPTIONS, Check, OneOf, Option
 from datacenter.options.labels import APPLIED, STORED_ONLY, Input, Structured
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field, Layout

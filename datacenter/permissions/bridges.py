@@ -10,7 +10,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import Forbidden
 from datacenter.api import internal_call
-from datacenter.api.sdn_access import PATH
+from datacenter.api.network.sdn_access import PATH
 from datacenter.sheets.actions import Action, ApiCall, Dialog, Guard
 from datacenter.sheets.fields import Field, Values
 from datacenter.sheets.tables import Column, EmptyState, TableView

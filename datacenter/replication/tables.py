@@ -11,7 +11,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
-from datacenter.api.replication import JOB, JOB_AT_NODE, JOBS, STATUS
+from datacenter.api.backup.replication import JOB, JOB_AT_NODE, JOBS, STATUS
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.page import TablePage

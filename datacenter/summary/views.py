@@ -14,7 +14,7 @@ from cluster.control.node_requests import NodeHistory
 from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.history import METRICS
+from datacenter.api.monitoring.history import METRICS
 from datacenter.api.permission import AUDIT, ROOT, permitted
 from datacenter.charts import catalog
 from datacenter.charts.rows import SUMMED, total_history

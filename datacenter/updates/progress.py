@@ -10,7 +10,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.control.update_requests import RollingUpdate, Turn
 from datacenter.api import internal_call
-from datacenter.api.updates import ROLLING
+from datacenter.api.hosts.updates import ROLLING
 from datacenter.sheets.context import bind_action
 from datacenter.sheets.privileges import Privileges
 from datacenter.updates.tables import CANCEL, PAUSE, REFRESH_ALL, RESUME, START

@@ -9,7 +9,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import QuireError
 from datacenter.api import internal_call
-from datacenter.api.updates import REFRESH, ROLLING, UPDATES
+from datacenter.api.hosts.updates import REFRESH, ROLLING, UPDATES
 from datacenter.cells import status_cell
 from datacenter.pages import load_snapshot
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult

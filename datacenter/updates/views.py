@@ -10,8 +10,8 @@ from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster.errors import NotFound, QuireError
 from datacenter.api import internal_call
+from datacenter.api.hosts.updates import PLAN
 from datacenter.api.permission import AUDIT
-from datacenter.api.updates import PLAN
 from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.sheets import views

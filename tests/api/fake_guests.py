@@ -16,7 +16,7 @@ from cluster.guests.config import parse
 from cluster.guests.identifiers import Identifiers, allowed
 from cluster.guests.keys import Kind
 from cluster.model import MachineState, NodeState
-from cluster.node.guests.listing import row
+from cluster.node.guests.status.listing import row
 
 if TYPE_CHECKING:
     from tests.api.fake_node import FakeNode

@@ -6,7 +6,7 @@ from typing import get_args
 
 from cluster.alerts.conditions import KINDS
 from datacenter.alerts import tables
-from datacenter.api.alerts import Kind
+from datacenter.api.monitoring.alerts import Kind
 
 
 def test_the_api_and_the_page_know_every_kind_of_alert() -> None:

@@ -118,7 +118,7 @@ async def test_t67_an_unforeseen_fault_tells_nothing_of_the_inside(
     def fail(text: str) -> str:
         raise ValueError(text)
 
-    monkeypatch.setattr("datacenter.api.membership.plain_link", fail)
+    monkeypatch.setattr("datacenter.api.membership.membership.plain_link", fail)
     response = await api.post("/cluster/config", clustername="demo", link0="10.9.8.7")
     assert response.status_code == 500
     assert body(response) == {"data": None, "message": "an internal error; the node's log has the details\n"}

@@ -7,7 +7,7 @@ import io
 import pytest
 from requests import Request
 
-from datacenter.api.multipart import EDGE_BYTES, Malformed, read_form
+from datacenter.api.storage.multipart import EDGE_BYTES, Malformed, read_form
 
 
 @pytest.mark.parametrize("content", [b"", b"disc", b"\r\n--x\r\n" * 20_000, bytes(EDGE_BYTES * 3)])

@@ -12,8 +12,8 @@ from cluster.guests.keys import Kind
 from cluster.membership.partitions.connectivity import Connectivity
 from cluster.membership.partitions.reports import Standing
 from cluster.membership.partitions.withdrawal import Withdrawal
-from cluster.node.guests import start_rule
-from cluster.node.guests.files import Found
+from cluster.node.guests.config.files import Found
+from cluster.node.guests.runtime import start_rule
 from cluster.node.store.quorum import StoreQuorum
 from cluster.replica.events import ReadCancelled, ReadRequested
 from cluster.replica.operations import Mkdir, Rename

@@ -13,7 +13,7 @@ from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import Forbidden
 from datacenter import gateway
 from datacenter.access import tickets
-from datacenter.api.option_keys import OPTIONS
+from datacenter.api.config.option_keys import OPTIONS
 from datacenter.options.labels import APPLIED, STORED_ONLY, Structured
 from datacenter.tasks.listing import chosen, task_of
 from tests.cast import ALICE, BOB

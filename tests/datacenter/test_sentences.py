@@ -45,7 +45,7 @@ from cluster.model import (
 )
 from cluster.node.engine.configuration import ActiveConfiguration
 from datacenter.api import parameters
-from datacenter.api.events import EventParameters
+from datacenter.api.monitoring.events import EventParameters
 from datacenter.language.translation import translate
 from datacenter.templatetags.quire import choice_label, sentence
 from tests.corosync.test_conf import EDITS, GOLDEN

@@ -11,7 +11,7 @@ from cluster.errors import InvalidInput
 from cluster.guests import config, container, creation, drives, schema
 from cluster.guests.keys import Kind
 from cluster.guests.schema.vm_drives import SETTINGS
-from cluster.node.guests import listing
+from cluster.node.guests.status import listing
 
 BAD_OPTIONS = "".join(f",x{number}=1" for number in range(100))
 

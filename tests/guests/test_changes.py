@@ -7,7 +7,7 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.guests.changes import apply_pending, change, postpone
 from cluster.guests.config import GuestConfig, parse, render
-from datacenter.api.guest_settings import pending_rows
+from datacenter.api.guests.guest_settings import pending_rows
 
 CONFIG = b"cores: 2\nide2: none,media=cdrom\nmemory: 1024\nname: web\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0\n"
 

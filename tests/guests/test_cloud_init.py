@@ -16,8 +16,8 @@ from cluster.guests.config import parse
 from cluster.guests.creation import checked
 from cluster.guests.keys import Kind
 from cluster.guests.snapshots import kept_volumes
-from cluster.node.guests.cloud_init import kept
-from cluster.node.guests.password_hash import hashed
+from cluster.node.guests.runtime.cloud_init import kept
+from cluster.node.guests.runtime.password_hash import hashed
 
 
 def public_key(private) -> str:

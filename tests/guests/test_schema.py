@@ -91,12 +91,12 @@ CONSUMERS = {
     "mp0.acl mp0.ro mp0.mountoptions dev0.uid dev0.gid dev0.mode dev0.deny-write timezone debug",
     "guests/host_resources.py": "hostpci0.host hostpci0.mapping",
     "node/devices/assignment.py": "hugepages keephugepages hostpci0.mdev",
-    "node/guests/hooks.py": "hookscript",
-    "node/guests/consoles.py": "cmode",
-    "node/guests/hibernation.py": "vmstatestorage",
-    "node/guests/listing.py": "tags template",
-    "node/guests/power.py": "startup.down",
-    "node/guests/bulk_actions.py": "onboot startup.order startup.up",
+    "node/guests/runtime/hooks.py": "hookscript",
+    "node/guests/console/consoles.py": "cmode",
+    "node/guests/runtime/hibernation.py": "vmstatestorage",
+    "node/guests/status/listing.py": "tags template",
+    "node/guests/runtime/power.py": "startup.down",
+    "node/guests/runtime/bulk_actions.py": "onboot startup.order startup.up",
     "node/migration/planning.py": "migrate_speed",
 }
 READ_BY = {name: module for module, names in CONSUMERS.items() for name in names.split()}

@@ -13,7 +13,7 @@ import pytest
 from cluster.errors import TaskFailed, Unavailable
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.thaw_timer import FROZEN, THAWED, guard
-from cluster.node.guests.quiescing import reporter
+from cluster.node.guests.volumes.quiescing import reporter
 
 
 @pytest.mark.parametrize(

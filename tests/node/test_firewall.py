@@ -12,7 +12,7 @@ from cluster.node.firewall.files import FirewallFiles
 from cluster.node.firewall.kernel import SimulatedKernel
 from cluster.node.firewall.loading import Loading
 from cluster.node.firewall.trials import Trials
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.store.api_store import ApiStore
 from cluster.replica.operations import Write
 from tests.firewall.world import NETWORK

@@ -5,7 +5,7 @@ from __future__ import annotations
 import msgspec
 import pytest
 
-from datacenter.api.host_network import Interface, Status
+from datacenter.api.network.host_network import Interface, Status
 from demo.visitor import Refused, eventually
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import demo_of

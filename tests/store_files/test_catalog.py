@@ -20,12 +20,12 @@ ROOT = Path(__file__).resolve().parents[2]
 COMPUTED = (
     # Paths that a user chose, or that are in a store already
     "store.", "node.store.", "membership.join.import_content", "membership.removal.tombstone",
-    "membership.rename.changes", "node.guests.files", "node.guests.deleted", "node.firewall.trials",
+    "membership.rename.changes", "node.guests.config.files", "node.guests.lifecycle.deleted", "node.firewall.trials",
     # Paths from the catalog, or from a table that it is built from
     "store_files.", "node.access.acl_handlers", "node.storage.pool_handlers", "node.storage.drafts",
     "node.storage.handlers", "membership.removal.archived_guests",
     # The functions in WRITERS, whose callers are checked
-    "availability.files", "node.access.directory", "node.guests.address_changes", "node.membership.host",
+    "availability.files", "node.access.directory", "node.guests.config.address_changes", "node.membership.host",
     "replication.records",
     # Checked by test_computed_paths_are_declared
     "node.sdn.address_sync", "node.sdn.changes", "node.acme.certificates", "node.certificates.handlers",

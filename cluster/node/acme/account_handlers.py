@@ -16,7 +16,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.acme import files
 from cluster.node.acme.calls import AT_ONCE, AuthorityCalls
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.store.operations import writes
 from cluster.node.tasks.task_runner import TaskRunner

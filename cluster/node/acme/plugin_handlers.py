@@ -16,7 +16,7 @@ from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.acme import files
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.proposals import check_digest, propose
 from cluster.node.store.operations import writes
 from cluster.replica.operations import AnyOperation, digest_of

@@ -21,7 +21,7 @@ from cluster.hypervisor.base import Run
 from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.power import PowerControl, down_s
+from cluster.node.guests.runtime.power import PowerControl, down_s
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.planning import Wish
 from cluster.node.tasks.task_runner import TaskRunner

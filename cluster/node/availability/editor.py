@@ -12,7 +12,7 @@ from cluster.availability.placement import Blocker
 from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
-from cluster.node.guests.files import TRIES, GuestFiles, Store
+from cluster.node.guests.config.files import TRIES, GuestFiles, Store
 from cluster.node.proposals import check_digest, propose
 from cluster.replica.operations import AnyOperation
 

@@ -22,7 +22,7 @@ from cluster.deadline import time_limit
 from cluster.errors import Conflict, NoQuorum, TaskFailed
 from cluster.message import Message
 from cluster.node.availability.editor import Editor
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner

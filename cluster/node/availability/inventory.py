@@ -22,8 +22,8 @@ from cluster.guests.requirements import unmet_for
 from cluster.guests.volume_ids import is_iso, is_of_host, storage_of
 from cluster.message import Message
 from cluster.model import MachineState, NodeState
-from cluster.node.guests.bulk_actions import start_order
-from cluster.node.guests.listing import cores_and_memory
+from cluster.node.guests.runtime.bulk_actions import start_order
+from cluster.node.guests.status.listing import cores_and_memory
 from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
 from cluster.replication.volumes import local_disks

@@ -22,7 +22,7 @@ from cluster.node.availability.driver import Driver
 from cluster.node.availability.membership import Membership
 from cluster.node.availability.status_lines import status_lines
 from cluster.node.availability.watchdog import clock_s
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.replica.operations import digest_of
 
 

@@ -31,8 +31,8 @@ from cluster.node.backup.restore_tests import RestoreTests
 from cluster.node.backup.restore_volumes import RestoreVolumes
 from cluster.node.backup.runs import Runs
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.files import Store
-from cluster.node.guests.recovery import CUT_OFF
+from cluster.node.guests.config.files import Store
+from cluster.node.guests.lifecycle.recovery import CUT_OFF
 from cluster.node.guests.tasks import Task
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options

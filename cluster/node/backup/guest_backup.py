@@ -22,9 +22,9 @@ from cluster.node.backup.archives import Archive
 from cluster.node.backup.locks import RUNNING, BackupLocks
 from cluster.node.containers.volumes import TEMPORARY
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.disks import Volumes
-from cluster.node.guests.quiescing import quiesced
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Volumes
+from cluster.node.guests.volumes.quiescing import quiesced
 
 
 @dataclass(frozen=True, slots=True)

@@ -21,7 +21,7 @@ from cluster.node.backup.assembly import Backups
 from cluster.node.backup.permissions import demand_backup, may_see_backups
 from cluster.node.backup.records import parts_of
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.handlers import VIEW, may_view
 from cluster.node.storage.watch import StorageWatch

@@ -18,7 +18,7 @@ from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.node.backup.archives import Archives
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.hibernation import SUSPENDED
+from cluster.node.guests.runtime.hibernation import SUSPENDED
 from cluster.node.guests.tasks import Task
 from cluster.storage import os_errors
 

@@ -11,7 +11,7 @@ from cluster.access import user_cfg
 from cluster.alerts import settings
 from cluster.backup.options import Given
 from cluster.node.alerts.delivery import deliver
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.guests.tasks import Task
 from cluster.node.tasks.task_runner import TaskRunner
 

@@ -10,7 +10,7 @@ from cluster.backup import record
 from cluster.backup.record import Record
 from cluster.control.backup_requests import RecordParts
 from cluster.errors import QuireError
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.guests.tasks import Task
 from cluster.replica.operations import Mkdir, Write
 

@@ -12,7 +12,7 @@ from cluster.control.storage_requests import AcceptRepository
 from cluster.errors import Busy, Conflict, StoreRefusal, Unavailable
 from cluster.message import Message
 from cluster.node.backup.records import Records
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.proposals import propose
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch

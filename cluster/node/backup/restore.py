@@ -33,10 +33,10 @@ from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_o
 from cluster.node.guests import permissions
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.files import Found, Store, firewall_path, written
-from cluster.node.guests.foreign_data import log_deletion
-from cluster.node.guests.provisioning import Claim
+from cluster.node.guests.config.files import Found, Store, firewall_path, written
+from cluster.node.guests.lifecycle.provisioning import Claim
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.foreign_data import log_deletion
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree
 from cluster.replication import moves, records

@@ -34,8 +34,8 @@ from cluster.node.backup.records import Records
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.capacity import Room
-from cluster.node.guests.host import this_node
+from cluster.node.guests.runtime.capacity import Room
+from cluster.node.guests.runtime.host import this_node
 from cluster.node.guests.tasks import Task
 from cluster.node.host.memory import read_memory
 from cluster.node.storage.watch import StorageWatch

@@ -29,7 +29,7 @@ from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
 from cluster.node.backup.repositories import Repositories
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.files import Found, Store, firewall_path
+from cluster.node.guests.config.files import Found, Store, firewall_path
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch

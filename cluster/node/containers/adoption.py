@@ -11,9 +11,9 @@ from cluster.guests.keys import Kind
 from cluster.guests.lxc_adoption import config_of
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.provisioning import Provisioning
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.provisioning import Provisioning
 from cluster.node.host.memory import read_memory
 
 PREFIX = "lxc:"  # followed by the name, in place of a VM's UUID

@@ -17,16 +17,16 @@ from cluster.node.containers.settings import ContainerSettings
 from cluster.node.containers.snapshots import ContainerSnapshots
 from cluster.node.containers.volumes import ContainerVolumes
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
-from cluster.node.guests.capacity import Room
-from cluster.node.guests.deleted import DeletedGuests
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.hooks import Hooks
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.deleted import DeletedGuests
+from cluster.node.guests.lifecycle.provisioning import Provisioning
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.power import Guard, unguarded
-from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.start_rule import StartRule
+from cluster.node.guests.runtime.capacity import Room
+from cluster.node.guests.runtime.hooks import Hooks
+from cluster.node.guests.runtime.power import Guard, unguarded
+from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 
 
 def make_container_host(hypervisor: str) -> ContainerHost:

@@ -18,10 +18,10 @@ from cluster.node.access import require
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of
 from cluster.node.dispatch import handles
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 
 MOUNTED = "mounted"
 

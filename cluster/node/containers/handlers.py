@@ -14,8 +14,8 @@ from cluster.node.access import require
 from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.password_hash import hashed
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime.password_hash import hashed
 from cluster.node.storage.catalog_handlers import TemplateCatalog
 
 

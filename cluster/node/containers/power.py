@@ -13,14 +13,14 @@ from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import ContainerHost, Paths
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
-from cluster.node.guests import removal
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.hooks import Hooks
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.power import GONE_S, Guard, down_s
-from cluster.node.guests.start_rule import StartRule
+from cluster.node.guests.runtime.hooks import Hooks
+from cluster.node.guests.runtime.power import GONE_S, Guard, down_s
+from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import Task, Work
+from cluster.node.guests.volumes import removal
+from cluster.node.guests.volumes.disks import Disks
 
 
 class ContainerPower:

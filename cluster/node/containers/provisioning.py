@@ -20,13 +20,13 @@ from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.admission import Proposal, storages_of
-from cluster.node.guests.capacity import Room
-from cluster.node.guests.deleted import DeletedGuests
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.deleted import DeletedGuests
+from cluster.node.guests.lifecycle.provisioning import Claim, OtherNode, Provisioning
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.provisioning import Claim, OtherNode, Provisioning
+from cluster.node.guests.runtime.capacity import Room
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 
 DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
 

@@ -14,12 +14,12 @@ from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of
-from cluster.node.guests import removal
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.settings import Wanted, changed_values
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.settings import Wanted, changed_values
 from cluster.node.guests.tasks import Account
+from cluster.node.guests.volumes import removal
+from cluster.node.guests.volumes.disks import Disks
 
 
 class ContainerSettings:

@@ -16,13 +16,13 @@ from cluster.guests.drives import owner_of
 from cluster.guests.volume_ids import on_pool
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.snapshots import record_kept
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.ownership import of_guest
-from cluster.node.guests.snapshot_checks import SnapshotChecks, check_owner
-from cluster.node.guests.snapshots import record_kept
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.ownership import of_guest
+from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks, check_owner
 
 
 class ContainerSnapshots:

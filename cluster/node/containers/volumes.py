@@ -19,13 +19,13 @@ from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.admission import disk_work
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.foreign_data import check_move
+from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.ownership import only
-from cluster.node.guests.removal import is_borrowed
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.foreign_data import check_move
+from cluster.node.guests.volumes.ownership import only
+from cluster.node.guests.volumes.removal import is_borrowed
 
 TEMPORARY = "__copy__"  # the snapshot from which a running container is cloned or backed up
 

@@ -28,7 +28,7 @@ from cluster.message import Message
 from cluster.node.devices.claims import Claim, Claims
 from cluster.node.devices.huge_pages import free_pages, reserve_pages
 from cluster.node.devices.resolver import Resolver
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 
 POLL_S = 2.0

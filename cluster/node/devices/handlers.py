@@ -18,7 +18,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.resolver import no_mapping
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.proposals import check_digest, propose
 from cluster.node.store.operations import writes
 from cluster.replica.operations import AnyOperation, digest_of

@@ -14,8 +14,8 @@ from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, wrong_f
 from cluster.guests.host_resources import HostResource, host_resources
 from cluster.guests.properties import Properties, is_true
 from cluster.message import Message, joined
-from cluster.node.guests.device_paths import device_paths
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime.device_paths import device_paths
 from cluster.storage.subprocesses import Subprocesses
 
 DIRECTORY_S = 10.0

@@ -17,7 +17,7 @@ from cluster.model import ClusterState
 from cluster.node.evacuation.local import LISTED_MAX, LocalEvacuation
 from cluster.node.evacuation.messages import DescribeEvacuation, Evacuate, EvacuationCall
 from cluster.node.evacuation.replicas import new_targets
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.calls import call
 from cluster.node.peer_lines import OpenLine

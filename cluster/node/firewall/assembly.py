@@ -16,7 +16,7 @@ from cluster.node.firewall.loading import LOOK_S, Loading
 from cluster.node.firewall.packet_log import PacketLog
 from cluster.node.firewall.reach import Reach
 from cluster.node.firewall.trials import Trials
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.store.api_store import ApiStore

@@ -20,7 +20,7 @@ from cluster.firewall.verdicts import Packet, decide
 from cluster.message import Message
 from cluster.node.firewall.environment import attached, is_address, own_address_towards
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
-from cluster.node.guests.files import TRIES
+from cluster.node.guests.config.files import TRIES
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 
 

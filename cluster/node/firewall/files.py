@@ -15,7 +15,7 @@ from cluster.network.sdn.applied import applied
 from cluster.network.sdn.ipam import allocations
 from cluster.node.firewall.environment import services
 from cluster.node.firewall.trials import Trials
-from cluster.node.guests.files import GuestFiles, Store, firewall_path
+from cluster.node.guests.config.files import GuestFiles, Store, firewall_path
 
 CLUSTER = "/"
 _PLACE = r"/|/nodes/[A-Za-z0-9-]{1,63}|/vms/[1-9][0-9]{2,8}"

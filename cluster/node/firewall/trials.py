@@ -16,7 +16,7 @@ from urllib.parse import quote, unquote
 from cluster.access.names import ROOT
 from cluster.errors import NotFound, QuireError
 from cluster.message import Message
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
 FOLDER = "firewall/trials"

@@ -21,7 +21,7 @@ from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guest_networks.vnet_host import RETRY_S, VnetHost
 from cluster.node.guest_networks.vnets import Vnets
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board

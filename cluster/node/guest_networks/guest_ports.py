@@ -16,7 +16,7 @@ from cluster.guests.properties import is_true
 from cluster.guests.vlans import Vlan, bridge_of, vlan_of
 from cluster.netconfig import iproute
 from cluster.node.guest_networks.vlan_plan import Links, kind_of
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 
 CONFIRM_S = 0.5  # libvirt leaves a port without a bridge for a moment when it moves it to another one
 

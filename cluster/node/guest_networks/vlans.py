@@ -17,8 +17,8 @@ from cluster.netconfig import iproute
 from cluster.node.guest_networks import sysctl, vlan_plan
 from cluster.node.guest_networks.unmanaged import Unmanaged
 from cluster.node.guest_networks.vnets import Vnets
-from cluster.node.guests import nic_mtu
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime import nic_mtu
 
 CLEAN_UP_EVERY_S = 60.0
 

@@ -25,10 +25,10 @@ from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
-from cluster.node.guests.address_changes import ANY, FULL
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.config.address_changes import ANY, FULL
+from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.foreign_ids import ForeignIds
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.outgoing.permission import demand_network
 from cluster.replication.records import jobs_of
 from cluster.replication.volumes import LocalDisk, check_replicates, local_disks, zfs_storage

@@ -19,37 +19,37 @@ from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.access.rights import Rights
 from cluster.node.containers.assembly import Containers
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
-from cluster.node.guests.addresses import AddressWatch
 from cluster.node.guests.admission import Admission
-from cluster.node.guests.adoption import Adoption
-from cluster.node.guests.agent import GuestAgent
-from cluster.node.guests.ballooning import Ballooning
-from cluster.node.guests.boot import BootStart
-from cluster.node.guests.bulk_actions import BulkActions, Power
-from cluster.node.guests.capacity import Room
-from cluster.node.guests.consoles import Consoles
-from cluster.node.guests.cpu_watch import CpuWatch
-from cluster.node.guests.deleted import DeletedGuests
-from cluster.node.guests.disk_moves import DiskMoves
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.images import Images
-from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.console.consoles import Consoles
+from cluster.node.guests.lifecycle.adoption import Adoption
+from cluster.node.guests.lifecycle.deleted import DeletedGuests
+from cluster.node.guests.lifecycle.disk_moves import DiskMoves
+from cluster.node.guests.lifecycle.provisioning import Provisioning
+from cluster.node.guests.lifecycle.recovery import Recovery
+from cluster.node.guests.lifecycle.settings import Settings
+from cluster.node.guests.lifecycle.snapshots import GuestSnapshots
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.out_of_space import OutOfSpace
-from cluster.node.guests.ownership import Ownership
-from cluster.node.guests.power import Guard, PowerControl
-from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.readiness import Readiness
-from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.requirement_watch import RequirementWatch
-from cluster.node.guests.settings import Settings
-from cluster.node.guests.snapshots import GuestSnapshots
-from cluster.node.guests.start_rule import StartRule
-from cluster.node.guests.strays import Strays
+from cluster.node.guests.runtime.agent import GuestAgent
+from cluster.node.guests.runtime.ballooning import Ballooning
+from cluster.node.guests.runtime.boot import BootStart
+from cluster.node.guests.runtime.bulk_actions import BulkActions, Power
+from cluster.node.guests.runtime.capacity import Room
+from cluster.node.guests.runtime.out_of_space import OutOfSpace
+from cluster.node.guests.runtime.power import Guard, PowerControl
+from cluster.node.guests.runtime.readiness import Readiness
+from cluster.node.guests.runtime.start_rule import StartRule
+from cluster.node.guests.runtime.strays import Strays
+from cluster.node.guests.status.addresses import AddressWatch
+from cluster.node.guests.status.cpu_watch import CpuWatch
+from cluster.node.guests.status.requirement_watch import RequirementWatch
+from cluster.node.guests.status.usage_history import UsageHistory
+from cluster.node.guests.status.watch import GuestWatch
 from cluster.node.guests.tasks import GuestTasks
-from cluster.node.guests.usage_history import UsageHistory
-from cluster.node.guests.watch import GuestWatch
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.images import Images
+from cluster.node.guests.volumes.live_copies import LiveCopies
+from cluster.node.guests.volumes.ownership import Ownership
 from cluster.node.host.memory import read_memory
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.addresses import Endpoint

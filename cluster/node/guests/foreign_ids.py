@@ -11,9 +11,9 @@ from cluster.guests.config import parse
 from cluster.guests.ownership import own_volumes
 from cluster.guests.volume_ids import file_of
 from cluster.node.access.rights import Rights
-from cluster.node.guests import trash
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config import trash
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.volumes.disks import Disks
 from cluster.store_files.guest_lifecycle import held_in_trash
 
 ALLOCATE = "VM.Allocate"

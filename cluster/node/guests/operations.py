@@ -21,10 +21,10 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.message import Message
 from cluster.node.guests.admission import Admission
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles
+from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.queues import GuestQueues
 from cluster.node.guests.tasks import Task, Tasks, Work
+from cluster.node.guests.volumes.disks import Disks
 
 DISK_LOCK = "disk"
 MUTEX_S = 25.0  # less than an API call's timeout

@@ -11,7 +11,7 @@ from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.forwarding import Forwarding
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.host import apt_sources, journal, node_config, packages, services, settings
 from cluster.node.host.system import System
 from cluster.node.membership import qdevice

@@ -17,8 +17,8 @@ from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.device_paths import device_paths
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime.device_paths import device_paths
 from cluster.node.host_disks import simulated
 from cluster.node.host_disks.pool_removal import PoolRemoval
 from cluster.node.host_disks.provisioning import DiskProvisioning

@@ -15,7 +15,7 @@ from cluster.host_disks import teardown
 from cluster.host_disks.inventory import Device, Facts
 from cluster.model import Node
 from cluster.node.access.directory import Directory, Draft
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.host_disks.provisioning import DiskProvisioning
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.storage import definition, edits

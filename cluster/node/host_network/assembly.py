@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import time
 
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.host_network.applies import Applies
 from cluster.node.host_network.bridges import Bridges
 from cluster.node.host_network.changes import NetworkChanges

@@ -18,7 +18,7 @@ from cluster.network.host.model import Links
 from cluster.network.host.usage import GuestNic, Usage
 from cluster.network.sdn.applied import applied
 from cluster.network.sdn.model import Vnet
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 

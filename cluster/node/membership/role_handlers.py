@@ -10,7 +10,7 @@ from cluster.membership import roles
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.dispatch import handles
-from cluster.node.guests import trash
+from cluster.node.guests.config import trash
 from cluster.node.membership.preconditions import cluster_document
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore

@@ -20,8 +20,8 @@ from cluster.guests.keys import Kind
 from cluster.model import ClusterState, NodeState, Sample
 from cluster.node.access import require
 from cluster.node.dispatch import handles
-from cluster.node.guests import listing
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.status import listing
 from cluster.node.lifecycle import NodeService
 
 EVERY_S, READINGS_MAX = 60.0, 30

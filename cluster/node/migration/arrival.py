@@ -18,11 +18,11 @@ from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.node.containers.power import ContainerPower
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.power import PowerControl, opened_volumes
-from cluster.node.guests.tagged_nics import move_to_vlans
+from cluster.node.guests.config.files import Found, GuestFiles
+from cluster.node.guests.runtime.power import PowerControl, opened_volumes
+from cluster.node.guests.runtime.tagged_nics import move_to_vlans
 from cluster.node.guests.tasks import Account, Task
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import pool_copies
 from cluster.node.migration.discs import BringDisc
 from cluster.node.migration.leftovers import Leftovers

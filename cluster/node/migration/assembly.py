@@ -15,11 +15,11 @@ from cluster.guests.migration import Host
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message, joined
 from cluster.node.containers.power import ContainerPower
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.power import PowerControl
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import discs, messages
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.arrival import Arrival, has_arrived

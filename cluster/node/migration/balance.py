@@ -8,7 +8,7 @@ import logging
 from cluster.access.names import ROOT
 from cluster.errors import QuireError
 from cluster.guests import placement
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write

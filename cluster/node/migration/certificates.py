@@ -19,7 +19,7 @@ from cluster.errors import StoreRefusal, Unavailable
 from cluster.membership.keys import KEY_ACTIVE
 from cluster.node.certificates import migration_authority
 from cluster.node.certificates.migration_authority import PATH, Authority
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 

@@ -24,11 +24,11 @@ from cluster.guests.migration import Plan
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.write_tracking import WriteTracker
 from cluster.node.guests.admission import disk_work
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles, Store, written
+from cluster.node.guests.config.files import Found, GuestFiles, Store, written
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.power import PowerControl
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import leftovers
 from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call

@@ -20,7 +20,7 @@ from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.forwarding import Forwarding
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.migration.balance import Balance
 from cluster.node.migration.departure import Departure
 from cluster.node.migration.maintenance import Maintenance, Selection, blockers

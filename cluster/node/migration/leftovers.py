@@ -19,8 +19,8 @@ from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import unfinished
 from cluster.guests.drives import owner_of
 from cluster.hypervisor.base import Hypervisor
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, GuestFiles, Store
+from cluster.node.guests.config.files import Found, GuestFiles, Store
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.signals import AsyncSignal
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree

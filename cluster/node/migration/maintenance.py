@@ -26,9 +26,9 @@ from cluster.guests.keys import Kind
 from cluster.guests.migration import Migrant, Plan
 from cluster.guests.routes import Hindrance
 from cluster.message import Message
-from cluster.node.guests.bulk_actions import start_order
-from cluster.node.guests.files import GuestFiles, Store
-from cluster.node.guests.listing import whole
+from cluster.node.guests.config.files import GuestFiles, Store
+from cluster.node.guests.runtime.bulk_actions import start_order
+from cluster.node.guests.status.listing import whole
 from cluster.node.guests.tasks import Task, Tasks
 from cluster.node.migration.calls import call
 from cluster.node.migration.departure import AT_ONCE, Departure

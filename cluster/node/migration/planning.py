@@ -29,7 +29,7 @@ from cluster.guests.volume_ids import is_image, is_of_host, storage_of
 from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
-from cluster.node.guests.files import OPTIONS, Found, GuestFiles, Store
+from cluster.node.guests.config.files import OPTIONS, Found, GuestFiles, Store
 from cluster.node.migration.calls import call
 from cluster.node.migration.messages import Survey
 from cluster.node.migration.speed import Speeds

@@ -17,8 +17,8 @@ from cluster.guests import cloud_init
 from cluster.guests.drives import is_base
 from cluster.guests.migration import Transfer
 from cluster.guests.volume_ids import file_of, has_snapshots, storage_of
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found
+from cluster.node.guests.config.files import Found
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.messages import Call, FetchState, FinishVolume
 from cluster.node.migration.outbound import Outbound
 from cluster.storage import streams

@@ -14,7 +14,7 @@ from cluster.errors import Changed
 from cluster.guests.migration import Plan
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.write_tracking import WriteTracker
-from cluster.node.guests.files import Found, Store
+from cluster.node.guests.config.files import Found, Store
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.calls import call
 from cluster.node.migration.outbound import Outbound

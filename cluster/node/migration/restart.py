@@ -17,7 +17,7 @@ from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Run
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import images_of
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.sending import Sending
 

@@ -19,10 +19,10 @@ from cluster.guests.source import Source
 from cluster.guests.volume_ids import format_of, is_of_host, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Channel, Outgoing, Sent
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found
-from cluster.node.guests.power import opened_volumes
+from cluster.node.guests.config.files import Found
+from cluster.node.guests.runtime.power import opened_volumes
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import discs
 from cluster.node.migration.calls import call
 from cluster.node.migration.direct import DataPath, DirectMigration

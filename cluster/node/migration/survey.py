@@ -21,10 +21,10 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
 from cluster.netconfig import iproute
-from cluster.node.guests.disks import Volumes, foreign_data
-from cluster.node.guests.files import Found, GuestFiles
-from cluster.node.guests.listing import cores_and_memory
-from cluster.node.guests.watch import GuestWatch
+from cluster.node.guests.config.files import Found, GuestFiles
+from cluster.node.guests.status.listing import cores_and_memory
+from cluster.node.guests.status.watch import GuestWatch
+from cluster.node.guests.volumes.disks import Volumes, foreign_data
 from cluster.node.host.memory import read_memory
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.messages import Survey

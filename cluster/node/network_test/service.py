@@ -24,7 +24,7 @@ from cluster.network.probes.plan import plan
 from cluster.network.probes.usage import Usage
 from cluster.network.sdn.applied import applied
 from cluster.node.forwarding import Forwarding
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.host.interfaces import storage_connections
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import call

@@ -22,7 +22,7 @@ from cluster.message import Message
 from cluster.model import PartialPartition
 from cluster.node.availability.membership import timing_of
 from cluster.node.engine.backend import Backend
-from cluster.node.guests.files import OPTIONS
+from cluster.node.guests.config.files import OPTIONS
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.partitions.exchange import Exchange, now_ms

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.guests.config import GuestConfig
 from cluster.guests.requirements import requirements
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.power.mounts import Mounts
 from cluster.node.storage.watch import StorageWatch

@@ -23,7 +23,7 @@ from cluster.model import ClusterState, TaskState
 from cluster.node.availability.service import Availability
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.bulk_actions import start_order, startup_seconds
+from cluster.node.guests.runtime.bulk_actions import start_order, startup_seconds
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.lifecycle import NodeService
 from cluster.node.power.systemd import STAYS

@@ -9,7 +9,7 @@ from functools import partial
 from cluster.errors import TaskFailed
 from cluster.guests.foreign_data import NAMED_MAX
 from cluster.message import listed
-from cluster.node.guests.disks import Disks
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.migration.transfers import Transfers
 from cluster.node.replication.messages import ReceiveDataset

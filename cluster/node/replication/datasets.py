@@ -8,7 +8,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.guests.volume_ids import file_of, storage_of
-from cluster.node.guests.disks import Disks
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.replication.messages import CopyCall, PrepareDatasets, ReceiveDataset

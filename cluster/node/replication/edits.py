@@ -7,7 +7,7 @@ from collections.abc import Callable, Collection, Iterable, Mapping
 from cluster.errors import Conflict, wrong_field
 from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
-from cluster.node.guests.files import Found, GuestFiles, Store
+from cluster.node.guests.config.files import Found, GuestFiles, Store
 from cluster.node.proposals import check_digest, propose
 from cluster.node.replication.replicas import shared
 from cluster.replica.operations import AnyOperation, Expect, Remove, digest_of

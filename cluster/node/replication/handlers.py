@@ -13,7 +13,7 @@ from cluster.control.replication_requests import JobStatus
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.replication import status
 from cluster.node.replication.assembly import Replication
 from cluster.node.store.local_store import LocalStore

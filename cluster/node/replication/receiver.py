@@ -15,8 +15,8 @@ from cluster.errors import Changed, Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.volume_ids import on_pool, storage_of, without_base
 from cluster.hypervisor.base import Run
 from cluster.message import Message
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles, Store, written
+from cluster.node.guests.config.files import GuestFiles, Store, written
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.transfers import Transfers
 from cluster.node.polling import until

@@ -6,7 +6,7 @@ from functools import lru_cache
 
 from cluster.guests.config import parse
 from cluster.guests.migration import Replica
-from cluster.node.guests.files import KINDS, path_of
+from cluster.node.guests.config.files import KINDS, path_of
 from cluster.replica.tree import Tree
 from cluster.replication import records
 from cluster.replication.volumes import LocalDisk, local_disks

@@ -18,8 +18,8 @@ from cluster.formats.transport import read_transports
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
 from cluster.message import Message, joined
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import OPTIONS, GuestFiles, Store
+from cluster.node.guests.config.files import OPTIONS, GuestFiles, Store
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.calls import call
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.replica_transfer import Sync

@@ -20,9 +20,9 @@ from cluster.hypervisor.base import Hypervisor, Run, has_disks_open
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.containers.volumes import images_of
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import Found, Store
-from cluster.node.guests.quiescing import quiesced
+from cluster.node.guests.config.files import Found, Store
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.quiescing import quiesced
 from cluster.node.storage.volumes import LOOK_S
 from cluster.replication import records
 from cluster.shielding import shielded

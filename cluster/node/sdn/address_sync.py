@@ -19,8 +19,8 @@ from cluster.network.sdn.applied import applied
 from cluster.network.sdn.guests import Guest
 from cluster.network.sdn.ipam import Ipam
 from cluster.node import proposals
-from cluster.node.guests.address_changes import describe, replacing
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.address_changes import describe, replacing
+from cluster.node.guests.config.files import Store
 from cluster.node.sdn.environment import Environment
 from cluster.replica.operations import AnyOperation
 

@@ -20,8 +20,8 @@ from cluster.network.sdn.selection import Selection, select
 from cluster.network.sdn.validation import Problem
 from cluster.node import proposals
 from cluster.node.guest_networks.reports import VnetReports
-from cluster.node.guests.address_changes import TRIES, describe, replacing
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.address_changes import TRIES, describe, replacing
+from cluster.node.guests.config.files import Store
 from cluster.node.sdn.environment import Environment
 
 Files = dict[str, bytes | None]

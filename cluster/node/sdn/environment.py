@@ -16,8 +16,8 @@ from cluster.network.sdn.ipam import allocations
 from cluster.network.sdn.usage import Usage
 from cluster.network.sdn.validation import Host, Hosts
 from cluster.node.guest_networks.reports import VnetReports
-from cluster.node.guests.address_changes import stored_guest
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.address_changes import stored_guest
+from cluster.node.guests.config.files import Store
 from cluster.replica.machine import CONFIGURATION
 
 _BRIDGE = re.compile(r"(?i)bridge\s*=\s*(\w+)")

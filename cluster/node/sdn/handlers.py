@@ -15,7 +15,7 @@ from cluster.network.sdn.ipam import allocations
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.guests.tasks import Task
 from cluster.node.sdn import permissions, rows
 from cluster.node.sdn.changes import SdnChanges

@@ -16,8 +16,8 @@ from cluster.network.sdn.model import Vnet
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.address_changes import stored_guest
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.address_changes import stored_guest
+from cluster.node.guests.config.files import Store
 from cluster.node.sdn import permissions, rows
 from cluster.node.sdn.changes import Files, SdnChanges
 

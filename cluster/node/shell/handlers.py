@@ -12,7 +12,7 @@ from cluster.node.access.keys import Keys
 from cluster.node.console_offers import Offer, Offers
 from cluster.node.dispatch import handles
 from cluster.node.forwarding import Forwarding
-from cluster.node.guests.terminal_line import TerminalLine
+from cluster.node.guests.console.terminal_line import TerminalLine
 from cluster.node.peer_lines import OpenLine, ShellWanted
 from cluster.node.shell.sessions import Shells
 

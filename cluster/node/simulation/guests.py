@@ -12,8 +12,8 @@ from cluster.guests.config import Values
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.simulated_load import Workload
 from cluster.model import MachineState
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.listing import cores_and_memory
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.status.listing import cores_and_memory
 from cluster.node.status.schedule import BEAT_S
 from cluster.replica.operations import AnyOperation
 from cluster.replica.tree import Tree

@@ -20,8 +20,8 @@ from cluster.node.backup.permissions import check_protectable
 from cluster.node.backup.records import Records
 from cluster.node.backup.restore_tests import TEST_ID
 from cluster.node.dispatch import handles
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.storage.handlers import may_view
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch

@@ -13,7 +13,7 @@ from cluster.errors import Conflict
 from cluster.message import Message
 from cluster.node.access.require import ForUser
 from cluster.node.access.rights import Rights
-from cluster.node.guests.files import Store
+from cluster.node.guests.config.files import Store
 from cluster.node.proposals import propose
 from cluster.replica.operations import AnyOperation, Write
 from cluster.replication.records import unchanged

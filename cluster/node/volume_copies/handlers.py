@@ -20,8 +20,8 @@ from cluster.guests.volume_ids import format_of, storage_of, without_base
 from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.guests.assembly import Guests
-from cluster.node.guests.live_copies import LiveCopies
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.live_copies import LiveCopies
 from cluster.node.volume_copies.source import CopySource
 from cluster.node.volume_copies.target import CopyTarget, owner
 from cluster.storage.exports import RAW

@@ -16,10 +16,10 @@ from cluster.guests.source import Source
 from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import joined
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import OPTIONS, GuestFiles
-from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.config.files import OPTIONS, GuestFiles
 from cluster.node.guests.tasks import Task
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.live_copies import LiveCopies
 from cluster.node.migration.calls import call
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.transfers import Transfers

@@ -14,7 +14,7 @@ from cluster.control.command_requests import VolumeImport
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests.drives import owner_of
 from cluster.guests.volume_ids import file_of, format_of, storage_of
-from cluster.node.guests.disks import Disks
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.transfers import Transfers
 from cluster.node.volume_copies.messages import ReceiveVolume
 from cluster.shielding import shielded

@@ -41,16 +41,16 @@ from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
 from cluster.node.firewall.handlers import FirewallHandlers
 from cluster.node.guest_networks.handlers import VnetStatusHandlers
-from cluster.node.guests.agent_handlers import AgentHandlers
-from cluster.node.guests.config_handlers import ConfigHandlers
-from cluster.node.guests.console_handlers import ConsoleHandlers
-from cluster.node.guests.disk_handlers import DiskHandlers, SnapshotHandlers
-from cluster.node.guests.hibernation_handlers import BulkHibernation
-from cluster.node.guests.inspection_handlers import InspectionHandlers
-from cluster.node.guests.inventory import Inventory
-from cluster.node.guests.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
-from cluster.node.guests.power_handlers import PowerHandlers
-from cluster.node.guests.status_handlers import GuestStatusHandlers
+from cluster.node.guests.handlers.agent_handlers import AgentHandlers
+from cluster.node.guests.handlers.config_handlers import ConfigHandlers
+from cluster.node.guests.handlers.console_handlers import ConsoleHandlers
+from cluster.node.guests.handlers.disk_handlers import DiskHandlers, SnapshotHandlers
+from cluster.node.guests.handlers.hibernation_handlers import BulkHibernation
+from cluster.node.guests.handlers.inspection_handlers import InspectionHandlers
+from cluster.node.guests.handlers.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
+from cluster.node.guests.handlers.power_handlers import PowerHandlers
+from cluster.node.guests.handlers.status_handlers import GuestStatusHandlers
+from cluster.node.guests.status.inventory import Inventory
 from cluster.node.host.handlers import HostHandlers
 from cluster.node.host_disks.handlers import HostDiskHandlers
 from cluster.node.host_network.handlers import HostNetworkHandlers

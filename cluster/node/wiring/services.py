@@ -32,7 +32,7 @@ from cluster.node.firewall.assembly import Firewall
 from cluster.node.forwarding import Forwarding
 from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
-from cluster.node.guests.id_reservations import IdReservations
+from cluster.node.guests.config.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
 from cluster.node.host.simulated_system import SimulatedSystem
 from cluster.node.host.system import RealSystem, System

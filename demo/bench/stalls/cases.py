@@ -14,8 +14,8 @@ from msgspec import inspect
 from cluster.guests import schema
 from cluster.guests.keys import Kind
 from datacenter.api import parameters
+from datacenter.api.config.option_keys import OPTIONS
 from datacenter.api.endpoint import Endpoint
-from datacenter.api.option_keys import OPTIONS
 from datacenter.web.channel import BODY_BYTES_MAX, HEADER_BYTES_MAX
 from demo.bench.stalls import configs, examples, values
 from demo.bench.stalls.run import STORED

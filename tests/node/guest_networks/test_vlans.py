@@ -9,7 +9,7 @@ from cluster.netconfig import iproute
 from cluster.node.guest_networks import vlan_plan
 from cluster.node.guest_networks.nat import nat_bridges
 from cluster.node.guest_networks.vlans import VlanBridges
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from tests.node.guests.office import MemoryStore
 
 

@@ -12,7 +12,7 @@ import pytest
 from cluster.guests.config import parse
 from cluster.network.sdn.model import Allocation, PortForward, Subnet, Vnet, Zone
 from cluster.node.guest_networks import guest_ports
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from demo.visitor import eventually
 from tests.node.guest_networks.world import ADDRESSES, World, is_delivered, source_seen
 from tests.node.guests.office import MemoryStore

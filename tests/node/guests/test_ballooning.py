@@ -7,7 +7,7 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.hypervisor.base import Run, Usage
-from cluster.node.guests.ballooning import Ballooning
+from cluster.node.guests.runtime.ballooning import Ballooning
 from cluster.replica.operations import Write
 from tests.node.guests.office import Office
 

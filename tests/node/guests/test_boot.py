@@ -9,9 +9,9 @@ from cluster.errors import TaskFailed, Unavailable
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.requirements import Requirements, requirements
-from cluster.node.guests import boot
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.power import PowerControl
+from cluster.node.guests.runtime import boot
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.polling import until
 from cluster.node.tasks.task_runner import TaskRunner

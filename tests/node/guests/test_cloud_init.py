@@ -10,9 +10,9 @@ import pytest
 
 from cluster.errors import Conflict
 from cluster.guests.cloud_init import FILES, documents
-from cluster.node.guests import cloud_init
-from cluster.node.guests.password_hash import hashed
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
+from cluster.node.guests.runtime import cloud_init
+from cluster.node.guests.runtime.password_hash import hashed
 from cluster.node.guests.tasks import Account
 from tests.node.guests.office import Office
 

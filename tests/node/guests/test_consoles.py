@@ -10,7 +10,7 @@ import pytest
 from cluster.control.line import Line
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.node import console_offers as module
-from cluster.node.guests.consoles import Consoles
+from cluster.node.guests.console.consoles import Consoles
 from cluster.node.peer_lines import ConsoleWanted
 from cluster.replica.operations import Command, Mkdir, Write
 from tests.node.guests.office import Office

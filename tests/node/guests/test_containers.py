@@ -12,7 +12,7 @@ from cluster.guests.config_volumes import volumes_of
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.base import Seed
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
 from tests.node.guests.office import Office
 from tests.node.migration.hall import ROOT, Hall, Node
 

@@ -6,7 +6,7 @@ import pytest
 
 from cluster.errors import Conflict, NotFound
 from cluster.guests.config import parse
-from cluster.node.guests.deleted import KEPT_S, DeletedGuests
+from cluster.node.guests.lifecycle.deleted import KEPT_S, DeletedGuests
 from tests.node.guests.office import ONLY_ROOT, Office
 
 

@@ -13,8 +13,8 @@ from cluster.guests import tpm_volume
 from cluster.guests.config import parse
 from cluster.guests.firmware import OVMF, STORE_2M, choose_ovmf
 from cluster.hypervisor.state_files import StateFiles
-from cluster.node.guests.firmware import FirmwareState
-from cluster.node.guests.state_volumes import read_state, write_state
+from cluster.node.guests.volumes.firmware import FirmwareState
+from cluster.node.guests.volumes.state_volumes import read_state, write_state
 from cluster.replica.tree import Tree
 
 pytestmark = pytest.mark.skipif(not (Path(OVMF).is_dir() and shutil.which("swtpm_setup")), reason="needs ovmf, swtpm")

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.node.guests.power import release
+from cluster.node.guests.runtime.power import release
 from tests.node.guests.office import Office
 
 DISK = ["100/vm-100-disk-0.qcow2"]

@@ -9,10 +9,10 @@ from unittest.mock import Mock
 from cluster.guests import unfinished
 from cluster.guests.config import parse
 from cluster.hypervisor.state_files import StateFiles
-from cluster.node.guests.ballooning import Ballooning
-from cluster.node.guests.firmware import FirmwareState
-from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.usage_history import UsageHistory
+from cluster.node.guests.lifecycle.recovery import Recovery
+from cluster.node.guests.runtime.ballooning import Ballooning
+from cluster.node.guests.status.usage_history import UsageHistory
+from cluster.node.guests.volumes.firmware import FirmwareState
 from tests.node.guests.office import Office
 
 

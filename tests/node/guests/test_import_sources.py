@@ -4,7 +4,7 @@ import pytest
 
 from cluster.errors import Conflict
 from cluster.hypervisor.containers.base import Seed
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 
 ROOT = "root@pam"

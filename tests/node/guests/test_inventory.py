@@ -5,8 +5,8 @@ from __future__ import annotations
 import pytest
 
 from cluster.control.guest_requests import GuestInventory
-from cluster.node.guests import addresses
-from cluster.node.guests.inventory import visible
+from cluster.node.guests.status import addresses
+from cluster.node.guests.status.inventory import visible
 from tests.node.alone import alone
 
 WEB = "name: web\ncores: 2\nmemory: 512\ntags: a;b\nipconfig0: ip6=2001:db8::7/64,ip=192.0.2.7/24\n"

@@ -4,7 +4,7 @@ import pytest
 
 from cluster.guests.keys import Kind
 from cluster.model import NodeState
-from cluster.node.guests.listing import row
+from cluster.node.guests.status.listing import row
 
 DISKS = {
     "efidisk0": "local:100/efi.raw,size=528K",

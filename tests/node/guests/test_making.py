@@ -8,7 +8,7 @@ import pytest
 
 from cluster.errors import Conflict, InvalidInput
 from cluster.guests.config import parse
-from cluster.node.guests.capacity import Room
+from cluster.node.guests.runtime.capacity import Room
 from tests.node.guests.office import Office
 
 ASKED = {"name": "db", "memory": "256", "scsi0": "local:8,discard=on", "net0": "virtio,bridge=vmbr0"}

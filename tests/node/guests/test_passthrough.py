@@ -19,7 +19,7 @@ from cluster.membership.rename.changes import renamed
 from cluster.node.availability import inventory
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.claims import Claims
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import syntax

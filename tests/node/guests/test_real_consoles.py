@@ -14,7 +14,7 @@ from cluster.guests.domain import domain_xml
 from cluster.guests.machine import Node, describe
 from cluster.guests.source import Source
 from cluster.hypervisor.libvirt import LibvirtHypervisor
-from cluster.node.guests.consoles import Consoles
+from cluster.node.guests.console.consoles import Consoles
 from tests.hypervisor.own_libvirt import libvirtd
 from tests.node.guests.office import Office
 

@@ -15,10 +15,10 @@ from cluster.errors import TaskFailed
 from cluster.guests.config import parse
 from cluster.guests.source import Source
 from cluster.hypervisor.libvirt import LibvirtHypervisor
-from cluster.node.guests import cloud_init
-from cluster.node.guests.ballooning import Ballooning
-from cluster.node.guests.settings import Wanted
-from cluster.node.guests.tagged_nics import restore_paused
+from cluster.node.guests.lifecycle.settings import Wanted
+from cluster.node.guests.runtime import cloud_init
+from cluster.node.guests.runtime.ballooning import Ballooning
+from cluster.node.guests.runtime.tagged_nics import restore_paused
 from cluster.node.guests.tasks import Account
 from cluster.replica.operations import Mkdir, Write
 from cluster.storage import fstab
@@ -241,7 +241,9 @@ async def test_link_and_bridge_change_without_unplugging_the_nic(host):
 
 async def test_a_virtio_nic_gets_the_mtu_of_its_bridge_and_keeps_it_while_it_runs(host, monkeypatch):
     mtus = {"vmbr0": 1450, "vmbr1": 1500}
-    monkeypatch.setattr("cluster.node.guests.host.bridge_mtu", mtus.get)  # the bridges are in libvirtd's namespace
+    monkeypatch.setattr(
+        "cluster.node.guests.runtime.host.bridge_mtu", mtus.get
+    )  # the bridges are in libvirtd's namespace
     await host.start(f"net0: {NIC},bridge=vmbr0\nhotplug: 0\n")
     assert await host.get("ua-net0", "host_mtu") == 1450
 

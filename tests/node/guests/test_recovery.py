@@ -9,8 +9,8 @@ from typing import Any
 
 import pytest
 
-from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.recovery import Recovery
+from cluster.node.guests.lifecycle.settings import Wanted
 from tests.node.guests.office import Office
 
 WISHED = {"memory": "64", "scsi0": "local:8", "scsi1": "fast:1"}

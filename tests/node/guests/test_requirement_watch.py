@@ -7,7 +7,7 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.node.guest_networks.vlans import SIMULATED_VLANS
-from cluster.node.guests.requirement_watch import RequirementWatch
+from cluster.node.guests.status.requirement_watch import RequirementWatch
 from cluster.replica.operations import Mkdir, Write
 
 

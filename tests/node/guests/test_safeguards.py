@@ -10,8 +10,8 @@ from cluster.control.guest_requests import MoveDisk
 from cluster.errors import Changed, Conflict
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
-from cluster.node.guests.disk_handlers import DiskHandlers
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.handlers.disk_handlers import DiskHandlers
+from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 from cluster.replica.operations import Write
 from cluster.storage.definition import storages

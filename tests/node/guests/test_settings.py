@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 from cluster.errors import Changed, InvalidInput
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 from tests.node.guests.office import Office
 

@@ -4,7 +4,7 @@ import pytest
 
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
-from cluster.node.guests.strays import Strays
+from cluster.node.guests.runtime.strays import Strays
 from cluster.replica.operations import Remove, Rename
 from tests.node.guests.test_start_rule import PATH, ROOT
 

@@ -8,7 +8,7 @@ import pytest
 
 from cluster.errors import NotFound
 from cluster.model import MachineState
-from cluster.node.guests.usage_history import UsageHistory
+from cluster.node.guests.status.usage_history import UsageHistory
 from tests.node.guests.office import Office
 
 MIB = 1 << 20

@@ -6,7 +6,7 @@ import asyncio
 import contextlib
 
 from cluster.hypervisor.simulated import SimulatedHypervisor
-from cluster.node.guests.watch import MachineWatch
+from cluster.node.guests.status.watch import MachineWatch
 from cluster.node.status.messages import Machines
 
 XML = "<domain><name>web</name><memory unit='MiB'>512</memory></domain>"

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from cluster.control.backup_requests import RestoreBackup
 from cluster.errors import QuireError
-from cluster.node.guests.settings import Wanted
+from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 from cluster.node.migration.planning import Wish
 from tests.node.guests.pair import ROOT, Pair

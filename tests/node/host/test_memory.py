@@ -11,7 +11,7 @@ import pytest
 from cluster.health.hosts.facts import ArcLimit
 from cluster.health.hosts.zfs import check_arc
 from cluster.node.checks.host_facts import HostFiles
-from cluster.node.guests.ballooning import host_memory
+from cluster.node.guests.runtime.ballooning import host_memory
 from cluster.node.host import memory
 from cluster.node.metrics.archive import SHAPES, Archive, NodeArchive
 from cluster.node.metrics.samplers import read_figures

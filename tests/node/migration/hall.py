@@ -24,18 +24,18 @@ from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.admission import Admission
-from cluster.node.guests.capacity import ANY_ROOM
-from cluster.node.guests.deleted import DeletedGuests
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import GuestFiles
-from cluster.node.guests.live_copies import LiveCopies
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.deleted import DeletedGuests
+from cluster.node.guests.lifecycle.provisioning import Provisioning
+from cluster.node.guests.lifecycle.recovery import Recovery
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.ownership import Ownership
-from cluster.node.guests.power import PowerControl
-from cluster.node.guests.provisioning import Provisioning
-from cluster.node.guests.recovery import Recovery
-from cluster.node.guests.start_rule import StartRule
+from cluster.node.guests.runtime.capacity import ANY_ROOM
+from cluster.node.guests.runtime.power import PowerControl
+from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import Account, GuestTasks
+from cluster.node.guests.volumes.disks import Disks
+from cluster.node.guests.volumes.live_copies import LiveCopies
+from cluster.node.guests.volumes.ownership import Ownership
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
 from cluster.node.migration.planning import Wish

@@ -16,8 +16,8 @@ from cluster.guests.required_cpu import RequiredCpu
 from cluster.hypervisor.cpus import SimulatedCpus
 from cluster.model import NodeState
 from cluster.node.availability.inventory import inventory
-from cluster.node.guests.cpu_watch import CpuWatch
-from cluster.node.guests.watch import GuestWatch
+from cluster.node.guests.status.cpu_watch import CpuWatch
+from cluster.node.guests.status.watch import GuestWatch
 from tests.node.migration.hall import ROOT
 from tests.node.migration.test_ha_rules import TOGETHER, protect, write
 from tests.translatable import is_translatable
@@ -80,7 +80,7 @@ async def test_failover_keeps_guests_together_on_a_node_that_suits_them_all(hall
 async def test_a_refusal_expires_before_a_failover_could_end(hall, monkeypatch):
     await hall.alpha.make(more="cpu: x86-64-v3", runs=False)
     clock = SimpleNamespace(monotonic=lambda: 0.0)
-    monkeypatch.setattr("cluster.node.guests.cpu_watch.time", clock)
+    monkeypatch.setattr("cluster.node.guests.status.cpu_watch.time", clock)
     watch, hall.beta.hypervisor.cpus = watch_of(hall.beta), WithoutAvx2()
     assert await watch.unsupported() == (100,)
     clock.monotonic, hall.beta.hypervisor.cpus = lambda: 30.0, SimulatedCpus()

@@ -9,7 +9,7 @@ from django.template.loader import render_to_string
 from cluster import codec
 from cluster.guests.foreign_data import ForeignData
 from cluster.guests.migration import Image, Transfer
-from cluster.node.guests.disks import Disks
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import survey
 from cluster.node.migration.maintenance import Selection
 from cluster.node.migration.pool_copies import PoolCopy

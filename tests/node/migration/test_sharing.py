@@ -5,7 +5,7 @@ from functools import partial
 import pytest
 
 from cluster.control.guest_requests import CloneGuest, CreateGuest
-from cluster.node.guests.provisioning import OtherNode
+from cluster.node.guests.lifecycle.provisioning import OtherNode
 from cluster.node.migration.sharing import SharedAccess
 from tests.node.migration.hall import ROOT, Hall
 from tests.node.simulation.test_simulated_cluster import shows, simulated

@@ -8,8 +8,8 @@ from typing import Any
 import msgspec
 
 from cluster.node import peer_lines
-from cluster.node.guests.disks import Disks
-from cluster.node.guests.files import written
+from cluster.node.guests.config.files import written
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.calls import Answer
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits

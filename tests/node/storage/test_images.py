@@ -8,7 +8,7 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.guests.drives import DriveWish, Wish
 from cluster.guests.ownership import attachment_faults
-from cluster.node.guests.images import Images
+from cluster.node.guests.volumes.images import Images
 from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.outgoing.web_file import WebFiles
 from cluster.node.storage.downloads import Downloads, WebImage

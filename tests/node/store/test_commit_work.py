@@ -7,7 +7,7 @@ import sys
 from pathlib import Path
 
 from cluster.control.store_requests import StoreHistory
-from cluster.node.guests import files
+from cluster.node.guests.config import files
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import writer
 from cluster.store.schema import connect

@@ -25,7 +25,7 @@ from cluster.node.backup.jobs.config_backup import ConfigBackups
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.backup.jobs.overview import Overview
 from cluster.node.backup.jobs.scheduler import LOOK_S, Scheduler
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.calls import Answer, call
 from cluster.node.options import Options

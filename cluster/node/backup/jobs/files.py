@@ -14,7 +14,7 @@ from cluster.backup.coverage import Guest
 from cluster.backup.job_file import Job, JobFile
 from cluster.backup.job_runs import Outcome
 from cluster.errors import NotFound
-from cluster.node.guests.files import GuestFiles, Store
+from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.proposals import propose
 from cluster.replica.operations import AnyOperation, Mkdir, Write
 from cluster.replication.records import unchanged

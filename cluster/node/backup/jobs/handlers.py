@@ -18,7 +18,7 @@ from cluster.node.backup.jobs import overview
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.backup.permissions import may_see_backups
 from cluster.node.dispatch import handles
-from cluster.node.guests.files import GuestFiles
+from cluster.node.guests.config.files import GuestFiles
 
 ITERATIONS_MAX, DAYS_MAX = 100, 31
 _MODIFY = require.privilege("Sys.Modify", "/")

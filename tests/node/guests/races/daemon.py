@@ -7,7 +7,7 @@ import asyncio
 import os
 import sys
 
-from cluster.node.guests import recovery
+from cluster.node.guests.lifecycle import recovery
 from cluster.node.migration import assembly
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.store.api_store import ApiStore

@@ -1,0 +1,1 @@
+"""Guest configs in the store, with their IDs and addresses."""

@@ -1,0 +1,301 @@
+"""Guest config files in the store: lookup by ID, and changes with optimistic locking."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+import random
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
+from typing import TypeVar
+
+from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
+from cluster.guests import adoption, creation
+from cluster.guests.config import GuestConfig, Values, parse, render
+from cluster.guests.identifiers import allowed
+from cluster.guests.keys import Kind
+from cluster.membership import roles
+from cluster.message import Message
+from cluster.network.sdn.address_book import Cause
+from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, PAUSE_MAX_S, AddressChanges
+from cluster.node.guests.config.address_changes import Store as Store
+from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
+from cluster.replica.tree import Tree
+from cluster.store_files import guest_lifecycle
+from cluster.store_files.guest_lifecycle import Change
+
+T = TypeVar("T")
+KINDS = {kind.value: kind for kind in Kind}
+OPTIONS = "datacenter.cfg"
+TRIES = 8  # of a change that conflicts with concurrent ones
+SHARED_TRIES = 50  # of a change that includes files which all nodes write, such as user.cfg
+
+
+@dataclass(frozen=True, slots=True)
+class Found:
+    """A guest's current config file."""
+
+    guest_id: int
+    node: str
+    kind: Kind
+    path: str
+    config: GuestConfig
+    digest: str
+
+
+class GuestFiles:
+    def __init__(self, node: str, store: Store) -> None:
+        self._node, self._store = node, store
+        self.addresses = AddressChanges(store)
+        self._listed: dict[int, tuple[bytes, Values]] = {}
+        self._ids, self._own_ids = self.cached(self._scan_ids), self.cached(self._scan_own_ids)
+        self._adopted = self.cached(self._scan_adopted)
+
+    @property
+    def node(self) -> str:
+        return self._node
+
+    def cached(self, compute: Callable[[], T]) -> Callable[[], T]:
+        """Wrap `compute` so that it runs again only after the store has changed. Periodic loops must use this."""
+        last: tuple[Tree, int, T] | None = None
+
+        def current() -> T:
+            nonlocal last
+            tree = self._store.tree
+            if last is None or last[0] is not tree or last[1] != tree.version:
+                last = (tree, tree.version, compute())
+            return last[2]
+
+        return current
+
+    def ids(self) -> Mapping[int, tuple[str, Kind]]:
+        """The node and kind of every guest in the cluster, in ID order."""
+        return self._ids()
+
+    def _scan_ids(self) -> dict[int, tuple[str, Kind]]:
+        return {
+            guest_id: (guest.node, KINDS[guest.kind])
+            for guest_id, guest in sorted(self._store.tree.guests.items())
+            if guest.kind in KINDS
+        }
+
+    def own_ids(self) -> list[int]:
+        return list(self._own_ids())
+
+    def _scan_own_ids(self) -> list[int]:
+        guests = self._store.tree.guests.items()
+        return sorted(guest_id for guest_id, guest in guests if guest.node == self._node and guest.kind in KINDS)
+
+    def is_here(self, guest_id: int) -> bool:
+        guest = self._store.tree.guests.get(guest_id)
+        return guest is not None and guest.node == self._node and guest.kind in KINDS
+
+    def containing(self, text: str, *, own_only: bool = True) -> list[int]:
+        """The guests whose config file contains the lower-case `text` in any case. No file is parsed."""
+        tree, wanted = self._store.tree, text.encode()
+        ids = self._own_ids() if own_only else self.ids()
+        return [each for each in ids if wanted in (tree.entries[tree.guests[each].inode].data or b"").lower()]
+
+    def adopted(self, kind: Kind = Kind.MACHINE) -> dict[int, str]:
+        """The libvirt UUID or LXC name of each adopted guest in the cluster."""
+        return self._adopted()[kind]
+
+    def _scan_adopted(self) -> dict[Kind, dict[int, str]]:
+        adopted: dict[Kind, dict[int, str]] = {kind: {} for kind in Kind}
+        for found in map(self.find, self.containing(f"[special:{adoption.SECTION}]", own_only=False)):
+            if note := found.config.special.get(adoption.SECTION):
+                adopted[found.kind][found.guest_id] = note.get(adoption.UUID) or note.get(adoption.LXC_NAME, "")
+        return adopted
+
+    def all_adopted(self) -> set[int]:
+        return {guest_id for kind in Kind for guest_id in self.adopted(kind)}
+
+    def kind(self, guest_id: int) -> Kind | None:
+        guest = self._store.tree.guests.get(guest_id)
+        return KINDS.get(guest.kind) if guest else None
+
+    def is_container(self, guest_id: int) -> bool:
+        return self.kind(guest_id) is Kind.CONTAINER
+
+    def check_vm(self, guest_id: int) -> None:
+        if self.is_container(guest_id):
+            raise Conflict(Message("This action is not supported for containers."))
+
+    def check_role(self, node: str) -> None:
+        """Raises Conflict for a witness node."""
+        roles.check_runs_guests(self._store.tree, node)
+
+    def check_native(self, guest_id: int) -> None:
+        """Raises Conflict for an adopted guest, whose hardware its config does not define."""
+        adoption.check_native(self.find(guest_id).config)
+
+    def allowed_ids(self) -> range:
+        return allowed(self._store.tree.read(OPTIONS) or b"")
+
+    def mac_prefix(self) -> str:
+        """For generated MAC addresses."""
+        return creation.mac_prefix(self._store.tree.read(OPTIONS) or b"")
+
+    def read(self, path: str) -> bytes | None:
+        """A file of the store that guests refer to."""
+        return self._store.tree.read(path)
+
+    def is_migrating(self, guest_id: int) -> bool:
+        return self.kind(guest_id) is not None and self.settings(guest_id).get("lock") == "migrate"
+
+    def cpu_models(self) -> bytes:
+        """The file that defines custom CPU models."""
+        return self._store.tree.read("virtual-guest/cpu-models.conf") or b""
+
+    def find(self, guest_id: int) -> Found:
+        """Raises NotFound with the text that API clients match."""
+        node, kind, path, data = self._read(guest_id)
+        return Found(guest_id, node, kind, path, parse(data, kind), digest_of(data))
+
+    def settings(self, guest_id: int) -> Values:
+        """Cached and shared: do not change the result. Raises NotFound."""
+        _, kind, _, data = self._read(guest_id)
+        known = self._listed.get(guest_id)
+        if known is None or known[0] != data:
+            if len(self._listed) > 2 * len(self._store.tree.guests):
+                self._listed.clear()
+            known = self._listed[guest_id] = (data, parse(data, kind).main)
+        return known[1]
+
+    def _read(self, guest_id: int) -> tuple[str, Kind, str, bytes]:
+        guest = self._store.tree.guests.get(guest_id)
+        node, kind = (guest.node, KINDS[guest.kind]) if guest and guest.kind in KINDS else (self._node, Kind.MACHINE)
+        path = path_of(node, kind, guest_id)
+        data = self._store.tree.read(path)
+        if data is None:
+            raise NotFound(f"Configuration file '{path}' does not exist")
+        return node, kind, path, data
+
+    def here(self, guest_id: int) -> Found:
+        """Like `find`, for a guest on this node."""
+        found = self.find(guest_id)
+        if found.node != self._node:
+            raise NotFound(f"Configuration file '{path_of(self._node, found.kind, guest_id)}' does not exist")
+        return found
+
+    async def create(self, guest_id: int, config: GuestConfig, user: str, model_id: int = 0, pool: str = "") -> Change:
+        """Copies the firewall config of `model_id`. Raises Conflict if the ID is in use.
+
+        A clone has the static addresses of its model, so only a full DHCP range refuses it."""
+        self.check_role(self._node)
+        path = path_of(self._node, config.kind, guest_id)
+
+        def plan(tree: Tree) -> Change:
+            change = guest_lifecycle.created(tree, guest_id, path, render(config), user=user, pool=pool)
+            if model_id and (rules := tree.read(firewall_path(model_id))):
+                change.operations.append(Write(firewall_path(guest_id), rules))
+            return change
+
+        try:
+            return await self.commit(guest_id, config, plan, user, FULL if model_id else ANY)
+        except StoreRefusal as error:
+            if error.errno != errno.EEXIST:
+                raise
+            node = self.ids().get(guest_id, (self._node, config.kind))[0]
+            raise Conflict(
+                Message(
+                    "{kind} {guest_id} already exists on node '{node}'",
+                    kind=config.kind.title,
+                    guest_id=guest_id,
+                    node=node,
+                )
+            ) from None
+
+    async def change(self, guest_id: int, edit: Callable[[GuestConfig], T], user: str, digest: str = "") -> T:
+        """Apply `edit` to the current config, and retry after a concurrent change. If `edit` raises, nothing changes.
+
+        With `digest`, raises Changed unless the file still has that digest.
+        """
+        return await self._change((guest_id,), lambda configs: edit(configs[0]), user, digest)
+
+    async def change_two(
+        self, guest_ids: tuple[int, int], edit: Callable[[GuestConfig, GuestConfig], T], user: str
+    ) -> T:
+        """Atomically."""
+        return await self._change(guest_ids, lambda configs: edit(*configs), user)
+
+    async def _change(
+        self, guest_ids: Sequence[int], edit: Callable[[list[GuestConfig]], T], user: str, digest: str = ""
+    ) -> T:
+        for _ in range(TRIES):
+            found = [self.here(guest_id) for guest_id in guest_ids]
+            if digest and digest != found[0].digest:
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+            # A task that holds the lock must be able to finish.
+            refuse = NOTHING if any("lock" in each.config.main for each in found) else ANY
+            result = edit([each.config for each in found])
+            changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.digest]
+            if not changed:
+                return result
+            try:
+                await self.addresses.commit(
+                    [
+                        *(Expect(each.path, each.digest) for each in found),
+                        *(Write(each.path, data) for each, data in changed),
+                    ],
+                    user,
+                    {each.guest_id: each.config for each, _ in changed},
+                    refuse,
+                )
+                return result
+            except StoreRefusal as error:
+                if error.errno != errno.ESTALE:
+                    raise
+        raise Changed(Message("The guest's config keeps being changed concurrently. Try again."))
+
+    async def hand_over(self, guest_id: int, node: str, edit: Callable[[GuestConfig], None], user: str) -> None:
+        """Edit the config and move it to `node` in one change. Raises StoreRefusal."""
+        found = self.here(guest_id)
+        edit(found.config)
+        await self.addresses.commit(written(found, node), user, {guest_id: found.config})
+
+    async def remove(self, guest_id: int, user: str, *, incomplete: bool = False) -> None:
+        """Without the trash. The permissions on the ID of an `incomplete` guest stay for the next attempt."""
+
+        def plan(tree: Tree) -> Change:
+            self.here(guest_id)
+            return Change(
+                guest_lifecycle.rolled_back(tree, guest_id) if incomplete else guest_lifecycle.deleted(tree, guest_id)
+            )
+
+        await self.commit(guest_id, None, plan, user)
+
+    async def commit(
+        self,
+        guest_id: int,
+        config: GuestConfig | None,
+        plan: Callable[[Tree], Change],
+        user: str,
+        refuse: frozenset[Cause] = NOTHING,
+    ) -> Change:
+        """Store `config`, or delete the guest, together with other files. Plans again after a concurrent change."""
+        for _ in range(SHARED_TRIES):
+            change = plan(self._store.tree)
+            try:
+                change.notes.extend(await self.addresses.commit(change.operations, user, {guest_id: config}, refuse))
+                return change
+            except StoreRefusal as error:
+                if error.errno != errno.ESTALE:
+                    raise
+            await asyncio.sleep(random.uniform(0, PAUSE_MAX_S))  # noqa: S311 - only spreads the retries
+        raise Changed(Message("Others keep changing the configuration. Try again."))
+
+
+def path_of(node: str, kind: Kind, guest_id: int) -> str:
+    return f"nodes/{node}/{kind.folder}/{guest_id}.conf"
+
+
+def firewall_path(guest_id: int) -> str:
+    return f"firewall/{guest_id}.fw"
+
+
+def written(found: Found, node: str) -> list[AnyOperation]:
+    """The operations that store the edited config on `node`, unless the file has changed since it was read."""
+    path = path_of(node, found.kind, found.guest_id)
+    moved: list[AnyOperation] = [Mkdir(path.rpartition("/")[0], parents=True), Rename(found.path, path)]
+    return [Expect(found.path, found.digest), *(moved if node != found.node else ()), Write(path, render(found.config))]

@@ -1,0 +1,1 @@
+"""Graphical and text consoles of guests."""

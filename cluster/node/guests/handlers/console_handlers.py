@@ -1,0 +1,37 @@
+"""Handlers for guest consoles: with a ticket for API clients, or opened directly for the web UI."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+
+from cluster.control import console_requests as requests
+from cluster.control.line import Line
+from cluster.node.access import require
+from cluster.node.access.keys import Keys
+from cluster.node.certificates.served import ServedCertificate
+from cluster.node.dispatch import handles
+from cluster.node.guests.console.consoles import Consoles
+
+
+@dataclass(frozen=True)
+class ConsoleHandlers:
+    consoles: Consoles
+    keys: Keys
+    served: ServedCertificate
+
+    @handles(requests.OfferConsole, require.on_guest("VM.Console"))
+    async def offer(self, request: requests.OfferConsole) -> requests.ConsoleOffer:
+        port, upid = await self.consoles.offer(request.vmid, request.user, text=request.text, device=request.serial)
+        ticket = self.keys.tickets().issue_console(request.user, f"/vms/{request.vmid}:{port}", time.time())
+        return {"port": port, "ticket": ticket, "upid": upid, "cert": self.served.certificate.read_text()}
+
+    @handles(requests.TakeConsole, require.on_guest("VM.Console"))
+    async def take(self, request: requests.TakeConsole) -> Line:
+        ticket = request.ticket.reveal()
+        self.keys.tickets().verify_console(ticket, request.user, f"/vms/{request.vmid}:{request.port}", time.time())
+        return self.consoles.take(request.port, request.vmid, request.user, ticket)
+
+    @handles(requests.OpenConsole, require.on_guest("VM.Console"))
+    async def open(self, request: requests.OpenConsole) -> Line:
+        return await self.consoles.open(request.vmid, request.user, text=request.text, device=request.serial)

@@ -1,0 +1,78 @@
+"""Handlers for guest lists and usage."""
+
+from __future__ import annotations
+
+import time
+from dataclasses import dataclass
+from functools import partial
+
+from cluster.control import guest_requests as requests
+from cluster.errors import InvalidInput
+from cluster.node.access import require
+from cluster.node.access.directory import Directory
+from cluster.node.access.rights import Rights
+from cluster.node.availability.report import Report
+from cluster.node.dispatch import handles
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime.start_rule import StartRule
+from cluster.node.guests.status import listing
+from cluster.node.guests.status.inventory import Inventory, visible
+from cluster.node.guests.status.usage_history import UsageHistory
+from cluster.node.metrics.archive import FRAMES
+from cluster.node.status.board import Board
+from cluster.node.status.publisher import Publisher
+
+
+@dataclass(frozen=True)
+class GuestStatusHandlers:
+    files: GuestFiles
+    inventory: Inventory
+    usage: UsageHistory
+    publisher: Publisher
+    board: Board
+    ha: Report
+    directory: Directory
+    rights: Rights
+    start_rule: StartRule
+
+    @handles(requests.Guests, require.active_user)
+    async def list_guests(self, request: requests.Guests) -> list[requests.GuestStatus]:
+        state, now_s, rows = self.publisher.state, time.time(), []
+        nodes = {each.name: each for each in state.nodes} if state is not None else {}
+        pools = {
+            guest: name
+            for name, pool in self.directory.users().pools.items()
+            if self.rights.may(request.user, f"/pool/{name}", "Pool.Audit")
+            for guest in pool.guests
+        }
+        for guest_id, (node, kind) in self.files.ids().items():
+            if not self.rights.may(request.user, f"/vms/{guest_id}", "VM.Audit"):
+                continue
+            row = listing.row(guest_id, nodes.get(node), kind, self.files.settings(guest_id), now_s)
+            row["node"] = node
+            if pool_name := pools.get(str(guest_id)):
+                row["pool"] = pool_name
+            if ha_state := self.ha.of_guest(guest_id).get("hastate"):
+                row["hastate"] = ha_state
+            if guest_id in self.files.adopted(kind):
+                row["adopted"] = 1
+            rows.append(row)
+        return rows
+
+    @handles(requests.StartableGuests, require.active_user)
+    async def list_startable(self, request: requests.StartableGuests) -> list[requests.GuestStatus]:
+        own = (row for row in await self.list_guests(requests.Guests(request.user)) if row["node"] == self.files.node)
+        stopped = (row for row in own if row["status"] == "stopped" and not row["template"] and not row.get("lock"))
+        return [row for row in stopped if not self.start_rule.refusal(row["vmid"])]
+
+    @handles(requests.GuestInventory, require.active_user)
+    async def list_inventory(self, request: requests.GuestInventory) -> list[requests.InventoryRow]:
+        rows = self.inventory.one(request.vmid, time.time()) if request.vmid else self.inventory.all(time.time())
+        reported = {vmid: found for card in self.board.cards.values() for vmid, found in card.guest_addresses}
+        return visible(rows, reported, partial(self.rights.held, request.user))
+
+    @handles(requests.GuestUsage, require.on_guest("VM.Audit"))
+    async def get_usage(self, request: requests.GuestUsage) -> list[dict[str, float]]:
+        if request.frame not in FRAMES:
+            raise InvalidInput(f"There is no timeframe {request.frame[:20]!r}.")
+        return self.usage.rows(request.vmid, request.frame, maximum=request.maximum)

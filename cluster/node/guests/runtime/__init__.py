@@ -1,0 +1,1 @@
+"""Starts, stops and supervises this node's guests."""

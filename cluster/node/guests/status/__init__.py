@@ -1,0 +1,1 @@
+"""Collects and publishes the state and usage of guests."""

@@ -1,0 +1,1 @@
+"""The volumes of guests: allocation, ownership, firmware state and consistent copies."""

@@ -1,0 +1,193 @@
+"""The ownership check that every deletion, rename and rollback of a volume must pass on this node.
+
+The rules are in `cluster/guests/ownership.py`. Volumes are compared by their path, so a second storage on the same
+directory, a host path and the short name of a linked clone all count as references to the same volume.
+"""
+
+from __future__ import annotations
+
+import contextlib
+import os
+from collections.abc import Callable, Iterable, Iterator, Mapping
+
+from cluster.errors import Conflict, InvalidInput
+from cluster.formats.pool_names import pool_name
+from cluster.guests import ownership, unfinished
+from cluster.guests.cloud_init import is_disc
+from cluster.guests.config import GuestConfig, parse
+from cluster.guests.drives import owner_of, volume_in
+from cluster.guests.keys import Kind
+from cluster.guests.ownership import Reference
+from cluster.guests.volume_ids import file_of
+from cluster.message import Message
+from cluster.node.guests.config import trash
+from cluster.node.guests.config.files import GuestFiles, Store, path_of
+from cluster.storage import names
+from cluster.storage.definition import Storage
+
+Ignored = Callable[[Reference], bool]
+_VERBS = {
+    str(verb): verb
+    for verb in (Message("delete"), Message("reassign"), Message("convert"), Message("replace"), Message("roll back"))
+}
+
+
+def nothing(reference: Reference) -> bool:
+    return False
+
+
+def only(guest_id: int, key: str) -> Ignored:
+    """One setting of the guest."""
+    return lambda reference: reference.is_current(guest_id) and reference.key == key
+
+
+def settings_of(guest_id: int) -> Ignored:
+    """The guest's present and pending settings."""
+    return lambda reference: reference.is_current(guest_id)
+
+
+def of_guest(guest_id: int) -> Ignored:
+    """The guest's settings and snapshots."""
+    return lambda reference: reference.guest_id == guest_id and not (reference.trash or reference.as_base)
+
+
+class Ownership:
+    def __init__(self, files: GuestFiles, store: Store, storages: Callable[[], Iterable[Storage]]) -> None:
+        self._files, self.store, self.storages = files, store, storages
+        self._deleting: list[str] = []
+
+    def references(self, volume: str, *, everywhere: bool = False) -> list[Reference]:
+        """Every use of this node's volume. With `everywhere`, also guests elsewhere that use the same name."""
+        return self._find(volume, ownership.references, everywhere)
+
+    def in_progress(self, volume: str, guest_id: int | None) -> list[Reference]:
+        """The running operations of other guests that need this node's volume."""
+        found = self._find(volume, ownership.in_progress, everywhere=guest_id is None)
+        return [each for each in found if each.guest_id != guest_id]
+
+    def _find(
+        self, volume: str, references: Callable[[GuestConfig, int, str], Iterable[Reference]], everywhere: bool
+    ) -> list[Reference]:
+        storages = {each.name: each for each in self.storages()}
+        path, is_shared = _locate(volume, storages)
+        file = os.path.basename(path).encode(errors="replace")
+        found = []
+        for node, kind, guest_id, entry in self._configs():
+            data = self.store.tree.read(entry or path_of(node, kind, guest_id)) or b""
+            if file not in data:  # parsing every config of a large cluster would block the daemon
+                continue
+            is_here = node == self._files.node or is_shared or (everywhere and not entry)
+            for reference in references(parse(data, kind), guest_id, entry):
+                its_path, its_shared = _locate(reference.volume, storages)
+                if its_path == path and (is_here or its_shared):
+                    found.append(reference)
+        return found
+
+    def unreferenced(self, volumes: Iterable[str]) -> set[str]:
+        """Those of this node's volumes that no guest, trash entry or running operation refers to."""
+        used = self.used_paths()
+        return {volume for volume, path in self.paths(volumes).items() if path not in used}
+
+    def paths(self, volumes: Iterable[str]) -> dict[str, str]:
+        storages = {each.name: each for each in self.storages()}
+        return {each: _locate(each, storages)[0] for each in volumes}
+
+    def used_paths(self) -> set[str]:
+        storages, used = {each.name: each for each in self.storages()}, set()
+        for node, kind, guest_id, entry in self._configs():
+            config = parse(self.store.tree.read(entry or path_of(node, kind, guest_id)) or b"", kind)
+            named = [(each.volume, node) for each in ownership.references(config, guest_id, entry)]
+            named += [(each, node) for each in unfinished.get(config, unfinished.IMAGES).split(",")]
+            named += [(each, self._files.node) for each in unfinished.copies(config).values()]
+            places = ((_locate(volume, storages), holder) for volume, holder in named if volume)
+            used |= {path for (path, is_shared), holder in places if is_shared or holder == self._files.node}
+        return used
+
+    def reserved(self, guest_id: int, storage: str) -> set[str]:
+        """The files that this ID's config and trash entries name, even if they are missing. A new volume of such a
+        name would be attached twice, or deleted by a resumed purge."""
+        tree, volumes = self.store.tree, set[str]()
+        for node, kind, its_id, entry in self._configs():
+            if its_id == guest_id:
+                volumes |= ownership.own_volumes(
+                    parse(tree.read(entry or path_of(node, kind, its_id)) or b"", kind), guest_id
+                )
+        return {file_of(each) for each in volumes if each.startswith(f"{storage}:") and not is_disc(each)}
+
+    def distinct(self, volumes: Iterable[str]) -> list[str]:
+        """Two storages on one directory list the same volume under two names."""
+        return list({path: volume for volume, path in self.paths(volumes).items()}.values())
+
+    def obstacle(self, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> str:
+        """Why the volume may not be deleted, renamed or overwritten; empty if it may.
+
+        `ignoring` selects the references that the caller removes or updates in the same operation.
+        """
+        users = self.references(volume, everywhere=guest_id is None) + self.in_progress(volume, guest_id)
+        return ownership.obstacle(volume, guest_id, (each for each in users if not ignoring(each)))
+
+    def check(self, action: str, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> None:
+        """Raises Conflict with the obstacle. `action` is the verb for its message: a key of `_VERBS`, or plain
+        English."""
+        if reason := self.obstacle(guest_id, volume, ignoring):
+            verb = _VERBS.get(action, action)
+            raise Conflict(
+                Message("Cannot {action} volume '{volume}': {reason}.", action=verb, volume=volume, reason=reason)
+            )
+
+    @contextlib.contextmanager
+    def deleting(self, volume: str) -> Iterator[None]:
+        """For a deletion without a guest to lock. Raises Conflict, and keeps the volume from being attached."""
+        self.check("delete", None, volume)
+        self._deleting.append(volume)
+        try:
+            yield
+        finally:
+            self._deleting.remove(volume)
+
+    def check_attachable(self, guest_id: int | None, values: Mapping[str, str]) -> None:
+        """Raises InvalidInput by key for a volume that these settings may not use."""
+        faults = ownership.attachment_faults(values, guest_id)
+        for key, value in values.items():
+            owner = owner_of(volume := volume_in(key, value))
+            if volume in self._deleting:
+                faults.setdefault(key, Message("is being deleted"))
+            # The owner's running task has already checked that it is the only user of its disks.
+            is_foreign = owner != guest_id and owner is not None and self._files.kind(owner) is not None
+            if owner and is_foreign and (lock := self._files.settings(owner).get("lock")):
+                if unfinished.get(self._files.find(owner).config, unfinished.FOR_GUEST) == str(guest_id):
+                    continue
+                faults.setdefault(key, f"belongs to guest {owner}, which is locked ({lock})")
+        if faults:
+            raise InvalidInput("Parameter verification failed.", fields=faults)
+
+    def _configs(self) -> Iterator[tuple[str, Kind, int, str]]:
+        """Node, kind, ID and trash path of every guest and trash entry in the cluster."""
+        for guest_id, (node, kind) in self._files.ids().items():
+            yield node, kind, guest_id, ""
+        for folder in self.store.tree.listing("nodes") or ():
+            for entry in trash.entries(self.store.tree, folder.name):
+                yield folder.name, entry.kind, entry.guest_id, entry.path
+
+
+def _locate(volume: str, storages: Mapping[str, Storage]) -> tuple[str, bool]:
+    """The volume's path, and whether all nodes share it. A volume with no known path is identified by its name."""
+    if volume.startswith("/"):
+        return os.path.normpath(volume), False
+    name, _, rest = volume.partition(":")
+    storage = storages.get(name)
+    if storage is not None and storage.can.is_pool and (found := pool_name(rest)):
+        return f"{_pool_path(storage)}/{found.name}", storage.shared
+    if storage is not None and storage.path:
+        with contextlib.suppress(InvalidInput):
+            place = names.place_of(rest)
+            return os.path.normpath(f"{names.folder_of(storage, place.content)}/{place.file}"), storage.shared
+    return f"{name}:/{'/'.join(rest.split('/')[-2:])}", storage is not None and storage.shared
+
+
+def _pool_path(storage: Storage) -> str:
+    """Two storages may name the same pool, and a guest may name a device by its path."""
+    settings = storage.properties
+    if storage.kind == "rbd":
+        return f"rbd:{settings.get('pool', 'rbd')}/{settings.get('namespace', '')}/{settings.get('monhost', '')}"
+    return f"/dev/zvol/{settings.get('pool')}" if storage.kind == "zfspool" else f"/dev/{settings.get('vgname')}"

@@ -1,0 +1,1 @@
+"""Endpoints for authentication, users, tokens, realms and permissions."""

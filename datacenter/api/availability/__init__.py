@@ -1,0 +1,1 @@
+"""Endpoints for high availability and the failure simulator."""

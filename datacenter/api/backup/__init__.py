@@ -1,0 +1,1 @@
+"""Endpoints for backups, backup jobs and replication."""

@@ -1,0 +1,1 @@
+"""Endpoints for the configuration store and the cluster-wide settings."""

@@ -1,0 +1,1 @@
+"""Endpoints for a node's host: settings, hardware, certificates and packages."""

@@ -1,0 +1,1 @@
+"""Endpoints that create a cluster and change its members, links and votes."""

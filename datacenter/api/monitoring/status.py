@@ -1,0 +1,201 @@
+"""/cluster: who is in the cluster and how it stands, in the rows clients know."""
+
+from __future__ import annotations
+
+from typing import Any, Literal
+
+from msgspec import UNSET, UnsetType
+
+from cluster.control.guest_requests import Guests
+from cluster.control.vnet_requests import ZoneStatuses
+from cluster.model import ClusterState, NodeState
+from datacenter import gateway
+from datacenter.api.call import Call
+from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.monitoring.figures import node_figures
+from datacenter.api.monitoring.snapshot import cluster_state
+from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, permitted
+from datacenter.api.storage import pools, storages
+from datacenter.api.types import Flag
+
+
+class ResourcesParameters(Parameters, kw_only=True):
+    type: Literal["vm", "storage", "node", "sdn"] | None = None
+
+
+class StatusRow(Row):
+    """The cluster, or one node; fields of the other kind are absent."""
+
+    type: Literal["cluster", "node"]
+    id: str
+    name: str
+    version: int | UnsetType = UNSET
+    nodes: int | UnsetType = UNSET
+    quorate: Flag | UnsetType = UNSET
+    nodeid: int | UnsetType = UNSET
+    ip: str | UnsetType = UNSET
+    local: Flag | UnsetType = UNSET
+    online: Flag | UnsetType = UNSET
+    level: str | UnsetType = UNSET
+
+
+class NodeRow(Row):
+    id: str
+    type: Literal["node"]
+    node: str
+    status: Literal["online", "offline", "unknown"]
+    level: str
+    witness: Flag | UnsetType = UNSET
+    maxcpu: int | UnsetType = UNSET
+    maxmem: int | UnsetType = UNSET
+    maxdisk: int | UnsetType = UNSET
+    cpu: float | UnsetType = UNSET
+    mem: int | UnsetType = UNSET
+    disk: int | UnsetType = UNSET
+    uptime: int | UnsetType = UNSET
+
+
+class ResourceRow(Row):
+    """A cluster resource. Fields that do not apply to its type are omitted."""
+
+    id: str
+    type: Literal["node", "storage", "pool", "qemu", "lxc", "sdn"]
+    node: str | UnsetType = UNSET
+    witness: Flag | UnsetType = UNSET
+    status: str | UnsetType = UNSET
+    level: str | UnsetType = UNSET
+    maxcpu: int | UnsetType = UNSET
+    maxmem: int | UnsetType = UNSET
+    maxdisk: int | UnsetType = UNSET
+    cpu: float | UnsetType = UNSET
+    mem: int | UnsetType = UNSET
+    disk: int | UnsetType = UNSET
+    uptime: int | UnsetType = UNSET
+    storage: str | UnsetType = UNSET
+    plugintype: str | UnsetType = UNSET
+    content: str | UnsetType = UNSET
+    shared: Flag | UnsetType = UNSET
+    pool: str | UnsetType = UNSET
+    sdn: str | UnsetType = UNSET
+    reason: str | UnsetType = UNSET
+    since: float | UnsetType = UNSET
+    vmid: int | UnsetType = UNSET
+    name: str | UnsetType = UNSET
+    template: Flag | UnsetType = UNSET
+    tags: str | UnsetType = UNSET
+    lock: str | UnsetType = UNSET
+    adopted: Flag | UnsetType = UNSET
+    memhost: int | UnsetType = UNSET
+    netin: int | UnsetType = UNSET
+    netout: int | UnsetType = UNSET
+    diskread: int | UnsetType = UNSET
+    diskwrite: int | UnsetType = UNSET
+
+
+async def cluster_status(_call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
+    state = await cluster_state()
+    return [*_cluster_rows(state), *(_node_row(state, node) for node in state.nodes)]
+
+
+async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
+    rows: list[Any] = []
+    if asked.type in (None, "node"):
+        rows += await node_rows(call)
+    if asked.type in (None, "vm"):
+        rows += await guest_rows(call)
+    if asked.type in (None, "storage"):
+        rows += await storages.resource_storages(call)
+    if asked.type in (None, "sdn"):
+        rows += await zone_rows(call)
+    if asked.type is None:
+        rows += [
+            {"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]}
+            for pool in await pools.visible_pools(call)
+        ]
+    return rows
+
+
+async def guest_rows(call: Call) -> list[dict[str, Any]]:
+    """Every guest that the caller may look at; a paused one is told as such here."""
+    rows = []
+    for told in await gateway.call(Guests(call.user)):
+        row = {key: value for key, value in told.items() if key not in ("qmpstatus", "cpus")}
+        row |= {"id": f"{row['type']}/{row['vmid']}", "status": told.get("qmpstatus", row["status"])}
+        rows.append(row | ({"maxcpu": told["cpus"]} if "cpus" in told else {}))
+    return rows
+
+
+async def zone_rows(call: Call) -> list[dict[str, Any]]:
+    """Each zone that the caller may see, once for each of its nodes."""
+    return [
+        {"id": f"sdn/{each['node']}/{each['zone']}", "type": "sdn", "sdn": each["zone"]}
+        | {"node": each["node"], "status": each["status"]}
+        for each in await gateway.call(ZoneStatuses(call.user))
+    ]
+
+
+async def node_rows(call: Call) -> list[dict[str, Any]]:
+    """Every node; with figures those that the caller may look at."""
+    return [
+        node_row(node) | (node_figures(node) if await permitted(call, NODE_AUDIT.at({"node": node.name})) else {})
+        for node in (await cluster_state()).nodes
+    ]
+
+
+def node_row(node: NodeState) -> dict[str, Any]:
+    row = {"id": f"node/{node.name}", "type": "node", "node": node.name, "status": status_word(node), "level": ""}
+    return {**row, "witness": 1} if node.is_witness else row
+
+
+def status_word(node: NodeState) -> str:
+    return {True: "online", False: "offline", None: "unknown"}[node.online]
+
+
+def _cluster_rows(state: ClusterState) -> list[dict[str, Any]]:
+    if not state.in_cluster:
+        return []
+    quorate = state.quorum is not None and state.quorum.quorate
+    return [
+        {
+            "type": "cluster",
+            "id": "cluster",
+            "name": state.name,
+            "version": state.config_version,
+            "nodes": len(state.nodes),
+            "quorate": int(quorate),
+        }
+    ]
+
+
+def _node_row(state: ClusterState, node: NodeState) -> dict[str, Any]:
+    row: dict[str, Any] = {
+        "type": "node",
+        "id": f"node/{node.name}",
+        "name": node.name,
+        "nodeid": node.node_id if state.in_cluster else 0,
+        "local": int(node.local),
+        "online": int(bool(node.online) or (node.local and not state.in_cluster)),
+        "level": "",
+    }
+    return row | ({"ip": node.address} if node.address else {})
+
+
+ENDPOINTS = (
+    Endpoint(
+        "GET",
+        "/cluster/status",
+        "Get the status of the cluster and its nodes.",
+        cluster_status,
+        AUDIT,
+        returns=list[StatusRow],
+    ),
+    Endpoint(
+        "GET",
+        "/cluster/resources",
+        "List the cluster resources: nodes, guests, storages, SDN zones and pools.",
+        resources,
+        SIGNED_IN,
+        ResourcesParameters,
+        list[ResourceRow],
+    ),
+)

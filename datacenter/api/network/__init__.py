@@ -1,0 +1,1 @@
+"""Endpoints for host networks, SDN and the firewall."""

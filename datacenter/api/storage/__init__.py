@@ -1,0 +1,1 @@
+"""Endpoints for storages, volumes, physical disks and resource pools."""
