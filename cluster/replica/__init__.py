@@ -1,9 +1,9 @@
 """The replication protocol of the configuration store. It is pure: `Replica.step` takes an event and returns effects.
 
 There is no leader. The engine (corosync) reports each membership, or *view*, and delivers the messages of a view to
-all members, including the sender, in one order. Members decide only on delivered messages, so they decide alike. A view
-with a quorum begins an *epoch* (Raft's term). A *quorum* is a majority of the votes in the *electorate*: the voters
-that the log itself records, whether or not they are reachable.
+all members, including the sender, in one order. A view with a quorum begins an *epoch* (Raft's term). Members choose
+the epoch and its log from delivered messages alone, so they choose alike. A *quorum* is a majority of the votes in the
+*electorate*: the voters that the log itself records, whether or not they are reachable.
 
 States and messages. Every new view starts at COLLECTING (`view_change.py`):
 
@@ -33,19 +33,20 @@ Why an acknowledged write W of epoch E survives any partition or crash:
    member's, in the same order, and contains W. If it ends in a later epoch, it contains W by induction. Every member
    adopts it (`_adopt_log`), so only unacknowledged entries are ever discarded.
 4. Epochs increase and are never reused. A quorum promises each on disk before any member installs it
-   (`_receive_promise`), and `choose` exceeds every promise. A stale log therefore cannot outrank W.
+   (`_receive_promise`), and `choose` exceeds the promises in its States. So a stale log cannot outrank W.
 
-Three cases need more:
+Three cases need additional safeguards:
 
 - Gaps. While a view breaks up, the engine may skip messages and deliver later ones, so logs of one epoch can differ.
-  An Ack names its entry by hash (`_matches_log`), and a node drops the entries for which its Ack cannot have counted
-  (`claimed`). If it crashed before that, `forks.safe_sources` keeps the branch that may be committed, or waits.
+  The engine sends nothing more in that view, so no Ack covers an entry behind a gap; `_matches_log` is only a second
+  check. A node drops the entries for which its own Ack was not delivered (`claimed`). If it crashed or went offline
+  first, `forks.safe_sources` keeps the branch that may be committed, or waits, unless a 0.3.0 node takes part.
 - Electorate changes. They affect one voter at a time and need a majority of both the old and the new voters
-  (`_reconfigure`, `electorate.is_quorum`), so quorums still intersect. Exactly half may remove a node that an
+  (`_reconfigure`, `index_to_commit`, `choose`), so quorums still intersect. Exactly half may remove a node that an
   administrator declares lost. That is safe unless the other half is alive and does the same.
 - Lost disks. A blank node is no evidence for step 2: the nodes with data must intersect every majority
-  (`electorate.covers_committed_entries`).
+  (`electorate.covers_committed_entries`). A disk that is rolled back unnoticed is outside the fault model.
 
 An unacknowledged write may commit or not. Its proposer resends it in the next epoch, and its request ID prevents it
-from being applied twice (`StateMachine._apply_command`).
+from being applied twice (`StateMachine._apply_command`), within 100,000 requests and 24 hours by the proposers' clocks.
 """

@@ -7,7 +7,7 @@ The driver performs the effects of one step in the order they are listed, and gu
 2. `SaveApplied` effects reach the disk after every `Persist` before them. They need no flush of their own: the log
    can be replayed.
 3. `Multicast` effects are handed to the engine in order.
-4. `Reply` is delivered immediately: the change is already on a majority of disks.
+4. `Reply` is delivered immediately. `Done` means that the change is on a majority of disks.
 5. `Publish` comes after the tree has changed; readers may see the new state from then on.
 6. `ReadReady` is delivered immediately, after every earlier `Publish`.
 7. `Fetch`, `SetTimer`, `LeaveGroup` and `Alarm` may be done at any time after the step.
@@ -38,7 +38,7 @@ class Done(msgspec.Struct, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Refused:
-    """FAILED: committed at `revision`, where every node's tree refused it. It has changed nothing and never will."""
+    """FAILED: refused before sending, or by every node's tree at `revision`. It changed nothing and never will."""
 
     errno: int
     message: str

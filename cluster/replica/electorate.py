@@ -28,7 +28,8 @@ def is_majority(electorate: Electorate, nodes: Collection[int]) -> bool:
 
 def is_quorum(voter_sets: Sequence[VoterSet], nodes: Collection[int]) -> bool:
     """Whether `nodes` may decide, whichever pending electorate commits. Any two quorums intersect: a half intersects
-    every majority, and two halves that remove the same lost node are both majorities of the remainder."""
+    every majority, and two halves that remove the same lost node are both majorities of the remainder. The exception is
+    two disjoint halves that each declare a node of the other lost."""
     return bool(voter_sets) and all(
         intersects_every_majority(each.votes, nodes) if each.half else is_majority(each.votes, nodes)
         for each in voter_sets

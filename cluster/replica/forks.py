@@ -16,7 +16,7 @@ Logs = Mapping[int, State]
 
 
 def safe_sources(holders: Logs) -> Logs:
-    """The logs whose longest has every committed entry. Empty if that cannot be decided without a missing node."""
+    """Candidate logs, of which the longest has every committed entry. Empty if a missing node is needed to decide."""
     epoch = max(state.last.epoch for state in holders.values())
     logs: Logs = {node_id: state for node_id, state in holders.items() if state.last.epoch == epoch}
     index = max(state.commit.index for state in logs.values())

@@ -47,7 +47,7 @@ class Message(msgspec.Struct, array_like=True, tag=True, frozen=True):
 
 
 class State(Message, frozen=True):
-    """The sender's durable state, sent once per view. Its claimed log ends at `last`."""
+    """The sender's log and promise, sent once per view. Its claimed log ends at `last`."""
 
     uuid: str
     blank: bool

@@ -42,7 +42,7 @@ class Rename(Operation, frozen=True):
 
 
 class Remove(Operation, frozen=True):
-    """Remove a file or an empty directory; `missing_ok` makes an absent path no error."""
+    """Remove a file or an empty directory; `missing_ok` ignores a missing path."""
 
     path: str
     missing_ok: bool = False

@@ -1,7 +1,7 @@
 """Chooses a view's epoch and history from its members' States, with the same result on every member.
 
 The source is the most up-to-date log, by (epoch of the last entry, index). A majority promises an epoch on disk before
-any write in it, so a minority, an old database or a restored backup cannot be ahead.
+any write in it, so the log of a minority or of an old database cannot outrank a current one.
 """
 
 from __future__ import annotations
@@ -27,8 +27,8 @@ FORKED = Message(
 class Choice:
     """Begin `epoch` on the log of node `source`, which ends at `want`. `lost_node`, unless 0, is removed first.
 
-    `committed` is the highest commit point of any member. The others adopt it, because the voters that committed it may
-    have left the cluster.
+    `committed` is the highest commit point within that log. Every member adopts it, because the voters that committed
+    it may have left the cluster.
     """
 
     source: int

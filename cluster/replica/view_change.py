@@ -58,7 +58,7 @@ class ViewChange:
     def claimed(self) -> Point:
         """The last entry for which this node's Ack may have counted towards a commit.
 
-        An Ack that any member counted is also delivered to its sender before the view ends. No commit depends on this
+        The engine delivers an Ack that any member counted to its sender in the same view. No commit depends on this
         node's later entries, and they may be misplaced behind a gap, so they must not affect the choice of the log.
         """
         log = self.machine.log
@@ -83,7 +83,7 @@ class ViewChange:
             self._persist(InstallRecord(self.promised, index, None, (), dropped), effects)
 
     def _send_state(self, effects: list[Effect]) -> None:
-        """A State must remain true after a crash, so it waits until all pending records are flushed."""
+        """The reported log and promise must survive a crash, so this waits until all pending records are flushed."""
         if self.view.election.state_sent or self._flushed_ticket < self._last_ticket:
             return
         self.view.election.state_sent = True

@@ -39,7 +39,7 @@ if __name__ == "__main__":
         if results[-1].violation:
             print(f"seed {seed}: {results[-1].violation}", flush=True)
     hours, faults, failovers = (
-        sum(getattr(each, name) for each in results) for name in ("simulated_s", "faults", "takeovers")
+        sum(getattr(each, name) for each in results) for name in ("simulated_s", "faults", "failovers")
     )
-    print(f"{count} seeds, {hours / 3600:.1f} cluster-hours, {faults} faults, {failovers} takeovers")
+    print(f"{count} seeds, {hours / 3600:.1f} cluster-hours, {faults} faults, {failovers} failovers")
     sys.exit(any(each.violation for each in results))
