@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Callable, Sequence
 
 from cluster.access.names import ROOT
-from cluster.errors import Changed, StoreRefusal
+from cluster.conflicts import CONTENDED, TRIES, read_modify_write
+from cluster.errors import Changed
 from cluster.message import Message
-from cluster.node.guests.config.files import TRIES, Store
+from cluster.node.guests.config.files import Store
 from cluster.replica.operations import AnyOperation, digest_of
 
 
@@ -16,15 +16,12 @@ async def propose(
     store: Store, make: Callable[[], Sequence[AnyOperation]], user: str = ROOT, tries: int = TRIES
 ) -> None:
     """`make` builds the operations from the current tree, once for each try."""
-    for _ in range(tries):
-        try:
-            if operations := make():
-                await store.propose(operations, user)
-            return
-        except StoreRefusal as error:
-            if error.errno != errno.ESTALE:
-                raise
-    raise Changed(Message("Others keep changing the configuration. Try again."))
+
+    async def attempt() -> None:
+        if operations := make():
+            await store.propose(operations, user)
+
+    await read_modify_write(attempt, Changed(CONTENDED), tries)
 
 
 def check_digest(data: bytes | None, digest: str | None) -> None:

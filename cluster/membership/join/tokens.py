@@ -15,6 +15,7 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster import codec
+from cluster.conflicts import read_modify_write
 from cluster.errors import (
     Busy,
     Conflict,
@@ -159,18 +160,14 @@ class JoinTokens:
 
     async def _change(self, edit: Callable[[tuple[JoinToken, ...]], tuple[JoinToken, ...]]) -> None:
         """Retries when another member changes the file concurrently."""
-        for attempt in range(ATTEMPTS):
+
+        async def attempt() -> None:
             tokens, digest = await self._read()
             fresh = msgspec.json.format(codec.to_json(edit(tokens)), indent=1)
-            if digest == digest_of(fresh):
-                return
-            try:
+            if digest != digest_of(fresh):
                 await self._host.store_clean(TreeChange(expected={PATH: digest}, written={PATH: fresh}))
-            except Conflict:
-                if attempt == ATTEMPTS - 1:
-                    raise
-            else:
-                return
+
+        await read_modify_write(attempt, tries=ATTEMPTS, is_conflict=lambda error: isinstance(error, Conflict))
 
 
 def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:

@@ -6,7 +6,6 @@ change, the files are read again and the edit is repeated.
 
 from __future__ import annotations
 
-import errno
 from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
@@ -16,7 +15,8 @@ from cluster.access.hashes import Hashes
 from cluster.access.sessions import Sessions
 from cluster.access.tfa import SecondFactors
 from cluster.access.user_cfg import UserConfig
-from cluster.errors import Busy, StoreRefusal
+from cluster.conflicts import read_modify_write
+from cluster.errors import Busy
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.store.local_store import LocalStore
@@ -24,7 +24,6 @@ from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
 from cluster.store_files import guest_lifecycle
 
-ATTEMPTS = 8
 T = TypeVar("T")
 
 
@@ -87,17 +86,15 @@ class Directory:
             if door != "node" and path in (_USERS.path, _TOKENS.path):
                 reserve.check(path, before, after, self.users(), user, essential=essential)
 
-        for _ in range(ATTEMPTS):
+        async def attempt() -> T:
             draft = self.draft()
             result = edit(draft)
-            try:
-                if operations := draft.operations(check_size):
-                    await self._store.driver.propose(operations, user=user, door=door)
-                return result
-            except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
-                    raise
-        raise Busy(Message("The same files are being changed concurrently. Try again."))
+            if operations := draft.operations(check_size):
+                await self._store.driver.propose(operations, user=user, door=door)
+            return result
+
+        exhausted = Busy(Message("The same files are being changed concurrently. Try again."))
+        return await read_modify_write(attempt, exhausted)
 
     def _current(self, file: _File[T]) -> T:
         data = self.read(file.path)

@@ -9,10 +9,11 @@ from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.inputs import Inputs
 from cluster.availability.placement import Blocker
+from cluster.conflicts import TRIES
 from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
-from cluster.node.guests.config.files import TRIES, GuestFiles, Store
+from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.proposals import check_digest, propose
 from cluster.replica.operations import AnyOperation
 

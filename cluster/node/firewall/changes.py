@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import asyncio
-import errno
 import time
 from collections import Counter
 from dataclasses import dataclass
 
+from cluster.conflicts import read_modify_write
 from cluster.control.firewall_requests import ConfigRow, ConfigSection, FirewallConfig
-from cluster.errors import Changed, Conflict, InvalidInput, StoreRefusal
+from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.firewall.edits import Edit, apply
 from cluster.firewall.file import FirewallFile, Row, Section, render
 from cluster.firewall.filters import is_on
@@ -20,7 +20,6 @@ from cluster.firewall.verdicts import Packet, decide
 from cluster.message import Message
 from cluster.node.firewall.environment import attached, is_address, own_address_towards
 from cluster.node.firewall.files import CLUSTER, FirewallFiles, guest_of, level_of, path_of
-from cluster.node.guests.config.files import TRIES
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, digest_of
 
 
@@ -72,13 +71,10 @@ class FirewallChanges:
 
     async def change(self, place: str, edit: Edit, caller: Caller) -> None:
         async with self._lock:
-            for _ in range(TRIES):
-                try:
-                    return await self._files.store.propose(self._operations(place, edit, caller), caller.user)
-                except StoreRefusal as error:
-                    if error.errno != errno.ESTALE:
-                        raise
-        raise Changed(Message("The same files are being changed concurrently. Try again."))
+            await read_modify_write(
+                lambda: self._files.store.propose(self._operations(place, edit, caller), caller.user),
+                Changed(Message("The same files are being changed concurrently. Try again.")),
+            )
 
     def _operations(self, place: str, edit: Edit, caller: Caller) -> list[AnyOperation]:
         files, path = self._files, path_of(place)

@@ -8,6 +8,7 @@ from collections.abc import Callable
 from copy import deepcopy
 from dataclasses import dataclass
 
+from cluster.conflicts import SHARED_TRIES
 from cluster.errors import Changed, Conflict
 from cluster.message import Message
 from cluster.network.sdn import edits, files, reservations, usage, validation
@@ -20,7 +21,7 @@ from cluster.network.sdn.selection import Selection, select
 from cluster.network.sdn.validation import Problem
 from cluster.node import proposals
 from cluster.node.guest_networks.reports import VnetReports
-from cluster.node.guests.config.address_changes import TRIES, describe, replacing
+from cluster.node.guests.config.address_changes import describe, replacing
 from cluster.node.guests.config.files import Store
 from cluster.node.sdn.environment import Environment
 
@@ -65,7 +66,9 @@ class SdnChanges:
     async def commit(self, make: Callable[[], Files], user: str) -> None:
         """`make` returns the new content of SDN files. It runs again after a concurrent change."""
         async with self._turn:
-            await proposals.propose(self._store, lambda: replacing(self._store.tree, make(), *_READ), user, TRIES)
+            await proposals.propose(
+                self._store, lambda: replacing(self._store.tree, make(), *_READ), user, SHARED_TRIES
+            )
 
     async def edit(self, kind: Kind, edit: Callable[[Config], str], user: str, token: str, digest: str = "") -> None:
         """`edit` checks the permissions, and returns the ID of the object. Raises InvalidInput, Conflict, Changed."""

@@ -3,12 +3,11 @@
 from __future__ import annotations
 
 import asyncio
-import errno
-import random
 from collections.abc import Mapping, Sequence
 from typing import Protocol
 
-from cluster.errors import Changed, InvalidInput, StoreRefusal
+from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, is_stale, read_modify_write
+from cluster.errors import Changed, InvalidInput, QuireError
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.keys import Kind
 from cluster.message import Message
@@ -22,7 +21,6 @@ from cluster.replica.tree import Tree
 
 # The shortages that refuse a change. The others leave the NIC without an address until one is free.
 NOTHING, FULL, ANY = frozenset[Cause](), frozenset[Cause]({"full"}), frozenset[Cause]({"full", "taken"})
-TRIES, PAUSE_MAX_S = 50, 0.05  # all nodes compete for the one IPAM file
 
 
 class Store(Protocol):
@@ -56,21 +54,19 @@ class AddressChanges:
         if not affected:
             await self._store.propose(operations, user)
             return []
+
+        async def attempt() -> list[str]:
+            changed, shortages = self._plan(affected, refuse)
+            addresses = replacing(self._store.tree, changed, files.RUNNING, files.IPAM)
+            await self._store.propose([*operations, *addresses], user)
+            return [describe(each) for each in shortages]
+
+        def is_ipam_conflict(error: QuireError) -> bool:
+            own = (each for each in operations if isinstance(each, Expect))
+            return is_stale(error) and all(unchanged(self._store.tree, each.path) == each for each in own)
+
         async with self._turn:
-            for _ in range(TRIES):
-                changed, shortages = self._plan(affected, refuse)
-                tree = self._store.tree
-                try:
-                    await self._store.propose([*operations, *replacing(tree, changed, files.RUNNING, files.IPAM)], user)
-                    return [describe(each) for each in shortages]
-                except StoreRefusal as error:
-                    own = [each for each in operations if isinstance(each, Expect)]
-                    if error.errno != errno.ESTALE or any(
-                        unchanged(self._store.tree, each.path) != each for each in own
-                    ):
-                        raise
-                await asyncio.sleep(random.uniform(0, PAUSE_MAX_S))  # noqa: S311 - only spreads the retries
-        raise Changed(Message("Others keep changing the configuration. Try again."))
+            return await read_modify_write(attempt, Changed(CONTENDED), SHARED_TRIES, SHARED_PAUSE_S, is_ipam_conflict)
 
     def _is_affected(self, guest_id: int, config: GuestConfig | None) -> bool:
         tree = self._store.tree

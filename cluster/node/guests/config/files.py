@@ -2,13 +2,12 @@
 
 from __future__ import annotations
 
-import asyncio
 import errno
-import random
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from typing import TypeVar
 
+from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, read_modify_write
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
 from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
@@ -17,7 +16,7 @@ from cluster.guests.keys import Kind
 from cluster.membership import roles
 from cluster.message import Message
 from cluster.network.sdn.address_book import Cause
-from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, PAUSE_MAX_S, AddressChanges
+from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, AddressChanges
 from cluster.node.guests.config.address_changes import Store as Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
@@ -27,8 +26,6 @@ from cluster.store_files.guest_lifecycle import Change
 T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}
 OPTIONS = "datacenter.cfg"
-TRIES = 8  # of a change that conflicts with concurrent ones
-SHARED_TRIES = 50  # of a change that includes files which all nodes write, such as user.cfg
 
 
 @dataclass(frozen=True, slots=True)
@@ -222,7 +219,7 @@ class GuestFiles:
     async def _change(
         self, guest_ids: Sequence[int], edit: Callable[[list[GuestConfig]], T], user: str, digest: str = ""
     ) -> T:
-        for _ in range(TRIES):
+        async def attempt() -> T:
             found = [self.here(guest_id) for guest_id in guest_ids]
             if digest and digest != found[0].digest:
                 raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
@@ -230,9 +227,7 @@ class GuestFiles:
             refuse = NOTHING if any("lock" in each.config.main for each in found) else ANY
             result = edit([each.config for each in found])
             changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.digest]
-            if not changed:
-                return result
-            try:
+            if changed:
                 await self.addresses.commit(
                     [
                         *(Expect(each.path, each.digest) for each in found),
@@ -242,11 +237,10 @@ class GuestFiles:
                     {each.guest_id: each.config for each, _ in changed},
                     refuse,
                 )
-                return result
-            except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
-                    raise
-        raise Changed(Message("The guest's config keeps being changed concurrently. Try again."))
+            return result
+
+        exhausted = Changed(Message("The guest's config keeps being changed concurrently. Try again."))
+        return await read_modify_write(attempt, exhausted)
 
     async def hand_over(self, guest_id: int, node: str, edit: Callable[[GuestConfig], None], user: str) -> None:
         """Edit the config and move it to `node` in one change. Raises StoreRefusal."""
@@ -274,16 +268,13 @@ class GuestFiles:
         refuse: frozenset[Cause] = NOTHING,
     ) -> Change:
         """Store `config`, or delete the guest, together with other files. Plans again after a concurrent change."""
-        for _ in range(SHARED_TRIES):
+
+        async def attempt() -> Change:
             change = plan(self._store.tree)
-            try:
-                change.notes.extend(await self.addresses.commit(change.operations, user, {guest_id: config}, refuse))
-                return change
-            except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
-                    raise
-            await asyncio.sleep(random.uniform(0, PAUSE_MAX_S))  # noqa: S311 - only spreads the retries
-        raise Changed(Message("Others keep changing the configuration. Try again."))
+            change.notes.extend(await self.addresses.commit(change.operations, user, {guest_id: config}, refuse))
+            return change
+
+        return await read_modify_write(attempt, Changed(CONTENDED), SHARED_TRIES, SHARED_PAUSE_S)
 
 
 def path_of(node: str, kind: Kind, guest_id: int) -> str:

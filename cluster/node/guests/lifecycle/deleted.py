@@ -14,6 +14,7 @@ from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass
 
 from cluster.access.names import ROOT
+from cluster.conflicts import is_stale
 from cluster.control.guest_requests import DeletedGuest
 from cluster.errors import Conflict, Forbidden, NotFound, QuireError, StoreRefusal
 from cluster.guests import snapshots
@@ -264,7 +265,7 @@ class DeletedGuests:
             try:
                 await self._store.propose([expected, _marking(found.path, found.config)], user)
             except StoreRefusal as error:
-                if error.errno != errno.ESTALE:
+                if not is_stale(error):
                     raise
                 raise Conflict("The guest was restored or deleted in the meantime.") from None
             await self._free(task, found)
