@@ -355,6 +355,47 @@ def test_time_limits_come_from_the_deadline_module(call: str) -> None:
     assert found == {"cluster/deadline.py"}
 
 
+def default_doubles(module: ast.Module) -> list[str]:
+    """The defaults of constructors that are a lambda, a function that does nothing, or named like a test double."""
+    named = re.compile(r"(?i:simulated|fake|mock|dummy|unguarded)|^_?(NO|ANY|no)_")
+    empty = {
+        node.name
+        for node in module.body
+        if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef) and ast.unparse(node.body[-1]) in ("pass", "return")
+    }
+    defaults = []
+    for member in (each for node in ast.walk(module) if isinstance(node, ast.ClassDef) for each in node.body):
+        if isinstance(member, ast.AnnAssign):
+            defaults.append(member.value)
+        elif isinstance(member, ast.FunctionDef) and member.name == "__init__":
+            defaults += [*member.args.defaults, *member.args.kw_defaults]
+    texts = (ast.unparse(each) for each in defaults if each and not isinstance(each, ast.Constant))
+    return [text for text in texts if text.startswith("lambda") or text in empty or named.search(text)]
+
+
+def test_no_constructor_of_the_daemon_defaults_to_a_test_double() -> None:
+    """A forgotten argument would disable a safeguard."""
+    found = {name_of(path): doubles for path in below("cluster") if (doubles := default_doubles(parsed(path)))}
+    assert found == {"cluster/guests/machine.py": ["lambda bridge: 0"]}  # a fact about a host: 0 is an unknown MTU
+
+
+@pytest.mark.parametrize("default", ["SIMULATED_VLANS", "SimulatedKernel()", "NO_LIMITS", "lambda: None", "skip"])
+@pytest.mark.parametrize("member", ["def __init__(self, *, guard={}): ...", "guard: Guard = {}"])
+def test_a_default_test_double_is_found(member: str, default: str) -> None:
+    assert default_doubles(ast.parse(f"def skip(): pass\nclass Service:\n {member.format(default)}")) == [default]
+
+
+def test_store_writes_are_retried_by_one_helper() -> None:
+    """The replica raises ESTALE, and the mount passes it to the kernel."""
+    retrying = {
+        name_of(path)
+        for path in [*below("cluster/node"), *below("cluster/membership")]
+        for node in ast.walk(parsed(path))
+        if isinstance(node, ast.For | ast.While) and re.search(r"\bESTALE\b|\bis_stale\(error", ast.unparse(node))
+    }
+    assert retrying == set()
+
+
 def test_nothing_is_unpickled() -> None:
     assert offenders(MODULES, lambda module: top(module) in ("pickle", "marshal", "shelve", "dill")) == []
 

@@ -48,7 +48,7 @@ class Handlers:
     answers: Mapping[type[Request], Handler]
     streams: Mapping[type[Request], StreamHandler]
     timeout_s: float
-    admit: Admission = lambda _request, _by, _trusted: None
+    admit: Admission
     lines: Mapping[type[Request], LineHandler] = field(default_factory=dict)
 
 

@@ -50,7 +50,7 @@ class ControlServer:
         *,
         group_id: int | None = None,
         request_timeout_s: float = REQUEST_TIMEOUT_S,
-        admit: Admission = lambda _request, _by, _trusted: None,
+        admit: Admission,
         lines: Mapping[type[Request], LineHandler] | None = None,
     ) -> None:
         self.path = Path(path)

@@ -40,9 +40,6 @@ class BandwidthLimits:
         return min(filter(None, (requested, *limits)), default=0)
 
 
-NO_LIMITS = BandwidthLimits(lambda path: None, lambda user, path, privilege: False)
-
-
 def _limit(text: str, operation: Operation) -> int | None:
     """A number without a key is the default."""
     parts = (_LIMIT.fullmatch(part.strip()) for part in before_comment(text).lower().split(","))

@@ -44,6 +44,7 @@ from tests.api import (
     fake_storages,
 )
 from tests.cast import ALICE
+from tests.control.sockets import admit_all
 from tests.supposed import supposed
 
 ROOT = "root@pam"
@@ -253,7 +254,7 @@ class FakeNode:
             **fake_backup.answers(self, UPID),
         }
         handlers = {kind: self._recording(answer) for kind, answer in answers.items()} | dict(real or {})
-        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes})
+        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes}, admit=admit_all)
 
     async def start(self) -> None:
         await self.server.start()

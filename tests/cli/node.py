@@ -14,6 +14,7 @@ from typing import Any
 from cluster.control import membership_requests, status_requests, task_requests
 from cluster.control.server import ControlServer
 from cluster.errors import Unavailable
+from tests.control.sockets import admit_all
 
 ROOT = Path(__file__).resolve().parents[2]
 UPID = "UPID:alpha:00001267:075BCD15:68A1B6C3:clusterjoin::root@pam:"
@@ -33,7 +34,9 @@ async def node(folder: Path, handlers: dict[Any, Any] | None = None) -> AsyncIte
     async def version(_request: status_requests.Version) -> dict[str, str]:
         return {"name": "Quire"}
 
-    server = ControlServer(folder / "control.sock", {status_requests.Version: version, **(handlers or {})})
+    server = ControlServer(
+        folder / "control.sock", {status_requests.Version: version, **(handlers or {})}, admit=admit_all
+    )
     await server.start()
     try:
         yield server.path

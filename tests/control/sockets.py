@@ -15,6 +15,10 @@ from cluster.control.framing import Deframer, frame
 from cluster.control.server import ControlServer, Handler, StreamHandler
 
 
+def admit_all(request: object, by: object, trusted: bool) -> None:
+    pass
+
+
 @contextlib.asynccontextmanager
 async def serving(
     path: Path,
@@ -22,6 +26,7 @@ async def serving(
     streams: Mapping[Any, StreamHandler] | None = None,
     **options: Any,
 ) -> AsyncIterator[ControlServer]:
+    options.setdefault("admit", admit_all)
     server = ControlServer(path, handlers or {}, streams or {}, **options)
     await server.start()
     try:

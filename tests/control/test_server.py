@@ -23,7 +23,7 @@ from cluster.control.framing import FRAME_SIZE_MAX, frame
 from cluster.control.request import Request
 from cluster.control.server import CONNECTIONS_MAX, ControlServer
 from cluster.errors import Conflict, NotFound, StoreRefusal
-from tests.control.sockets import as_user, raw_client, serving, until
+from tests.control.sockets import admit_all, as_user, raw_client, serving, until
 
 SOMEBODY = 65534
 PR_SET_DUMPABLE, CLONE_NEWUSER = 4, 0x10000000
@@ -79,14 +79,14 @@ async def test_a_socket_nobody_answers_at_is_replaced(path: Path) -> None:
 async def test_a_socket_somebody_answers_at_is_left_alone(path: Path) -> None:
     async with serving(path, HANDLERS):
         with pytest.raises(Conflict, match="Another daemon answers"):
-            await ControlServer(path, {}).start()
+            await ControlServer(path, {}, admit=admit_all).start()
         assert await Client(path).call(status_requests.Version()) == {"name": "Quire"}
 
 
 async def test_t54_a_file_that_is_no_socket_is_left_alone(path: Path) -> None:
     path.write_text("precious")
     with pytest.raises(Conflict, match="not a socket"):
-        await ControlServer(path, {}).start()
+        await ControlServer(path, {}, admit=admit_all).start()
     assert path.read_text() == "precious"
 
 

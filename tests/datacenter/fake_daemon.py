@@ -67,6 +67,7 @@ from cluster.model import (
 )
 from cluster.node.tasks.task_runner import state_of
 from cluster.node.tasks.upid import parse_upid
+from tests.control.sockets import admit_all
 from tests.datacenter.fake_timeline import FakeTimeline
 from tests.supposed import supposed
 
@@ -263,7 +264,7 @@ class FakeDaemon:
             status_requests.ClusterLog: lambda request: self.logged[: request.max],
         }
         handlers = {kind: self._recording(answer) for kind, answer in answers.items()}
-        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes})
+        self.server = ControlServer(socket, handlers, {status_requests.Subscribe: self._changes}, admit=admit_all)
 
     async def start(self) -> None:
         await self.server.start()

@@ -130,7 +130,7 @@ class RestoreTests:
             self._guests.admission.admit(proposal)
             if self._guests.hypervisor.opens_disks and plan.config.kind is Kind.MACHINE:
                 memory_mib = describe(plan.config, TEST_ID, Node(Source)).memory_mib
-                Room(lambda: read_memory().available).check_memory(memory_mib)
+                Room(lambda: read_memory().available, lambda storage: None).check_memory(memory_mib)
         except QuireError as error:
             raise Busy(Message("The restore test was skipped. {reason}", reason=error.message)) from None
         needed = backup.size * (UNPACKED if plan.config.kind is Kind.CONTAINER or is_vma(backup.name) else 1)

@@ -16,14 +16,14 @@ from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.containers.settings import ContainerSettings
 from cluster.node.containers.snapshots import ContainerSnapshots
 from cluster.node.containers.volumes import ContainerVolumes
-from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.lifecycle.provisioning import Provisioning
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime.capacity import Room
 from cluster.node.guests.runtime.hooks import Hooks
-from cluster.node.guests.runtime.power import Guard, unguarded
+from cluster.node.guests.runtime.power import Guard
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
@@ -49,8 +49,8 @@ class Containers:
         bring: Callable[[Task, str], Awaitable[None]],
         folder: Path,
         rule: StartRule,
-        guard: Guard = unguarded,
-        vlans: VlanBridges = SIMULATED_VLANS,
+        guard: Guard,
+        vlans: VlanBridges,
     ) -> None:
         hooks = Hooks(files, disks, folder.with_suffix(".container-hooks"), host.running)
         self.host, self.power = host, ContainerPower(files, operations, host, disks, rule, guard, vlans, hooks)

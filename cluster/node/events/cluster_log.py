@@ -36,7 +36,7 @@ class ClusterLog:
         node: str,
         now_s: Callable[[], float],
         say: Callable[[bytes], None],
-        changed: Callable[[], None] = lambda: None,
+        changed: Callable[[], None],
     ) -> None:
         self._node, self._now_s, self._say, self._changed = node, now_s, say, changed
         self._number = 0

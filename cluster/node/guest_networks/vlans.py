@@ -117,9 +117,6 @@ class VlanBridges:
         return vlans_of(config.main) if self._is_real and not adoption.is_adopted(config) else {}
 
 
-SIMULATED_VLANS = VlanBridges(is_real=False)
-
-
 async def _check(wanted: dict[str, Vlan]) -> None:
     links = await iproute.links() if wanted else {}
     for key, vlan in wanted.items():

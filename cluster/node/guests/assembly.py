@@ -18,7 +18,7 @@ from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.access.rights import Rights
 from cluster.node.containers.assembly import Containers
-from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.admission import Admission
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.console.consoles import Consoles
@@ -99,7 +99,7 @@ class Guests(NodeService):
         is_protected: Callable[[int], bool],
         endpoint: Endpoint,
         quorum: StoreQuorum,
-        vlans: VlanBridges = SIMULATED_VLANS,
+        vlans: VlanBridges,
     ) -> None:
         self.hypervisor, self.ids = hypervisor, Identifiers()
         self.tasks = guest_tasks = GuestTasks(tasks)

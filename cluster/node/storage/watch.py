@@ -56,9 +56,9 @@ class StorageWatch(NodeService):
         data: Callable[[], bytes | None],
         say: Callable[[Stored], None],
         look: Callable[[Storage], Looks],
-        with_secrets: Callable[[Storage], Storage] = lambda storage: storage,
-        history: UsageHistory | None = None,
-        is_witness: Callable[[], bool] = lambda: False,
+        with_secrets: Callable[[Storage], Storage],
+        history: UsageHistory,
+        is_witness: Callable[[], bool],
     ) -> None:
         self.with_secrets, self._history, self.is_witness = with_secrets, history, is_witness
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
@@ -220,7 +220,7 @@ class StorageWatch(NodeService):
         before, now_s = self._states.get(name), time.time()
         try:
             usage = await look.usage()
-            days = await self._history.days_until_full(name, usage, now_s) if self._history else None
+            days = await self._history.days_until_full(name, usage, now_s)
             state = StorageState(name, True, now_s, **asdict(usage), shared=storage.shared, full_in_days=days)
         except Unavailable as error:
             state = StorageState(name, False, now_s, reason=error.message)

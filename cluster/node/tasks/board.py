@@ -33,7 +33,7 @@ class TaskBoard(NodeService):
         say: Callable[[bytes], None],
         node_name: Callable[[int], str | None],
         own_id: Callable[[], int],
-        heard: Callable[[TaskState], None] = lambda task: None,
+        heard: Callable[[TaskState], None],
     ) -> None:
         self._tasks, self._say, self._node_name, self._own_id, self._news = tasks, say, node_name, own_id, heard
         self._heard: dict[int, tuple[TaskState, ...]] = {}

@@ -28,7 +28,7 @@ class Cluster:
             self.start(node.node_id, node.name)
 
     def start(self, node_id: int, name: str) -> None:
-        log = ClusterLog(name, lambda: self.now_s, self.sayer(node_id))
+        log = ClusterLog(name, lambda: self.now_s, self.sayer(node_id), lambda: None)
         board = Board(lambda: self.now_s, lambda: None, lambda: None)
         board.member_joined.connect(lambda: self.met(node_id))
         board.subscribe(Logged, lambda _sender, message: log.hear(message.entries))

@@ -29,7 +29,6 @@ from cluster.node.guests.lifecycle.snapshots import GuestSnapshots
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime.agent import GuestAgent
 from cluster.node.guests.runtime.bulk_actions import BulkActions
-from cluster.node.guests.runtime.capacity import ANY_ROOM
 from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.volumes.disks import Disks
@@ -40,6 +39,7 @@ from cluster.replica.tree import Tree
 from cluster.storage.definition import storages
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import act
+from tests.node.guests.doubles import ANY_ROOM, NO_LIMITS, SIMULATED_VLANS, LocalImages, no_secrets
 from tests.node.guests.quorum import Quorum
 
 CONFIG = b"memory: 512\nname: web\nscsi0: local:100/vm-100-disk-0.qcow2,size=8G\n"
@@ -117,19 +117,40 @@ class Office:
         self.hypervisor = SimulatedHypervisor(lambda: 0.0, listens=listens)
         self.files = GuestFiles("alpha", self.store)
         self.volumes = Volumes()
-        self.disks = Disks(self.volumes, STORAGES.__getitem__, Ownership(self.files, self.store, STORAGES.values))
+        self.disks = Disks(
+            self.volumes,
+            STORAGES.__getitem__,
+            Ownership(self.files, self.store, STORAGES.values),
+            NO_LIMITS,
+            no_secrets,
+        )
         self.guard = AsyncMock()
         admission = Admission(self.files, self.disks, ONLY_ROOT)
         self.quorum, self.ha_guests = Quorum(), set()
         self.rule = StartRule(self.files, self.quorum, STORAGES.values, self.ha_guests.__contains__, folder)
         self.operations = Operations(self.files, self.tasks, self.disks, admission, self.rule.check_current)
         self.power = PowerControl(
-            self.files, self.operations, self.hypervisor, self.disks, folder, self.rule, guard=self.guard
+            self.files,
+            self.operations,
+            self.hypervisor,
+            self.disks,
+            folder,
+            self.rule,
+            ANY_ROOM,
+            self.guard,
+            SIMULATED_VLANS,
         )
         lxc = SimulatedContainers(lambda: 0.0)
         self.live_copies = LiveCopies(self.files, self.hypervisor, self.disks, lxc)
         self.settings = Settings(
-            self.files, self.operations, self.hypervisor, self.disks, self.live_copies, bytes, self.power.devices
+            self.files,
+            self.operations,
+            self.hypervisor,
+            self.disks,
+            self.live_copies,
+            bytes,
+            self.power.devices,
+            SIMULATED_VLANS,
         )
         self.snapshots = GuestSnapshots(
             self.files, self.operations, self.power, self.hypervisor, self.disks, lambda: 1000.0
@@ -143,13 +164,15 @@ class Office:
             Identifiers(),
             self.deleted,
             self.live_copies,
+            ANY_ROOM,
+            LocalImages(),
             lambda: 0.0,
             bytes,
         )
         self.agent = GuestAgent(self.files, self.hypervisor)
         self.containers = Containers(
             self.files, self.operations, lxc, self.disks, self.provisioning,
-            self.deleted, ANY_ROOM, AsyncMock(), folder, self.rule, self.guard,
+            self.deleted, ANY_ROOM, AsyncMock(), folder, self.rule, self.guard, SIMULATED_VLANS,
         )  # fmt: skip
         self.disk_moves = DiskMoves(
             self.files,

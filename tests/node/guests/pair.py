@@ -25,6 +25,7 @@ from cluster.replica.tree import Tree
 from cluster.storage import secrets
 from cluster.storage.drivers import volumes_of
 from cluster.storage.volumes import act
+from tests.node.guests.doubles import SIMULATED_VLANS
 from tests.node.guests.office import ONLY_ROOT
 from tests.node.guests.quorum import Quorum
 
@@ -45,7 +46,16 @@ class Node:
         self.images = {"local": options.local_storage / "images", "nas": pair.folder / "nas/images"}
         store = SimpleNamespace(tree=pair.tree, driver=pair, is_open=True, replica=SimpleNamespace(writable=True))
         self.tasks = TaskRunner(options.state_dir / "tasks", name, time.time)
-        storages = StorageWatch(name, str(options.local_storage), lambda: pair.tree.read("storage.cfg"), Mock(), Mock())
+        storages = StorageWatch(
+            name,
+            str(options.local_storage),
+            lambda: pair.tree.read("storage.cfg"),
+            Mock(),
+            Mock(),
+            with_secrets=lambda storage: storage,
+            history=Mock(),
+            is_witness=lambda: False,
+        )
         storages.with_secrets = lambda each: secrets.with_secrets(each, pair.files.get, str(options.state_dir / "run"))
         self.volumes = InProcessVolumes(storages)
         self.guests = Guests(
@@ -68,6 +78,7 @@ class Node:
             is_protected=lambda _: False,
             endpoint=Endpoint(options.address, options.port),
             quorum=Quorum(),
+            vlans=SIMULATED_VLANS,
         )
         self.backups = Backups(
             options, ApiStore(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests

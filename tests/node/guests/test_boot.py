@@ -16,6 +16,7 @@ from cluster.node.guests.tasks import Account, GuestTasks
 from cluster.node.polling import until
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Write
+from tests.node.guests.doubles import ANY_ROOM, SIMULATED_VLANS, unguarded
 
 ROOT, NAS = "root@pam", "Waiting for storage nas."
 LOCAL = "scsi0: local:100/vm-100-disk-0.qcow2"
@@ -37,7 +38,17 @@ class Host:
         operations = Operations(
             office.files, tasks, office.disks, office.operations.admission, office.rule.check_current
         )
-        self.power = PowerControl(office.files, operations, office.hypervisor, office.disks, office.folder, office.rule)
+        self.power = PowerControl(
+            office.files,
+            operations,
+            office.hypervisor,
+            office.disks,
+            office.folder,
+            office.rule,
+            ANY_ROOM,
+            unguarded,
+            SIMULATED_VLANS,
+        )
         self.boot = boot.BootStart(
             office.files,
             tasks,

@@ -6,9 +6,9 @@ from cluster.devices.mappings import PATHS
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.simulated import SimulatedContainers
-from cluster.node.guest_networks.vlans import SIMULATED_VLANS
 from cluster.node.guests.status.requirement_watch import RequirementWatch
 from cluster.replica.operations import Mkdir, Write
+from tests.node.guests.doubles import SIMULATED_VLANS
 
 
 @pytest.mark.parametrize(

@@ -33,7 +33,7 @@ from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle import cloning
 from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.runtime.capacity import ANY_ROOM, Room
+from cluster.node.guests.runtime.capacity import Room
 from cluster.node.guests.runtime.cloud_init import kept
 from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Task
@@ -85,10 +85,10 @@ class Provisioning:
         ids: Identifiers,
         deleted: DeletedGuests,
         live_copies: LiveCopies,
+        room: Room,
+        images: Images,
         now_s: Callable[[], float] = time.time,
         random: Callable[[int], bytes] = os.urandom,
-        room: Room = ANY_ROOM,
-        images: Images | None = None,
     ) -> None:
         self._files, self._operations, self._machines, self._disks, self._ids = files, operations, machines, disks, ids
         self._deleted, self._now_s, self._random = deleted, now_s, random
@@ -113,7 +113,7 @@ class Provisioning:
             GuestConfig(Kind.MACHINE, self._completed(values)),
             requested=values,
             storages=storages_of(wishes),
-            downloads={self._images.storage(each) for each in wishes if self._images and is_address(each.source)},
+            downloads={self._images.storage(each) for each in wishes if is_address(each.source)},
             pool=pool,
             start=start,
         )
@@ -232,7 +232,7 @@ class Provisioning:
             is_state = bool(source_id) and wish.key in STATE_DISKS
             if wish.key in in_use or is_state:
                 wish = replace(wish, wish=Wish.NEW, size=await self._disks.size(wish.source))
-            elif self._images is not None:
+            else:
                 wish = await self._images.bring(task, wish)
             if wish.wish is Wish.COPY or wish.key in in_use:
                 limits[wish.key] = self._disks.limit(task, "clone", (wish.source, wish.storage), limit_kib_s)

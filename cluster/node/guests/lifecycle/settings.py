@@ -19,7 +19,7 @@ from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Hypervisor, has_disks_open
 from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices
-from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.operations import Operations
@@ -69,7 +69,7 @@ class Settings:
         live_copies: LiveCopies,
         random: Callable[[int], bytes],
         devices: HostDevices,
-        vlans: VlanBridges = SIMULATED_VLANS,
+        vlans: VlanBridges,
     ) -> None:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
         self._devices, self._hotplug = devices, Hotplug(files, hypervisor, disks, vlans, devices)

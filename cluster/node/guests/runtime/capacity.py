@@ -18,8 +18,8 @@ class Room:
     """Sizes are in bytes; None if unknown or simulated. Disks are thin, so they are checked against a storage's total
     size and not its free space."""
 
-    memory: Callable[[], int | None] = lambda: None
-    storage: Callable[[str], int | None] = lambda name: None
+    memory: Callable[[], int | None]
+    storage: Callable[[str], int | None]
 
     def check_memory(self, mib: int) -> None:
         left = self.memory()
@@ -56,6 +56,3 @@ class Room:
                         )
                     },
                 )
-
-
-ANY_ROOM = Room()

@@ -28,10 +28,10 @@ from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices
-from cluster.node.guest_networks.vlans import SIMULATED_VLANS, VlanBridges
+from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.runtime.capacity import ANY_ROOM, Room
+from cluster.node.guests.runtime.capacity import Room
 from cluster.node.guests.runtime.cloud_init import write_disc
 from cluster.node.guests.runtime.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.runtime.hooks import Hooks
@@ -51,10 +51,6 @@ FOLDER_MODE = 0o711
 Guard = Callable[[int], Awaitable[None]]  # returns when a guest's firewall is in force
 
 
-async def unguarded(guest_id: int) -> None:
-    return
-
-
 class PowerControl:
     """`folder` has a directory with the sockets of each running VM."""
 
@@ -66,9 +62,9 @@ class PowerControl:
         disks: Disks,
         folder: Path,
         rule: StartRule,
-        room: Room = ANY_ROOM,
-        guard: Guard = unguarded,
-        vlans: VlanBridges = SIMULATED_VLANS,
+        room: Room,
+        guard: Guard,
+        vlans: VlanBridges,
     ) -> None:
         self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
         self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans

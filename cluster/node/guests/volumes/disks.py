@@ -20,7 +20,7 @@ from cluster.message import Message
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.ownership import Ignored, Ownership, nothing
 from cluster.storage import names
-from cluster.storage.bandwidth import NO_LIMITS, BandwidthLimits, Operation
+from cluster.storage.bandwidth import BandwidthLimits, Operation
 from cluster.storage.definition import Storage
 
 
@@ -32,10 +32,6 @@ class Volumes(Protocol):
     async def work(self, storage: str, name: str, /, **given: Any) -> Any: ...
 
 
-async def _no_secrets(image: RbdImage) -> None:
-    return
-
-
 class Disks:
     """`storage` returns a storage's definition. `define_secret` gives the hypervisor an image's key."""
 
@@ -44,8 +40,8 @@ class Disks:
         volumes: Volumes,
         storage: Callable[[str], Storage],
         ownership: Ownership,
-        limits: BandwidthLimits = NO_LIMITS,
-        define_secret: Callable[[RbdImage], Awaitable[None]] = _no_secrets,
+        limits: BandwidthLimits,
+        define_secret: Callable[[RbdImage], Awaitable[None]],
     ) -> None:
         self._volumes, self.storage, self.ownership, self.limits = volumes, storage, ownership, limits
         self._define_secret = define_secret
