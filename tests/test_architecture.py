@@ -355,6 +355,30 @@ def test_time_limits_come_from_the_deadline_module(call: str) -> None:
     assert found == {"cluster/deadline.py"}
 
 
+OUTSIDE_THE_RUNNER = {
+    "cluster/backup/restore_vm/guest/system.py": "runs in the file restore VM",
+    "cluster/witness/agent.py": "a single file that runs on a host without Quire",
+    "cluster/cli/pct_attach.py": "terminal",
+    "cluster/hypervisor/terminal.py": "terminal",
+    "cluster/node/shell/sessions.py": "terminal",
+    "cluster/corosync/service.py": "a service that outlives the daemon",
+    "cluster/corosync/qdevice_service.py": "a service that outlives the daemon",
+    "cluster/backup/restore_vm/supervisor.py": "supervises a confined VM",
+    "cluster/storage/compression.py": "reads a confined program's errors while it runs",
+    "cluster/storage/untrusted.py": "reads a confined program's errors while it runs",
+}
+
+
+def test_programs_are_started_by_the_runner() -> None:
+    starts = re.compile(
+        r"\b(Popen|create_subprocess_\w+|subprocess_exec|posix_spawnp?)\("
+        r"|\bsubprocess(\.| import .*\b)(run|call|check_\w+|get\w*output)\b"
+    )
+    product = {*below("cluster"), *below("datacenter"), *below("quire")} - {*below("cluster/process")}
+    found = {name_of(path) for path in product if starts.search(path.read_text(encoding="utf-8"))}
+    assert found == OUTSIDE_THE_RUNNER.keys()
+
+
 def default_doubles(module: ast.Module) -> list[str]:
     """The defaults of constructors that are a lambda, a function that does nothing, or named like a test double."""
     named = re.compile(r"(?i:simulated|fake|mock|dummy|unguarded)|^_?(NO|ANY|no)_")
@@ -376,7 +400,11 @@ def default_doubles(module: ast.Module) -> list[str]:
 def test_no_constructor_of_the_daemon_defaults_to_a_test_double() -> None:
     """A forgotten argument would disable a safeguard."""
     found = {name_of(path): doubles for path in below("cluster") if (doubles := default_doubles(parsed(path)))}
-    assert found == {"cluster/guests/machine.py": ["lambda bridge: 0"]}  # a fact about a host: 0 is an unknown MTU
+    assert found == {  # plain values, not dependencies
+        "cluster/guests/machine.py": ["lambda bridge: 0"],
+        "cluster/guests/schema/formats.py": ["ANY_TEXT"],
+        "cluster/membership/join/plan.py": ["NO_TOKEN"],
+    }
 
 
 @pytest.mark.parametrize("default", ["SIMULATED_VLANS", "SimulatedKernel()", "NO_LIMITS", "lambda: None", "skip"])

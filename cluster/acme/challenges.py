@@ -7,10 +7,10 @@ import os
 import re
 import socket
 import socketserver
-import subprocess
 import threading
 from collections.abc import Callable, Iterator, Mapping
 from http.server import BaseHTTPRequestHandler
+from subprocess import DEVNULL
 
 import dns.exception
 import dns.message
@@ -21,8 +21,9 @@ import dns.rdatatype
 import dns.tsig
 import dns.update
 
-from cluster.errors import TaskFailed
+from cluster.errors import TaskFailed, Unavailable
 from cluster.message import Message
+from cluster.process import blocking
 
 HTTP_PORT, CLIENTS_MAX = 80, 64
 CLIENT_S, DNS_S, HOOK_S, TTL_S = 5.0, 15.0, 300.0, 60
@@ -97,24 +98,18 @@ def _run_hook(variables: Mapping[str, str], action: str, name: str, value: str) 
     variables = {**{key: os.environ[key] for key in _PROXY_VARIABLES if key in os.environ}, **variables}
     environment = {"PATH": os.environ.get("PATH", os.defpath), **variables}
     try:
-        ran = subprocess.run(
-            [variables["HOOK"], action, name, value],
-            env=environment,
-            stdin=subprocess.DEVNULL,
-            stdout=subprocess.DEVNULL,
-            stderr=subprocess.PIPE,
-            timeout=HOOK_S,
-            check=False,
+        ran = blocking.run(
+            variables["HOOK"], action, name, value, timeout_s=HOOK_S, environment=environment, stdout=DEVNULL
         )
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise TaskFailed(Message("The DNS hook failed: {reason}", reason=error)) from None
-    if ran.returncode:
-        reason = ran.stderr.decode(errors="replace").strip().rpartition("\n")[2]
+    except Unavailable as error:
+        raise TaskFailed(Message("The DNS hook failed: {reason}", reason=error.message)) from None
+    if ran.status:
+        reason = ran.last_error
         for secret in sorted(
             (text for key, text in variables.items() if key != "HOOK" and text), key=len, reverse=True
         ):
             reason = reason.replace(secret, "***")
-        raise TaskFailed(Message("The DNS hook failed: {reason}", reason=reason[:300] or f"status {ran.returncode}"))
+        raise TaskFailed(Message("The DNS hook failed: {reason}", reason=reason[:300] or f"status {ran.status}"))
 
 
 def _update(variables: Mapping[str, str], action: str, name: str, value: str) -> None:

@@ -123,7 +123,7 @@ class QdeviceService:
             try:
                 await run(["systemctl", "disable", "--now", UNIT], COMMAND_S)
             except Unavailable as error:  # systemd waits longer than we do for one that does not listen
-                log.warning("%s; corosync-qdevice is ended.", error.message)
+                log.warning("%s Terminating corosync-qdevice.", error.message)
         for how in (signal.SIGTERM, signal.SIGKILL):
             if (pid := self._pid()) is not None:
                 with suppress(ProcessLookupError):

@@ -23,8 +23,8 @@ from pathlib import Path
 
 from cluster.corosync.bounded import STUCK_MAX_FOR_POLLS, bounded
 from cluster.corosync.cfg import Cfg
-from cluster.deadline import within
 from cluster.errors import Unavailable
+from cluster.process import aio
 
 STANDARD_CONF = Path("/etc/corosync/corosync.conf")
 LOCK = Path("/var/run/corosync.pid")  # made by corosync, which holds a record lock on it
@@ -85,7 +85,7 @@ class CorosyncService:
             try:
                 await run(["systemctl", "stop", UNIT], asked_s)
             except Unavailable as error:  # it has sent SIGTERM, and would wait for a minute and a half
-                log.warning("%s; corosync is killed.", error.message)
+                log.warning("%s Killing corosync.", error.message)
                 asked_s = 0.0
         for how, patience_s in ((signal.SIGTERM, asked_s), (signal.SIGKILL, KILL_TIMEOUT_S)):
             if (pid := self._running_pid()) is not None:
@@ -224,24 +224,8 @@ async def answers() -> bool:
 
 async def run(argv: Sequence[str], timeout_s: float) -> tuple[int, str]:
     """Exit status and output of a short command. Raises Unavailable when it is missing or does not end in time."""
-    try:
-        process = await asyncio.create_subprocess_exec(
-            *argv,
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=asyncio.subprocess.PIPE,
-            stderr=asyncio.subprocess.STDOUT,
-        )
-    except OSError as error:
-        raise Unavailable(f"{argv[0]} cannot be run: {error.strerror}") from error
-    try:
-        said, _ = await within(process.communicate(), timeout_s)
-    except TimeoutError:
-        raise Unavailable(f"{' '.join(argv[:2])} did not end within {timeout_s:g} s") from None
-    finally:
-        if process.returncode is None:
-            process.kill()
-            await process.wait()
-    return process.returncode or 0, said.decode(errors="replace")
+    result = await aio.run(*argv, timeout_s=timeout_s, isolated=False, stderr=subprocess.STDOUT)
+    return result.status, result.text
 
 
 def findings(said: str) -> list[str]:

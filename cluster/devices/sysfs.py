@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import re
 import socket
-import subprocess
 from collections.abc import Mapping
 from functools import lru_cache
 from pathlib import Path
@@ -18,7 +17,8 @@ from cluster.errors import Unavailable
 from cluster.host_disks import usage
 from cluster.host_disks.facts import read_device, usage_facts
 from cluster.message import Message
-from cluster.storage import programs
+from cluster.process import blocking
+from cluster.process.base import SYSTEM_ENVIRONMENT
 
 PCI_NAMES = Path("/usr/share/misc/pci.ids")
 ROUTES_S = 30.0
@@ -140,9 +140,9 @@ def _routed() -> set[str]:
     """The interfaces that carry routes, as with BGP unnumbered. /proc/net/route omits other tables and next hops."""
     words = ("ip", "-oneline", "route", "show", "table", "all")
     try:
-        routes = subprocess.check_output(words, env=programs.ENVIRONMENT, errors="replace", timeout=ROUTES_S)
-    except (OSError, subprocess.SubprocessError) as error:
-        raise Unavailable(Message("Cannot read the host's routes: {error}", error=str(error))) from None
+        routes = blocking.run(*words, timeout_s=ROUTES_S, environment=SYSTEM_ENVIRONMENT).check("ip").text
+    except Unavailable as error:
+        raise Unavailable(Message("Cannot read the host's routes: {error}", error=error.message)) from None
     added = (line for line in routes.splitlines() if " proto kernel" not in line)
     return {name for line in added for name in re.findall(r" dev (\S+)", line)}
 

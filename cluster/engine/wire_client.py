@@ -13,6 +13,8 @@ from pathlib import Path
 from cluster.deadline import time_limit
 from cluster.engine import wire_frames as frames
 from cluster.errors import InvalidInput, QuireError, Unavailable
+from cluster.process import aio
+from cluster.process.base import TimedOut
 
 ROOT = Path(__file__).resolve().parents[2]
 PATH_BYTES_MAX = 107  # sockaddr_un
@@ -146,23 +148,16 @@ async def _start_wire(path: Path) -> None:
     if len(os.fsencode(path)) > PATH_BYTES_MAX:
         raise Unavailable(f"The path of the wire's socket is longer than {PATH_BYTES_MAX} bytes: {path}.")
     python_path = os.pathsep.join([str(ROOT), *filter(None, [os.environ.get("PYTHONPATH")])])
-    process = await asyncio.create_subprocess_exec(
-        *(sys.executable, "-P", "-m", "cluster.engine.wire", os.fspath(path)),
-        env={**os.environ, "PYTHONPATH": python_path},
-        stdin=asyncio.subprocess.DEVNULL,
-        stdout=asyncio.subprocess.DEVNULL,
-        stderr=asyncio.subprocess.PIPE,
-        start_new_session=True,
-    )
     try:
-        async with time_limit(SPAWN_TIMEOUT_S):
-            _, stderr = await process.communicate()
-    except TimeoutError:
+        result = await aio.run(
+            *(sys.executable, "-P", "-m", "cluster.engine.wire", os.fspath(path)),
+            timeout_s=SPAWN_TIMEOUT_S,
+            environment={**os.environ, "PYTHONPATH": python_path},
+            isolated=False,  # other nodes may already use the forked server
+            stdout=asyncio.subprocess.DEVNULL,
+            start_new_session=True,
+        )
+    except TimedOut:
         raise Unavailable("The wire could not be started in time.") from None
-    finally:
-        if process.returncode is None:
-            process.kill()
-            await process.wait()
-    if process.returncode != 0:
-        *_, last = ["no reason given", *stderr.decode(errors="replace").split("\n")[:-1]]
-        raise Unavailable(f"The wire could not be started: {last}.")
+    if result.status:
+        raise Unavailable(f"The wire could not be started: {result.last_error or 'no reason given'}.")

@@ -16,9 +16,10 @@ from cluster.control.disk_requests import Smart
 from cluster.errors import Unavailable
 from cluster.host_disks import inventory, smart, usage
 from cluster.host_disks.inventory import Device, Facts
-from cluster.storage import fstab, mount_table, programs
+from cluster.process.base import SYSTEM_ENVIRONMENT, SYSTEM_PATH, require_program
+from cluster.process.pool import ProcessPool
+from cluster.storage import fstab, mount_table
 from cluster.storage.scanning import Scanner
-from cluster.storage.subprocesses import Subprocesses
 
 T = TypeVar("T")
 BLOCK, UDEV = Path("/sys/block"), Path("/run/udev/data")
@@ -27,7 +28,7 @@ _FILES = ("size", "dev", "serial", "hidden", "queue/rotational", "device/vendor"
 
 
 def is_installed(program: str) -> bool:
-    return shutil.which(program, path=programs.ENVIRONMENT["PATH"]) is not None
+    return shutil.which(program, path=SYSTEM_PATH) is not None
 
 
 def mount_units() -> dict[str, str]:
@@ -36,7 +37,7 @@ def mount_units() -> dict[str, str]:
 
 class Collector:
     def __init__(self) -> None:
-        self.scanner, self._smart = Scanner(), Subprocesses(SMART_AT_ONCE)
+        self.scanner, self._smart = Scanner(), ProcessPool(SMART_AT_ONCE)
 
     async def facts(self, guest_paths: Mapping[str, int]) -> Facts:
         """`guest_paths` are the devices that guests name. Raises Unavailable rather than report a disk as unused."""
@@ -58,11 +59,10 @@ class Collector:
 
     async def smart(self, path: str) -> Smart:
         """A disk in standby is not woken. The exit status is a mask of findings, and no sign of failure."""
-        if not is_installed("smartctl"):
-            raise programs.not_installed("smartctl")
+        require_program("smartctl", SYSTEM_PATH)
         words = ("--health", "--attributes", "--format=brief", "--nocheck=standby", path)
-        ran = await self._smart.run("smartctl", *words, timeout_s=SMART_S, environment=programs.ENVIRONMENT)
-        return smart.read(ran.output.decode(errors="replace"))
+        ran = await self._smart.run("smartctl", *words, timeout_s=SMART_S, environment=SYSTEM_ENVIRONMENT)
+        return smart.read(ran.text)
 
     async def smart_of_all(self, facts: Facts) -> dict[str, Smart]:
         async def one(path: str) -> Smart:

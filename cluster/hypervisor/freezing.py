@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
@@ -12,6 +11,7 @@ from typing import Any
 from cluster.errors import QuireError
 from cluster.hypervisor.thaw_timer import FREEZE_S, FROZEN, THAW_S, THAWED
 from cluster.message import Message
+from cluster.process import aio
 from cluster.shielding import shielded
 from cluster.storage.worker_calls import ROOT
 
@@ -40,9 +40,7 @@ async def frozen(
         return
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
     apart = APART if SYSTEMD.is_dir() and os.geteuid() == 0 else ()
-    process = await asyncio.create_subprocess_exec(
-        *apart, *timer, stdin=asyncio.subprocess.PIPE, env=environment, start_new_session=True
-    )
+    process = await aio.start(*apart, *timer, env=environment, stdout=None)
     assert process.stdin is not None
     count, needs_thaw = 0, True
     try:

@@ -3,9 +3,11 @@ instructions one by one: a hundred times slower than QEMU's emulation, until it 
 
 from __future__ import annotations
 
-import subprocess
 import tempfile
 from pathlib import Path
+
+from cluster.errors import Unavailable
+from cluster.process import blocking
 
 DEVICE = Path("/dev/kvm")
 # jmp f000:0000. After a reset, the base of CS is invalid in vm86 mode, so KVM would interpret the program on Intel CPUs
@@ -37,7 +39,6 @@ def runs_guests(accelerator: str = "kvm", program: bytes = COUNTING) -> bool:
             "none", "-m", "16", "-bios", firmware.name, "-device", "isa-debug-exit,iobase=0xf4",
         ]  # fmt: skip
         try:
-            ran = subprocess.run(command, stdin=subprocess.DEVNULL, capture_output=True, timeout=TIMEOUT_S, check=False)
-        except (OSError, subprocess.TimeoutExpired):
+            return blocking.run(*command, timeout_s=TIMEOUT_S).status == COUNTED
+        except Unavailable:
             return False
-    return ran.returncode == COUNTED

@@ -8,8 +8,8 @@ from pathlib import Path
 
 from cluster.errors import InvalidInput
 from cluster.message import Message
-from cluster.netconfig import programs
-from cluster.netconfig.declarative.programs import read
+from cluster.netconfig import tools
+from cluster.netconfig.file_io import read
 
 CLOUD, COMMAND_LINE = Path("/etc/cloud"), Path("/proc/cmdline")
 _MARK = re.compile(
@@ -37,7 +37,7 @@ def check(paths: Iterable[Path]) -> None:
 def _is_disabled() -> bool:
     settings = (read(path) or b"" for path in (CLOUD / "cloud.cfg", *CLOUD.glob("cloud.cfg.d/*.cfg")))
     return (
-        not programs.find("cloud-init")
+        not tools.find("cloud-init")
         or (CLOUD / "cloud-init.disabled").exists()
         or bool({b"cloud-init=disabled", b"network-config=disabled"} & {*(read(COMMAND_LINE) or b"").split()})
         or any(_DISABLED.search(re.sub(rb"#.*", b"", each)) for each in settings)

@@ -8,7 +8,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.errors import Unavailable
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
 
 TIMEOUT_S = 10.0
 # Where each notes the interfaces that it keeps, by their index, and what stands there then.
@@ -50,7 +50,7 @@ def keeper(index: int) -> str:
 
 
 async def _run(program: str, options: tuple[str, ...], words: tuple[str, ...], script: str = "") -> Any:
-    ran = await Subprocesses().run(program, *options, *words, given=script.encode(), timeout_s=TIMEOUT_S)
+    ran = await aio.run(program, *options, *words, given=script.encode(), timeout_s=TIMEOUT_S)
     if ran.status:
-        raise Unavailable(f"{' '.join((program, *words))}: {' '.join(ran.trouble.split())}")
+        raise Unavailable(f"{' '.join((program, *words))}: {' '.join(ran.stderr.split())}")
     return json.loads(ran.output) if ran.output.strip() else []

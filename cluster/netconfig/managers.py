@@ -8,7 +8,7 @@ from msgspec.structs import replace
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.netconfig import kernel, programs, routing
+from cluster.netconfig import kernel, routing, tools
 from cluster.netconfig.direct.manager import Direct
 from cluster.netconfig.ifupdown.manager import Ifupdown
 from cluster.netconfig.manager import Manager
@@ -28,7 +28,7 @@ def named(name: str, folder: Path) -> Manager:
 async def detect(state: kernel.State, folder: Path) -> tuple[Manager, dict[str, Interface]]:
     """Return the manager and the host's layout. Of several managers, the one with the default route is chosen."""
     running = kernel.layout(state)
-    used = [each for each in _services() if await each.is_in_use()] if programs.is_in_host_namespace() else []
+    used = [each for each in _services() if await each.is_in_use()] if tools.is_in_host_namespace() else []
     found = [(manager, await manager.read(running)) for manager in used or [Direct(folder)]]
     manager, configured = max(found, key=lambda each: _weight(state, each[1]))
     layout = kernel.merge(running, configured)

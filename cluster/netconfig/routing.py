@@ -20,7 +20,7 @@ from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.netconfig import topology
-from cluster.netconfig.declarative.programs import read, write
+from cluster.netconfig.file_io import read, write
 from cluster.netconfig.kernel import State
 from cluster.netconfig.manager import Files
 from cluster.network.host.model import Change, Interface, Layout

@@ -5,7 +5,6 @@ from __future__ import annotations
 import contextlib
 import fcntl
 import os
-import shutil
 import subprocess
 import tempfile
 from collections.abc import Generator, Iterable, Iterator
@@ -13,6 +12,7 @@ from typing import IO
 
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
+from cluster.process.base import require_program
 from cluster.storage.confinement import confined
 
 UNPACKED_BYTES_MAX = 4 << 40
@@ -26,17 +26,9 @@ _PROGRAMS = {
     "bz2": ("bzip2",),
     "lzo": ("lzop",),
 }
-_PACKAGES = {"xz": "xz-utils", "qemu-img": "qemu-utils", "qemu-storage-daemon": "qemu-system-common"}
 _GZIP_WARNING = 2  # OpenWrt appends a signature to its images, which gzip reports as trailing garbage
 COMPRESSIONS = ("xz", "gz", "zst", "bz2")  # of images; only backups use lzo
 _PIPE_BYTES = 1 << 20
-
-
-def program(name: str) -> str:
-    """The full path of a program. Raises Unavailable."""
-    if (path := shutil.which(name)) is None:
-        raise Unavailable(f"{name} is not installed on this node. Install the package {_PACKAGES.get(name, name)}.")
-    return path
 
 
 def unpacked(name: str, source: IO[bytes], compression: str) -> Generator[bytes]:
@@ -53,7 +45,7 @@ def unpacked(name: str, source: IO[bytes], compression: str) -> Generator[bytes]
 def unpacking(name: str, source: IO[bytes], compression: str, *, whole: bool = True) -> Iterator[IO[bytes]]:
     """Yields the decompressed stream. With `whole`, read it to its end, after which its checksum is verified."""
     tool, *options = _PROGRAMS[compression]
-    command = confined([program(tool), "-d", "-c", *options])
+    command = confined([require_program(tool), "-d", "-c", *options])
     os.lseek(source.fileno(), 0, os.SEEK_SET)
     with (
         tempfile.TemporaryFile() as errors,

@@ -12,13 +12,13 @@ import fcntl
 import os
 import stat
 import struct
-import subprocess
 import time
 from collections.abc import Sequence
 from pathlib import Path
 from typing import IO, Any
 
 from cluster.errors import TaskFailed
+from cluster.process import blocking
 from cluster.storage import multi_mount
 
 RELEASE_S = 30
@@ -145,15 +145,8 @@ def locked(image: str) -> IO[bytes]:
     return file
 
 
-def run(*command: str, good: tuple[int, ...] = (0,), stdin: Any = subprocess.DEVNULL) -> str:
-    """→ what it prints. Whoever started this process bounds the time."""
-    try:
-        ran = subprocess.run(command, stdin=stdin, capture_output=True, text=True, errors="replace", check=False)
-    except FileNotFoundError:
-        raise TaskFailed(f"{command[0]} is not installed on this node.") from None
-    if ran.returncode not in good:
-        raise TaskFailed(" ".join((ran.stderr or ran.stdout).strip().splitlines()[:3]) or f"{command[0]} failed.")
-    return ran.stdout
+def run(*command: str, **options: Any) -> str:
+    return blocking.output(*command, reason=blocking.FIRST_LINES, **options).decode(errors="replace")
 
 
 def _loop_device(image: int) -> IO[bytes]:

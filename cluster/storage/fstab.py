@@ -7,12 +7,12 @@ import re
 from dataclasses import dataclass
 from pathlib import Path, PurePosixPath
 
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.process.pool import ProcessPool
 
 FSTAB, MOUNTINFO = Path("/etc/fstab"), Path("/proc/self/mountinfo")
 UNITS = Path("/etc/systemd/system")
 ANSWER_S = 2.0
-_ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,13 +76,13 @@ def holds(mount_point: str, path: str) -> bool:
     return PurePosixPath(path).is_relative_to(mount_point)
 
 
-async def missing_mount(path: str, processes: Subprocesses) -> str:
+async def missing_mount(path: str, processes: ProcessPool) -> str:
     """The mount point at or above `path` that fstab lists and that is not mounted, or "". Raises Unavailable."""
     for entry in entries():
         if holds(entry.mount_point, path) and entry.mount_point not in mount_points():
             # The kernel lists a mount point that is a symbolic link under the link's target.
             ran = await processes.run(
-                "mountpoint", "-q", entry.mount_point, timeout_s=ANSWER_S, environment=_ENVIRONMENT
+                "mountpoint", "-q", entry.mount_point, timeout_s=ANSWER_S, environment=SYSTEM_ENVIRONMENT
             )
             if ran.status:
                 return entry.mount_point

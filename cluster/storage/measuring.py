@@ -9,15 +9,15 @@ from __future__ import annotations
 from cluster.errors import Unavailable
 from cluster.formats.sections import Section
 from cluster.message import Message
+from cluster.process.base import SYSTEM_ENVIRONMENT, Result
+from cluster.process.pool import ProcessPool
 from cluster.storage import fstab, os_errors
 from cluster.storage.definition import Storage
 from cluster.storage.mount_table import check_mounted
 from cluster.storage.names import folder_of
-from cluster.storage.subprocesses import Ran, Subprocesses
 from cluster.storage.usage import Usage
 
 ANSWER_S = 2.0
-_ENGLISH = {"LC_ALL": "C", "PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 
 
 class Measured:
@@ -25,7 +25,7 @@ class Measured:
 
     def __init__(self, storage: Storage) -> None:
         self.storage = storage
-        self._apart, self._is_ready = Subprocesses(), False
+        self._apart, self._is_ready = ProcessPool(), False
 
     async def usage(self) -> Usage:
         """Raises Unavailable with the reason."""
@@ -39,7 +39,7 @@ class Measured:
         ran = await self._run("stat", "-f", "-c", "%S %b %f %a", "--", f"{path}/.")
         self._demand_mounted()  # else it was the folder below that was looked at
         if ran.status:
-            raise Unavailable(os_errors.describe(path, ran.trouble.rpartition(": ")[2] or "Cannot be accessed"))
+            raise Unavailable(os_errors.describe(path, ran.stderr.rpartition(": ")[2] or "Cannot be accessed"))
         if not self._is_ready and self._may_make("create-subdirs"):
             await self._make(*(folder_of(self.storage, content) for content in self.storage.content))
         self._is_ready = True
@@ -72,5 +72,5 @@ class Measured:
         if folders:
             await self._run("mkdir", "-p", "--", *folders)
 
-    async def _run(self, *command: str) -> Ran:
-        return await self._apart.run(*command, timeout_s=ANSWER_S, environment=_ENGLISH)
+    async def _run(self, *command: str) -> Result:
+        return await self._apart.run(*command, timeout_s=ANSWER_S, environment=SYSTEM_ENVIRONMENT)

@@ -10,8 +10,6 @@ import contextlib
 import json
 import os
 import random
-import shutil
-import subprocess
 import time
 from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
@@ -19,6 +17,8 @@ from typing import Any
 
 from cluster.errors import Busy, Changed, Conflict, NotFound, QuireError, Unavailable
 from cluster.message import Message
+from cluster.process import blocking
+from cluster.process.base import Result, require_program
 from cluster.storage import names
 from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.directory import DirectoryVolumes
@@ -30,12 +30,6 @@ READ_CONFIG = ("cat", "--no-lock", "--no-cache", "config")
 # How long to wait for restic's lock. A prune can take hours, and a dead node's lock expires after 30 minutes.
 TRANSFER_WAIT_S, PRUNE_WAIT_S, TAG_WAIT_S = 6 * 3600.0, 3600.0, 5.0
 RETRY_MAX_S = 30.0
-
-
-def program() -> str:
-    if (found := shutil.which("restic")) is None:
-        raise Unavailable(Message("restic is not installed on this node. Install the package restic."))
-    return found
 
 
 def environment(storage: Storage) -> dict[str, str]:
@@ -114,9 +108,9 @@ class Restic:
     def run(self, *words: str, folder: Path | None = None, wait_s: float = TRANSFER_WAIT_S) -> bytes:
         """Raises NotFound without a repository, Busy if it stays locked, and Unavailable with restic's reason."""
         deadline_s, pause_s = time.monotonic() + wait_s, 0.0
-        while (ran := self._run(words, folder)).returncode:
-            if b"already locked" not in ran.stderr:
-                raise failure(self._storage, ran.stderr.decode(errors="replace").strip())
+        while (ran := self._run(words, folder)).status:
+            if "already locked" not in ran.stderr:
+                raise failure(self._storage, ran.stderr)
             if pause_s and time.monotonic() > deadline_s:
                 raise Busy(
                     Message(
@@ -129,7 +123,7 @@ class Restic:
             time.sleep(pause_s * random.uniform(0.5, 1))  # two nodes that lock at the same time both fail
             self._run(("unlock",), None)  # removes only stale locks
             pause_s = min(2 * pause_s + 1, RETRY_MAX_S)
-        return ran.stdout
+        return ran.output
 
     def check_identity(self) -> None:
         if problem := mismatch(self._storage, json.loads(self.run(*READ_CONFIG))["id"]):
@@ -165,14 +159,9 @@ class Restic:
             raise NotFound(f"volume '{self._storage.name}:{name}' does not exist")
         return found
 
-    def _run(self, words: tuple[str, ...], folder: Path | None) -> subprocess.CompletedProcess[bytes]:
-        return subprocess.run(
-            [program(), *words],
-            env=environment(self._storage),
-            cwd=folder,
-            stdin=subprocess.DEVNULL,
-            capture_output=True,
-            check=False,
+    def _run(self, words: tuple[str, ...], folder: Path | None) -> Result:
+        return blocking.run(
+            require_program("restic"), *words, timeout_s=None, environment=environment(self._storage), cwd=folder
         )
 
 

@@ -8,17 +8,19 @@ import time
 
 from cluster.errors import NotFound, Unavailable
 from cluster.message import Message
+from cluster.process import aio
+from cluster.process.base import require_program
+from cluster.process.pool import ProcessPool
 from cluster.storage import fstab, restic
 from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.measuring import ANSWER_S, Measured
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.usage import Usage
 
 COMMAND_S = 50.0
 RECHECK_S, RETRY_S = 3600.0, 30.0
 
 
-async def identify(storage: Storage, processes: Subprocesses) -> str:
+async def identify(storage: Storage, processes: ProcessPool) -> str:
     """The repository's ID, or "" if there is no repository. Raises Unavailable."""
     try:
         return str(json.loads(await _run(storage, processes, *restic.READ_CONFIG))["id"])
@@ -26,30 +28,28 @@ async def identify(storage: Storage, processes: Subprocesses) -> str:
         return ""
 
 
-async def create(storage: Storage, processes: Subprocesses) -> None:
+async def create(storage: Storage, processes: ProcessPool) -> None:
     await _run(storage, processes, "init")
 
 
 async def has_cache(storage: Storage) -> bool:
     """restic creates its cache when it first opens a repository. Raises Unavailable."""
-    processes = Subprocesses()
-    try:
-        return not (await processes.run("test", "-d", restic.cache_of(storage), timeout_s=COMMAND_S)).status
-    finally:
-        await processes.close()
+    return not (await aio.run("test", "-d", restic.cache_of(storage), timeout_s=COMMAND_S)).status
 
 
-async def check_disk(storage: Storage, processes: Subprocesses) -> None:
+async def check_disk(storage: Storage, processes: ProcessPool) -> None:
     """Raises Unavailable if fstab has a disk for a local repository that is not mounted."""
     is_waived = "is_mountpoint" in storage.properties and not storage.must_be_mounted
     if not is_waived and (place := await fstab.missing_mount(storage.properties[REPOSITORY], processes)):
         raise Unavailable(Message("{place} is listed in /etc/fstab but is not mounted.", place=place))
 
 
-async def _run(storage: Storage, processes: Subprocesses, *words: str) -> bytes:
-    ran = await processes.run(restic.program(), *words, timeout_s=COMMAND_S, environment=restic.environment(storage))
+async def _run(storage: Storage, processes: ProcessPool, *words: str) -> bytes:
+    ran = await processes.run(
+        require_program("restic"), *words, timeout_s=COMMAND_S, environment=restic.environment(storage)
+    )
     if ran.status:
-        raise restic.failure(storage, ran.trouble)
+        raise restic.failure(storage, ran.stderr)
     return ran.output
 
 
@@ -58,7 +58,7 @@ class MeasuredRepository(Measured):
 
     def __init__(self, storage: Storage) -> None:
         super().__init__(storage)
-        self._processes = Subprocesses(2)
+        self._processes = ProcessPool(2)
         self._checking: asyncio.Task[None] | None = None
         self._problem, self._due_s, self._stamp = "", 0.0, b""
 

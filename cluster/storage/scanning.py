@@ -4,15 +4,15 @@ from __future__ import annotations
 
 import json
 import re
-import shutil
 from collections.abc import Mapping
 
 from cluster.errors import Unavailable
 from cluster.formats.pool_names import pool_name
 from cluster.message import Message
-from cluster.storage import programs
+from cluster.process.base import SYSTEM_ENVIRONMENT, SYSTEM_PATH, TimedOut, require_program
+from cluster.process.pool import ProcessPool
 from cluster.storage.pools.zfs_names import INCOMING, REPLICA
-from cluster.storage.subprocesses import SILENT, Subprocesses
+from cluster.storage.tools import reason_in
 
 SCAN_S, AT_ONCE = 15.0, 4
 Rows = list[dict[str, str]]
@@ -22,7 +22,7 @@ class Scanner:
     """Every method raises Unavailable with the reason."""
 
     def __init__(self) -> None:
-        self._processes = Subprocesses(AT_ONCE)
+        self._processes = ProcessPool(AT_ONCE)
 
     async def nfs(self, server: str) -> Rows:
         try:
@@ -61,15 +61,14 @@ class Scanner:
         return [row for report in json.loads(output)["report"] for rows in report.values() for row in rows]
 
     async def run(self, *command: str, more: Mapping[str, str] | None = None) -> str:
-        if not shutil.which(command[0], path=programs.ENVIRONMENT["PATH"]):
-            raise programs.not_installed(command[0])
+        require_program(command[0], SYSTEM_PATH)
         try:
             ran = await self._processes.run(
-                *command, timeout_s=SCAN_S, environment={**programs.ENVIRONMENT, **(more or {})}
+                *command, timeout_s=SCAN_S, environment={**SYSTEM_ENVIRONMENT, **(more or {})}
             )
-        except Unavailable as error:
-            raise Unavailable(Message("The scan timed out.")) if error.message == SILENT else error from None
-        output = ran.output.decode(errors="replace")
+        except TimedOut:
+            raise Unavailable(Message("The scan timed out.")) from None
+        output = ran.text
         if ran.status:
-            raise Unavailable(f"{command[0]} failed: {programs.reason_in(output + ran.trouble)}")
+            raise Unavailable(f"{command[0]} failed: {reason_in(output + ran.stderr)}")
         return output

@@ -2,18 +2,16 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import socket
 import sys
-from asyncio.subprocess import DEVNULL, PIPE
+from asyncio.subprocess import DEVNULL
 from collections.abc import Mapping, Sequence
 
-from cluster.deadline import within
 from cluster.errors import TaskFailed
 from cluster.guests.source import Source
-from cluster.storage import extents, programs, worker_calls
-from cluster.storage.subprocesses import END_S
+from cluster.process import aio
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.storage import extents, worker_calls
 
 _EXTENTS = (sys.executable, "-I", "-S", extents.__file__)
 _CONTENTS = worker_calls.command("cluster.storage.contents")
@@ -59,13 +57,13 @@ async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:
     A stream since a snapshot includes all snapshots in between."""
     base = ("-I" if since.startswith("@") else "-i", since) if since else ()
     command = ("zfs", "send", "--large-block", "--compressed", *base, snapshot)
-    await _run(command, snapshot, programs.ENVIRONMENT, sink=sink)
+    await _run(command, snapshot, SYSTEM_ENVIRONMENT, sink=sink)
 
 
 async def receive_dataset(dataset: str, stream: socket.socket, *, force: bool) -> None:
     """`force` is for incremental streams: it discards the changes and snapshots that are newer than their base."""
     command = ("zfs", "receive", "-u", *(("-F",) if force else ()), dataset)
-    await _run(command, dataset, programs.ENVIRONMENT, stream=stream)
+    await _run(command, dataset, SYSTEM_ENVIRONMENT, stream=stream)
 
 
 async def _run(
@@ -76,15 +74,6 @@ async def _run(
     stream: socket.socket | int = DEVNULL,
     sink: socket.socket | int = DEVNULL,
 ) -> None:
-    stdin, stdout = (each if isinstance(each, int) else each.fileno() for each in (stream, sink))
-    process = await asyncio.create_subprocess_exec(*command, stdin=stdin, stdout=stdout, stderr=PIPE, env=environment)
-    try:
-        trouble = (await process.communicate())[1]
-    finally:
-        if process.returncode is None:
-            with contextlib.suppress(ProcessLookupError):
-                process.kill()
-            with contextlib.suppress(TimeoutError):
-                await within(process.wait(), END_S)
-    if process.returncode:
-        raise TaskFailed(trouble.decode(errors="replace").strip() or f"The copy of {path} was interrupted.")
+    result = await aio.run(*command, timeout_s=None, environment=environment, isolated=False, stdin=stream, stdout=sink)
+    if result.status:
+        raise TaskFailed(result.stderr or f"The copy of {path} was interrupted.")

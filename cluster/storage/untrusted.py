@@ -21,6 +21,8 @@ from pathlib import Path
 from typing import IO
 
 from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable
+from cluster.process import blocking
+from cluster.process.base import Result, TimedOut, require_program
 from cluster.storage import compression, detection, names, progress, truncation
 from cluster.storage.confinement import confined
 from cluster.storage.detection import DESCRIPTOR, START_BYTES, Extent
@@ -53,7 +55,7 @@ class Image:
 
 def command(*words: str, reads: Iterable[object] = (), writes: Iterable[object] = ()) -> list[str]:
     """The command line that runs a program with access to these files only. Raises Unavailable."""
-    return confined([compression.program(words[0]), *words[1:]], reads=reads, writes=writes)
+    return confined([require_program(words[0]), *words[1:]], reads=reads, writes=writes)
 
 
 def check(name: str, file: IO[bytes]) -> None:
@@ -79,7 +81,7 @@ def check_verbatim(image: Image) -> None:
     detection.check_standalone(image.name, image.format, _start(file))
     whole = truncation.Region(file.fileno(), 0, os.fstat(file.fileno()).st_size)
     if (
-        _qemu_img(image, "check", "-q").returncode not in (0, _LEAKS)
+        _qemu_img(image, "check", "-q").status not in (0, _LEAKS)
         or _is_truncated(image)
         or (image.format == "qcow2" and truncation.qcow2_lacks_snapshots(whole))
     ):
@@ -158,7 +160,7 @@ def _file_driver(path: str) -> str:
 
 
 def _check_intact(image: Image) -> None:
-    if image.format == "qcow2" and _qemu_img(image, "check", "-q").returncode == _CORRUPT:
+    if image.format == "qcow2" and _qemu_img(image, "check", "-q").status == _CORRUPT:
         raise InvalidInput(
             f"{image.name} is truncated or corrupt. Copy it again, or repair it with qemu-img check -r all."
         )
@@ -186,32 +188,27 @@ def convert(image: Image, target: Path, format: str, limit_kib_s: int = 0) -> No
     _check_succeeded(image, _qemu_img(image, "convert", "-p", *limited(limit_kib_s), "-O", format, target=target))
 
 
-def _check_succeeded(image: Image, result: subprocess.CompletedProcess[str]) -> None:
-    if result.returncode:
-        reason = result.stderr.strip()[-500:].replace(_qemu_name(image), image.name).removeprefix("qemu-img: ")
+def _check_succeeded(image: Image, result: Result) -> None:
+    if result.status:
+        reason = result.stderr[-500:].replace(_qemu_name(image), image.name).removeprefix("qemu-img: ")
         raise Unavailable(f"Cannot import {image.name}: {reason or 'qemu-img failed.'}")
 
 
-def _qemu_img(image: Image, *words: str, target: Path | None = None) -> subprocess.CompletedProcess[str]:
+def _qemu_img(image: Image, *words: str, target: Path | None = None) -> Result:
     return _run(image, (*words, "-f", image.format, "--", _qemu_name(image)), target)
 
 
-def _run(image: Image, words: Sequence[str], target: Path | None) -> subprocess.CompletedProcess[str]:
+def _run(image: Image, words: Sequence[str], target: Path | None) -> Result:
     reads, writes = [_path(file) for file in image.files], [str(target)] if target else []
     try:
         with progress.from_output() as output:
-            return subprocess.run(
-                command("qemu-img", *words, *writes, reads=reads, writes=writes),
+            return blocking.run(
+                *command("qemu-img", *words, *writes, reads=reads, writes=writes),
+                timeout_s=COPY_S,
                 pass_fds=[file.fileno() for file in image.files],
-                stdin=subprocess.DEVNULL,
                 stdout=output,
-                stderr=subprocess.PIPE,
-                text=True,
-                errors="replace",
-                timeout=COPY_S,
-                check=False,
             )
-    except subprocess.TimeoutExpired:
+    except TimedOut:
         raise Unavailable(f"Importing {image.name} took more than {COPY_S:g} s.") from None
 
 

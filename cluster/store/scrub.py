@@ -6,12 +6,12 @@ Each slice is a short transaction, so writes continue meanwhile. `cluster/node/s
 from __future__ import annotations
 
 import sqlite3
-import subprocess
 from collections.abc import Callable, Iterator
 from contextlib import suppress
 from pathlib import Path
 
-from cluster.errors import StoreDamaged
+from cluster.errors import StoreDamaged, Unavailable
+from cluster.process import blocking
 from cluster.replica.log import follows
 from cluster.replica.messages import Point
 from cluster.replica.tree import Entry as TreeEntry
@@ -150,6 +150,5 @@ def _drop_cached(path: Path) -> None:
     This needs another process: closing any descriptor of the file in this one would release SQLite's POSIX locks.
     """
     for name in (path, path.with_name(path.name + "-wal")):
-        with suppress(OSError, subprocess.SubprocessError):
-            argv = ["dd", f"if={name}", "iflag=nocache", "count=0", "status=none"]
-            subprocess.run(argv, stdin=subprocess.DEVNULL, capture_output=True, timeout=DROP_TIMEOUT_S, check=False)
+        with suppress(Unavailable):
+            blocking.run("dd", f"if={name}", "iflag=nocache", "count=0", "status=none", timeout_s=DROP_TIMEOUT_S)

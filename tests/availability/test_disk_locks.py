@@ -11,8 +11,8 @@ from cluster.availability import resources
 from cluster.availability.disk_locks import LockWait
 from cluster.errors import QuireError
 from cluster.node.availability.report import is_stuck
+from cluster.process.pool import SILENT
 from cluster.storage import file_systems, images
-from cluster.storage.subprocesses import SILENT
 from tests.availability.world import Cluster, conf_path
 
 SID = "vm:100"

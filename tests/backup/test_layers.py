@@ -10,8 +10,8 @@ import pytest
 
 from cluster.backup.archives import layers
 from cluster.backup.archives.directory import settings_of
-from cluster.backup.archives.programs import output
 from cluster.errors import TaskFailed
+from cluster.process.blocking import output
 from cluster.storage import images
 from tests.storage.test_untrusted import qcow2_with_data_file
 

@@ -5,7 +5,7 @@ import asyncio
 import pytest
 
 from cluster.errors import InvalidInput
-from cluster.netconfig import generated, programs
+from cluster.netconfig import generated, tools
 from cluster.netconfig.ifupdown import manager
 from tests.netconfig.test_ifupdown import NICS, STATIC, read
 from tests.network.host.hosts import BRIDGE, edited
@@ -17,7 +17,7 @@ HEADER = "# This file is generated from information provided by the datasource. 
 def setting(tmp_path, monkeypatch):
     monkeypatch.setattr(generated, "CLOUD", tmp_path)
     monkeypatch.setattr(generated, "COMMAND_LINE", tmp_path / "cmdline")
-    monkeypatch.setitem(programs.ENVIRONMENT, "PATH", f"{tmp_path}:{programs.ENVIRONMENT['PATH']}")
+    monkeypatch.setitem(tools.ENVIRONMENT, "PATH", f"{tmp_path}:{tools.ENVIRONMENT['PATH']}")
     (tmp_path / "cloud-init").touch(0o755)
     (tmp_path / "cloud.cfg.d").mkdir()
     return tmp_path / "cloud.cfg.d/99-network.cfg"
@@ -49,7 +49,7 @@ def test_a_generated_networkmanager_profile_is_recognized(tmp_path, setting):
 
 
 def test_the_file_of_an_uninstalled_cloud_init_can_be_edited(tmp_path, monkeypatch, setting):
-    monkeypatch.setitem(programs.ENVIRONMENT, "PATH", str(tmp_path))
+    monkeypatch.setitem(tools.ENVIRONMENT, "PATH", str(tmp_path))
     (tmp_path / "cloud-init").unlink()
     (path := tmp_path / "50-cloud-init").write_text(HEADER + STATIC)
     generated.check([path])

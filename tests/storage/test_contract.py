@@ -6,10 +6,10 @@ import os
 import pytest
 
 from cluster.errors import Unavailable
+from cluster.process.pool import ProcessPool
 from cluster.storage import definition, secrets
 from cluster.storage.ceph.protocol import needs_msgr2, with_msgr2_ports
 from cluster.storage.shares import mounting
-from cluster.storage.subprocesses import Subprocesses
 from demo.visitor import eventually
 from tests.ceph import cephfs_settings, rbd_settings, running_ceph
 from tests.node.guests.volume_sequences import Sequence
@@ -89,7 +89,7 @@ class TestCephFs(FileContract):
     @staticmethod
     def driver(ceph, folder):
         async def run(action, *arguments):
-            processes = Subprocesses()
+            processes = ProcessPool()
             try:
                 return await action(*arguments, processes)
             finally:

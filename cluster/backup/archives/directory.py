@@ -14,13 +14,13 @@ from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives import layers, tars, vma_files
-from cluster.backup.archives.programs import Progress
 from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.message import Message
 from cluster.storage import durable, names
 from cluster.storage.definition import Storage
 from cluster.storage.drivers import volumes_of
 from cluster.storage.durable import flush
+from cluster.storage.progress import Listener
 
 SETTINGS = {"config": "qemu-server.conf", "firewall": "qemu-server.fw"}
 FOLDER_MODE = 0o711  # QEMU's account passes through while a machine runs from its backup
@@ -29,7 +29,7 @@ Texts = list[str]
 
 
 class DirectoryArchives:
-    def __init__(self, storage: Storage, progress: Progress) -> None:
+    def __init__(self, storage: Storage, progress: Listener) -> None:
         self._storage, self._progress = storage, progress
         self._volumes = volumes_of(storage)
         self._folder = Path(names.folder_of(storage, "backup"))

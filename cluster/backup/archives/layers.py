@@ -17,14 +17,16 @@ from itertools import count, takewhile
 from pathlib import Path
 from typing import Any
 
-from cluster.backup.archives.programs import Progress, output, running
 from cluster.backup.archives.request_sizes import LOCAL_WORKERS, WORKERS, WORKERS_MAX, is_local, split
 from cluster.errors import TaskFailed
 from cluster.message import Message
+from cluster.process.blocking import output
+from cluster.process.streaming import running
 from cluster.storage import images, truncation, untrusted
 from cluster.storage.durable import flush
 from cluster.storage.headers import HEAD_BYTES, Head, read_head
 from cluster.storage.images import INTO_NEW_VOLUME, limited
+from cluster.storage.progress import Listener
 
 LAYERS_MAX = 32
 READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
@@ -97,7 +99,7 @@ def described(layers: list[Path]) -> dict[str, Any]:
 
 
 def save(
-    folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int, progress: Progress, workers: int = 0
+    folder: Path, disk: Mapping[str, Any], compress: str, limit_kib_s: int, progress: Listener, workers: int = 0
 ) -> Path:
     """`disk` has `key`, `path`, `format`, `shared` and, for a running VM, the fields of its `Export`.
 
@@ -139,7 +141,7 @@ def _source(disk: Mapping[str, Any], splits_reads: bool) -> str:
     return _named({"file": {"driver": "host_device" if images.is_device(path) else "file", "filename": path}})
 
 
-def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, progress: Progress) -> None:
+def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, progress: Listener) -> None:
     """Into an image or a pool volume that is there and empty."""
     if not os.path.isfile(target):
         with untrusted.served(described(layers), layers) as source:
@@ -175,7 +177,7 @@ def _converting(limit_kib_s: int) -> list[str]:
     return ["qemu-img", "convert", "-p", *limited(limit_kib_s)]
 
 
-def _convert(command: list[str], progress: Progress) -> None:
+def _convert(command: list[str], progress: Listener) -> None:
     with running(command, stdout=subprocess.PIPE) as process:
         while said := process.stdout.read1():
             for percent in _PERCENT.findall(said)[-1:]:
@@ -228,7 +230,7 @@ def _linked(folder: Path, base: str, key: str, size: int) -> list[Path]:
 
 
 def _save_changes(
-    source: str, target: Path, size: int, extents: list[tuple[int, int]], limit_kib_s: int, progress: Progress
+    source: str, target: Path, size: int, extents: list[tuple[int, int]], limit_kib_s: int, progress: Listener
 ) -> None:
     """Reads the extents through a copy-on-read image, which stores them."""
     output("qemu-img", "create", "-q", "-f", "qcow2", "-u", "-F", "nbd", "-b", source, "--", str(target), str(size))

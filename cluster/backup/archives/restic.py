@@ -10,9 +10,9 @@ from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives.directory import DirectoryArchives, Texts, settings_of
-from cluster.backup.archives.programs import Progress
 from cluster.storage import names
 from cluster.storage.definition import Storage
+from cluster.storage.progress import Listener
 from cluster.storage.restic import Restic, tags_of
 
 SETTINGS = "settings.json"  # beside the backup, so that it is known without being fetched
@@ -20,7 +20,7 @@ FETCHED_S = 3600.0
 
 
 class ResticArchives(DirectoryArchives):
-    def __init__(self, storage: Storage, progress: Progress) -> None:
+    def __init__(self, storage: Storage, progress: Listener) -> None:
         super().__init__(storage, progress)
         self._restic, self._fetched = Restic(storage, lambda: progress(0)), self._folder / ".fetched"
 

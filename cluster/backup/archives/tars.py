@@ -17,9 +17,10 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import IO, Any
 
-from cluster.backup.archives.programs import output, running
 from cluster.errors import NotFound, TaskFailed
 from cluster.message import Message
+from cluster.process.blocking import output
+from cluster.process.streaming import running
 
 SETTINGS = {"config": "./etc/vzdump/pct.conf", "firewall": "./etc/vzdump/pct.fw"}
 SETTINGS_BYTES_MAX = 1 << 20

@@ -14,7 +14,6 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import IO, Any
 
-from cluster.backup.archives.programs import running
 from cluster.backup.archives.tars import DOES_NOT_FIT, SETTINGS, unpacker_of
 from cluster.errors import QuireError, TaskFailed
 from cluster.guests.config import GuestConfig, parse
@@ -23,6 +22,7 @@ from cluster.guests.id_maps import id_map, on_host
 from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.hypervisor.containers.worker import SCRATCH, mount_together
+from cluster.process.streaming import running
 from cluster.storage import file_systems
 from cluster.storage.file_systems import run
 from cluster.storage.pacing import paced
@@ -54,7 +54,7 @@ def pack(config: GuestConfig, paths: dict[str, str], buffer: str, left_out: list
             "--anchored" if each.startswith("\0") else "--no-anchored", f"--exclude={each.lstrip(chr(0))}")),
         *sorted(paths, key=lambda key: places[key]),
     ]  # fmt: skip
-    as_its_root(id_map(config), lambda: _run(command))
+    as_its_root(id_map(config), lambda: run(*command, stdout=None))
 
 
 def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_errors: bool, limit_kib_s: int = 0) -> None:
@@ -66,7 +66,7 @@ def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_erro
 
     def extract(stream: IO[bytes]) -> None:
         with paced(stream, limit_kib_s) as limited:
-            _run(command, limited)
+            run(*command, stdin=limited, stdout=None)
 
     try:
         with running(unpacker_of(Path(archive)), stdout=subprocess.PIPE) as source:
@@ -79,12 +79,6 @@ def unpack(config: GuestConfig, paths: dict[str, str], archive: str, ignore_erro
             raise
     os.chdir("/")
     run("umount", "--recursive", str(SCRATCH))
-
-
-def _run(command: list[str], stdin: IO[bytes] | int = subprocess.DEVNULL) -> None:
-    ran = subprocess.run(command, stdin=stdin, stderr=subprocess.PIPE, text=True, errors="replace", check=False)
-    if ran.returncode:
-        raise TaskFailed(" ".join(ran.stderr.splitlines()[:3]))
 
 
 def _mount(paths: dict[str, str], *, is_running: bool) -> None:

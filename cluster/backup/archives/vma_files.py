@@ -11,12 +11,12 @@ from pathlib import Path
 from typing import IO, Any
 
 from cluster.backup.archives import vma
-from cluster.backup.archives.programs import Progress
 from cluster.errors import InvalidInput
 from cluster.formats.text import read_text
 from cluster.storage import compression, detection
 from cluster.storage.new_disks import writing
 from cluster.storage.pacing import paced
+from cluster.storage.progress import Listener
 
 PROGRESS_S = 0.5
 _DRIVE = re.compile(r"drive-([a-z]+[0-9]+)(?:-backup)?")
@@ -36,7 +36,7 @@ def settings(path: Path) -> dict[str, Any]:
     }
 
 
-def restore(path: Path, targets: Mapping[str, Sequence[str]], limit_kib_s: int, progress: Progress) -> None:
+def restore(path: Path, targets: Mapping[str, Sequence[str]], limit_kib_s: int, progress: Listener) -> None:
     """`targets` has the path and the format of a new volume, by config key. Other disks are only checked."""
     with contextlib.ExitStack() as stack:
         writers = {key: stack.enter_context(writing(*target)) for key, target in targets.items()}

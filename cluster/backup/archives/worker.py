@@ -17,8 +17,8 @@ from typing import Any
 
 from cluster import message_table
 from cluster.backup.archives.directory import DirectoryArchives
-from cluster.backup.archives.programs import has_room
 from cluster.backup.archives.restic import ResticArchives
+from cluster.backup.archives.space import has_room
 from cluster.control.failures import to_wire
 from cluster.errors import QuireError, TaskFailed
 from cluster.storage import os_errors

@@ -10,21 +10,21 @@ import re
 import shlex
 import shutil
 import stat
-import subprocess
 import sys
 from collections.abc import Iterable
 from pathlib import Path, PurePosixPath
 from typing import IO
 
-from cluster.backup.archives.programs import output
 from cluster.backup.restore_vm.guest.mounts import FILE_SYSTEMS
 from cluster.backup.restore_vm.kernels import Kernel
 from cluster.errors import Unavailable
 from cluster.message import Message
+from cluster.process import blocking
+from cluster.process.base import SYSTEM_PATH
+from cluster.process.blocking import output
 
 SOURCES = Path(__file__).resolve().parents[3]
 PYTHON = os.path.realpath(sys.executable)
-PATH = "/usr/sbin:/usr/bin:/sbin:/bin"
 REQUIRED = {"busybox": "busybox", "modprobe": "kmod", "blkid": "util-linux"}  # and their packages
 OPTIONAL = ("lvm", "ntfs-3g", "ntfs-3g.probe")
 MODULES = """
@@ -45,7 +45,7 @@ for module in list(sys.modules.values()):
 
 
 def program(name: str, package: str) -> str:
-    if found := shutil.which(name, path=PATH):
+    if found := shutil.which(name, path=SYSTEM_PATH):
         return found
     raise Unavailable(Message("File restore needs the package {package} on this node.", package=package))
 
@@ -53,7 +53,7 @@ def program(name: str, package: str) -> str:
 def write(target: IO[bytes], kernel: Kernel, module: str, optional: Iterable[str]) -> None:
     """The VM runs `main` of the Python module. It gets those of the `optional` programs that are installed."""
     programs = {name: program(name, package) for name, package in REQUIRED.items()}
-    programs |= {name: found for name in optional if (found := shutil.which(name, path=PATH))}
+    programs |= {name: found for name in optional if (found := shutil.which(name, path=SYSTEM_PATH))}
     start = f"import sys\nsys.path.append({str(SOURCES)!r})\nfrom {module} import main\n"
     listed = output(PYTHON, "-ISBc", start + _LIST_IMPORTS).decode().splitlines()
     imported = [each for each in listed if os.path.isabs(each) and os.path.exists(each)]
@@ -75,7 +75,7 @@ def write(target: IO[bytes], kernel: Kernel, module: str, optional: Iterable[str
 
 def _libraries(binaries: list[str]) -> set[str]:
     """ldd fails for a static program, but still lists the others."""
-    listed = subprocess.run(["ldd", *binaries], capture_output=True, text=True, timeout=LDD_S, check=False).stdout
+    listed = blocking.run("ldd", *binaries, timeout_s=LDD_S).text
     return set(re.findall(r"(/\S+) \(0x", listed))
 
 

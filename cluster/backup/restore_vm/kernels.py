@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import os
 import re
-import subprocess
 import sys
 from collections.abc import Iterable
 from dataclasses import dataclass
@@ -12,6 +11,7 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.message import Message
+from cluster.process import blocking
 
 ROOTS = (Path("/"), Path(sys.executable).parents[1] / "kernel")  # script/fetch-kernel fills the second
 MODPROBE_S = 120.0
@@ -34,8 +34,7 @@ class Kernel:
         """With their dependencies and modprobe's indexes. Modules that this kernel lacks are left out."""
         # The host's configuration may disable file systems, which is no concern of the VM.
         options = ("--config", os.devnull, "--dirname", str(self.root), "--set-version", self.release)
-        command = [modprobe, *options, "--show-depends", "--all", *names]
-        listed = subprocess.run(command, capture_output=True, text=True, timeout=MODPROBE_S, check=False).stdout
+        listed = blocking.run(modprobe, *options, "--show-depends", "--all", *names, timeout_s=MODPROBE_S).text
         found = re.findall(rf"(?m)^insmod .*/modules/{re.escape(self.release)}/(\S+)", listed)
         return {*(self.modules / each for each in (*found, "modules.softdep")), *self.modules.glob("modules.*.bin")}
 

@@ -18,12 +18,13 @@ from pathlib import Path
 
 from cluster.backup.archives import layers
 from cluster.backup.archives.directory import version_of
-from cluster.backup.archives.programs import has_room, output
+from cluster.backup.archives.space import has_room
 from cluster.backup.restore_vm import initramfs, kernels, qemu
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, TaskFailed, Unavailable
 from cluster.hypervisor.kvm import runs_guests
 from cluster.message import Message
+from cluster.process.blocking import output
 from cluster.storage import os_errors
 from cluster.storage.confinement import confined
 

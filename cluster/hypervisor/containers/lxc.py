@@ -33,9 +33,9 @@ from cluster.hypervisor.containers import cgroups, nics
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
 from cluster.message import Message
+from cluster.process.pool import ProcessPool
 from cluster.storage.file_systems import RELEASE_S
 from cluster.storage.images import COPY_S
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import ROOT
 
 FOLDER = Path("/var/lib/lxc")
@@ -59,7 +59,7 @@ class _Running:
 
 class LxcContainers:
     def __init__(self) -> None:
-        self._calls, self._works = Subprocesses(CALLS_AT_ONCE), Subprocesses(WORKS_AT_ONCE)
+        self._calls, self._works = ProcessPool(CALLS_AT_ONCE), ProcessPool(WORKS_AT_ONCE)
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: dict[str, _Running] = {}
         self._adopted: Adopted = dict
@@ -244,7 +244,7 @@ class LxcContainers:
     async def _run(self, *command: str, timeout_s: float = CALL_S) -> bytes:
         ran = await self._calls.run(*command, timeout_s=timeout_s, environment=ENVIRONMENT)
         if ran.status:
-            raise TaskFailed(ran.trouble.rpartition("\n")[2] or f"{command[0]} has failed.")
+            raise TaskFailed(ran.last_error or f"{command[0]} has failed.")
         return ran.output
 
     async def _work(self, act: str, timeout_s: float, **given: Any) -> Any:
@@ -253,7 +253,7 @@ class LxcContainers:
         ran = await self._works.run(*_WORKER, act, timeout_s=timeout_s, given=asked, environment=environment)
         if ran.status:
             report = message_table.restore(json.loads(ran.output)) if ran.output.startswith(b'{"error"') else {}
-            raise TaskFailed(report.get("error") or ran.trouble.rpartition("\n")[2])
+            raise TaskFailed(report.get("error") or ran.last_error)
         return json.loads(ran.output)
 
     def _tell(self, guest_id: int, run: Run, pid: int = 0) -> None:

@@ -11,7 +11,7 @@ import msgspec
 
 from cluster import codec
 from cluster.errors import Unavailable
-from cluster.netconfig import kernel, programs
+from cluster.netconfig import kernel, tools
 from cluster.netconfig.direct import commands
 from cluster.netconfig.direct.commands import Command
 from cluster.netconfig.direct.target import Target, for_change, snapshot
@@ -95,10 +95,10 @@ async def _batch(program: str, lines: Iterable[Command]) -> None:
     """All commands run in one process, so that the network is interrupted for only milliseconds."""
     if not (batch := list(lines)):
         return
-    ran = await programs.attempt(program, "-force", "-batch", "-", given="".join(f"{each.text}\n" for each in batch))
-    failures = [(batch[int(number) - 1], reason) for reason, number in _FAILURE.findall(ran.trouble)]
+    ran = await tools.attempt(program, "-force", "-batch", "-", given="".join(f"{each.text}\n" for each in batch))
+    failures = [(batch[int(number) - 1], reason) for reason, number in _FAILURE.findall(ran.stderr)]
     for command, reason in failures:
         if command.required:
-            raise programs.failed(f"{program} {command.text}", reason)
-    if ran.status and (not failures or not ran.trouble[-1].isdigit()):  # a syntax error ends the batch
-        raise programs.failed(program, ran.trouble)
+            raise tools.failed(f"{program} {command.text}", reason)
+    if ran.status and (not failures or not ran.stderr[-1].isdigit()):  # a syntax error ends the batch
+        raise tools.failed(program, ran.stderr)

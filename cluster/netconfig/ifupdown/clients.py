@@ -13,9 +13,9 @@ import msgspec
 from cluster import codec
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.netconfig import kernel, programs
-from cluster.netconfig.declarative.programs import read, write
+from cluster.netconfig import kernel, tools
 from cluster.netconfig.direct import target
+from cluster.netconfig.file_io import read, write
 from cluster.netconfig.kernel import FAMILIES, State
 
 # The unit lasts as long as the DHCP client, and is not stopped before the file systems that need the network.
@@ -39,7 +39,7 @@ async def start(script: Path, command: Sequence[str], afterwards: Iterable[str] 
         f"cat {output}",
     ]
     script.write_text("\n".join(lines) + "\n")
-    await programs.start("quire-ifup", ["/bin/sh", str(script)], UNIT)
+    await tools.start("quire-ifup", ["/bin/sh", str(script)], UNIT)
 
 
 async def check(scripts: dict[Path, str]) -> None:
@@ -70,7 +70,7 @@ async def restore_leases(scratch: Path) -> None:
     state = await kernel.state()
     for name, family, commands in leases:
         if not _has_lease(state, name, family):
-            await programs.attempt("ip", "-force", "-batch", "-", given="\n".join(commands) + "\n")
+            await tools.attempt("ip", "-force", "-batch", "-", given="\n".join(commands) + "\n")
 
 
 def _has_lease(state: State, name: str, family: str) -> bool:

@@ -16,7 +16,7 @@ from pathlib import Path
 
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
-from cluster.netconfig import programs
+from cluster.netconfig import tools
 
 DHCLIENT_LEASES, DHCPCD_LEASES = Path("/var/lib/dhcp"), Path("/var/lib/dhcpcd")
 SETTINGS = {"dhclient": Path("/etc/dhcp/dhclient.conf"), "dhcpcd": Path("/etc/dhcpcd.conf")}
@@ -27,7 +27,7 @@ _LAUNCHERS = ("setsid", "ifup", "sh", "dhclient", "udhcpc")
 def check(name: str, family: str, source: str, *, native: bool) -> None:
     """Raises InvalidInput unless the interface can use DHCP, with the settings of `source`."""
     clients = ("dhclient",) if native or family == "inet6" else ("dhclient", "udhcpc", "dhcpcd")
-    client = next((each for each in clients if programs.find(each)), "")
+    client = next((each for each in clients if tools.find(each)), "")
     if not client:
         raise InvalidInput(Message("{name} needs a DHCP client. Install the package isc-dhcp-client.", name=name))
     path = SETTINGS.get(client)
@@ -60,7 +60,7 @@ def dhclient(name: str, family: str) -> list[str]:
     """The command that ifupdown2 runs."""
     client, options = ("dhclient", []) if family == "inet" else ("dhclient6", ["-6"])
     files = ["-pf", f"/run/{client}.{name}.pid", "-lf", str(DHCLIENT_LEASES / f"{client}.{name}.leases")]
-    return [str(programs.find("dhclient") or "dhclient"), *options, *files, name]
+    return [str(tools.find("dhclient") or "dhclient"), *options, *files, name]
 
 
 async def stop(name: str, ifup_file: Path) -> None:
@@ -78,11 +78,11 @@ async def stop(name: str, ifup_file: Path) -> None:
         raise Unavailable(Message("The DHCP client of {name} cannot be stopped.", name=name))
     for client in ("dhclient", "dhclient6", "udhcpc"):
         Path(f"/run/{client}.{name}.pid").unlink(missing_ok=True)
-    if programs.find("dhcpcd"):
-        await programs.attempt("dhcpcd", "--exit", name)
-    await programs.attempt("ip", "-4", "address", "flush", "dev", name, "dynamic")
+    if tools.find("dhcpcd"):
+        await tools.attempt("dhcpcd", "--exit", name)
+    await tools.attempt("ip", "-4", "address", "flush", "dev", name, "dynamic")
     for family in ("-4", "-6"):
-        await programs.attempt("ip", family, "route", "flush", "dev", name, "proto", "dhcp")
+        await tools.attempt("ip", family, "route", "flush", "dev", name, "proto", "dhcp")
 
 
 def _processes(pattern: re.Pattern[str]) -> Iterator[int]:

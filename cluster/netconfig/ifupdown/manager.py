@@ -11,7 +11,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from cluster.netconfig import generated, kernel, programs, topology
+from cluster.netconfig import generated, kernel, tools, topology
 from cluster.netconfig.direct import converge, target
 from cluster.netconfig.direct.target import Target, Wanted
 from cluster.netconfig.ifupdown import addresses, clients, config, dhcp, editor
@@ -29,7 +29,7 @@ class Ifupdown:
         self.name = "ifupdown2" if _is_ifupdown2() else "ifupdown"
 
     async def is_in_use(self) -> bool:
-        if not (programs.find("ifup") and INTERFACES.is_file()):
+        if not (tools.find("ifup") and INTERFACES.is_file()):
             return False
         document = _document()
         return any(document.starts(name) for name in document.stanzas() if name != "lo")
@@ -96,7 +96,7 @@ class Ifupdown:
         await _mark("ifdown", [*names, *aliases])
         if started := [name for name in topology.bottom_up(change.before, names) if document.starts(name)]:
             started += [] if document.native else aliases
-            await programs.start("quire-ifup", [str(programs.find("ifup")), *started], clients.UNIT)
+            await tools.start("quire-ifup", [str(tools.find("ifup")), *started], clients.UNIT)
 
 
 def _document() -> Document:
@@ -105,7 +105,7 @@ def _document() -> Document:
 
 def _is_ifupdown2() -> bool:
     """Its ifup is a chain of links that ends in /usr/share/ifupdown2."""
-    ifup = programs.find("ifup")
+    ifup = tools.find("ifup")
     return ifup is not None and "ifupdown2" in ifup.resolve().parts
 
 
@@ -147,7 +147,7 @@ async def _start(layout: Layout, names: Iterable[str], document: Document, wante
                 leasing[script] = name
         elif stanzas := "".join(_stanza(link, *each, document) for each in families.items()):
             path.write_text(stanzas, errors="surrogateescape")
-            ifup = [str(programs.find("ifup")), "--force", f"--state-dir={RUN / 'state'}", f"--interfaces={path}", name]
+            ifup = [str(tools.find("ifup")), "--force", f"--state-dir={RUN / 'state'}", f"--interfaces={path}", name]
             await clients.start(script := Path(f"{path}.sh"), ifup)
             leasing |= {script: name} if with_dhcp else {}
     await clients.check(leasing)
@@ -177,4 +177,4 @@ async def _mark(program: str, names: Iterable[str]) -> None:
     if (names := sorted(names)) and not _is_ifupdown2():
         RUN.mkdir(parents=True, exist_ok=True)
         (path := RUN / "empty").write_text("".join(f"iface {name} inet manual\n" for name in names))
-        await programs.attempt(program, "--no-scripts", "--ignore-errors", f"--interfaces={path}", *names)
+        await tools.attempt(program, "--no-scripts", "--ignore-errors", f"--interfaces={path}", *names)

@@ -16,8 +16,8 @@ import msgspec
 from cluster import codec
 from cluster.errors import InvalidInput, Unavailable
 from cluster.message import Message
-from cluster.netconfig import generated, iproute, kernel
-from cluster.netconfig.declarative import live, programs, topology
+from cluster.netconfig import file_io, generated, iproute, kernel, tools
+from cluster.netconfig.declarative import live, topology
 from cluster.netconfig.manager import Files
 from cluster.netconfig.network_manager import guest_ports, nmcli, plan, profiles
 from cluster.netconfig.network_manager.profiles import Profile
@@ -44,7 +44,7 @@ class NetworkManager:
     async def is_in_use(self) -> bool:
         if not any(_STATE.glob("*")):  # the state files outlive the service
             return False
-        state = await programs.run("systemctl", "show", "--property=ActiveState", "--value", "NetworkManager.service")
+        state = await tools.run("systemctl", "show", "--property=ActiveState", "--value", "NetworkManager.service")
         if state.strip() != "active":
             return False
         return any(each.uuid and each.type in ("ethernet", "wifi") for each in (await nmcli.devices()).values())
@@ -59,7 +59,7 @@ class NetworkManager:
         deleted = {present[name].path: None for name, each in planned.items() if each is None}
         generated.check(present[name].path for name in planned if name in present and present[name].is_stored)
         return deleted | {
-            each.path: profiles.content(each.document, programs.read(each.path)) for each in planned.values() if each
+            each.path: profiles.content(each.document, file_io.read(each.path)) for each in planned.values() if each
         }
 
     async def activate(self, change: Change, scratch: Path) -> None:
@@ -73,16 +73,16 @@ class NetworkManager:
             if not old or not new or plan.ip_settings(old.document) != plan.ip_settings(new.document):
                 record.readdressed.add(name)
         record.guests = guest_ports.attached(await kernel.state())
-        programs.write(scratch / _RECORD, codec.to_json(record), 0o600)
+        file_io.write(scratch / _RECORD, codec.to_json(record), 0o600)
         paths = {name: profiles.RUN / f"{_TRIAL}{name}.nmconnection" for name in planned}
         for name, new in planned.items():
-            programs.write(paths[name], (new or _disabled(present[name])).document.render(), 0o600)
+            file_io.write(paths[name], (new or _disabled(present[name])).document.render(), 0o600)
         if paths:
             await nmcli.run("connection", "load", *map(str, paths.values()))
         await _converge(change, {name: each.uuid if each else "" for name, each in planned.items()}, record)
 
     async def deactivate(self, change: Change, scratch: Path) -> None:
-        if (data := programs.read(scratch / _RECORD)) is None:
+        if (data := file_io.read(scratch / _RECORD)) is None:
             return
         record = msgspec.json.decode(data, type=_Record)
         guests = (*record.guests, *guest_ports.attached(await kernel.state()))
@@ -116,7 +116,7 @@ async def _connect(name: str, stored: Iterable[Profile]) -> None:
 
 
 def _plan(change: Change, present: profiles.Profiles) -> plan.Plan:
-    return plan.plan(change, present, (programs.read(_MACHINE_ID) or b"").decode(errors="replace").strip())
+    return plan.plan(change, present, (file_io.read(_MACHINE_ID) or b"").decode(errors="replace").strip())
 
 
 def _disabled(profile: Profile) -> Profile:

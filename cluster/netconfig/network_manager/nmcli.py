@@ -7,7 +7,8 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from pathlib import Path
 
-from cluster.netconfig.declarative import ini, programs
+from cluster.netconfig import file_io, tools
+from cluster.netconfig.declarative import ini
 from cluster.netconfig.network_manager import profiles
 from cluster.netconfig.network_manager.profiles import Profile
 
@@ -32,7 +33,7 @@ class Device:
 
 
 async def run(*words: str) -> str:
-    return await programs.run("nmcli", "--terse", "--escape", "no", *words)
+    return await tools.run("nmcli", "--terse", "--escape", "no", *words)
 
 
 async def devices() -> dict[str, Device]:
@@ -52,7 +53,7 @@ async def stored() -> dict[str, Profile]:
     found = {}
     for line in (await run("--fields", "UUID,FILENAME", "connection", "show")).splitlines():
         uuid, _, name = line.partition(":")
-        if name.startswith("/") and (data := programs.read(Path(name))) is not None:
+        if name.startswith("/") and (data := file_io.read(Path(name))) is not None:
             document = profiles.parse(data)
             if document.named("connection") and not ini.boolean(document.get(".nmmeta", "external")):
                 found[uuid] = Profile(uuid, Path(name), document)

@@ -13,8 +13,8 @@ from pathlib import Path
 
 from cluster.errors import InvalidInput
 from cluster.message import Message
-from cluster.netconfig import kernel
-from cluster.netconfig.declarative import ini, programs
+from cluster.netconfig import file_io, kernel
+from cluster.netconfig.declarative import ini
 from cluster.netconfig.networkd.plan import Plan, without_notes
 from cluster.netconfig.networkd.units import Configuration, Unit
 
@@ -29,7 +29,7 @@ _DISABLED = f"# Written by Quire, which has replaced or deleted this interface.\
 
 def link_state(index: int, kind: str = "links") -> dict[str, str]:
     """networkctl's JSON lacks the DHCP identity in systemd 252."""
-    lines = (programs.read(STATE / kind / str(index)) or b"").decode(errors="surrogateescape").splitlines()
+    lines = (file_io.read(STATE / kind / str(index)) or b"").decode(errors="surrogateescape").splitlines()
     return {key: value for key, _, value in (line.partition("=") for line in lines)}
 
 
@@ -77,7 +77,7 @@ def permanent(plan: Plan, present: Configuration) -> dict[Path, bytes | None]:
                 _require_precedence(name, source.path)
                 header += f"\nFor {name}, it replaces {source.path}."
             if document and source and source.path == path:
-                original = b"\n".join(programs.read(each) or b"" for each in (path, *source.drop_ins))
+                original = b"\n".join(file_io.read(each) or b"" for each in (path, *source.drop_ins))
                 files[path] = document.patch(original, continuation=True)
             elif document:
                 files[path] = document.render(header)
@@ -119,5 +119,5 @@ def _visible(pattern: str) -> list[Path]:
 
 def _unit(path: Path) -> Unit:
     drop_ins = _visible(f"{glob.escape(path.name)}.d/*.conf")
-    parsed = (ini.parse(programs.read(each) or b"", continuation=True) for each in (path, *drop_ins))
+    parsed = (ini.parse(file_io.read(each) or b"", continuation=True) for each in (path, *drop_ins))
     return Unit(path, ini.Document([section for each in parsed for section in each.sections]), tuple(drop_ins))

@@ -8,7 +8,7 @@ from __future__ import annotations
 import fnmatch
 from collections.abc import Collection
 
-from cluster.netconfig.declarative import programs
+from cluster.netconfig import file_io, tools
 from cluster.netconfig.declarative.ini import Document
 from cluster.netconfig.networkd import files
 from cluster.netconfig.networkd.manager import is_running
@@ -30,10 +30,10 @@ async def exclude(names: Collection[str]) -> None:
     guard.set("Match", "Name", *patterns)
     guard.add("Link", Unmanaged="yes")
     content = guard.render("Written by Quire, which configures the interfaces of guests itself.")
-    if content != programs.read(PATH):
-        programs.write(PATH, content, 0o644)
+    if content != file_io.read(PATH):
+        file_io.write(PATH, content, 0o644)
         if claimed and await is_running():  # a reload can interrupt DHCP, so most hosts are spared it
-            await programs.run("networkctl", "reload")
+            await tools.run("networkctl", "reload")
 
 
 def may_match(network: Document, name: str) -> bool:

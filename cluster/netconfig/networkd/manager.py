@@ -7,8 +7,8 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.netconfig import iproute, kernel
-from cluster.netconfig.declarative import live, programs, topology
+from cluster.netconfig import file_io, iproute, kernel, tools
+from cluster.netconfig.declarative import live, topology
 from cluster.netconfig.manager import Files
 from cluster.netconfig.networkd import files, plan, units
 from cluster.network.host.model import Change, Interface
@@ -50,13 +50,13 @@ class Networkd:
         if not (temporary := files.temporary(planned, present)):
             return
         touched = (name for name in planned.networks if files.RUN / f"{files.TRIAL}{name}.network" in temporary)
-        programs.write(scratch / _TOUCHED, "\n".join(touched).encode(), 0o600)
+        file_io.write(scratch / _TOUCHED, "\n".join(touched).encode(), 0o600)
         for path, content in temporary.items():
-            programs.write(path, content, 0o644)
+            file_io.write(path, content, 0o644)
         await _converge(change, existed=change.before)
 
     async def deactivate(self, change: Change, scratch: Path) -> None:
-        if (touched := programs.read(scratch / _TOUCHED)) is None:
+        if (touched := file_io.read(scratch / _TOUCHED)) is None:
             return
         # A reload reconfigures only the interfaces whose temporary file networkd has loaded.
         states = await _link_states()
@@ -76,7 +76,7 @@ class Networkd:
 
 async def is_running() -> bool:
     """The state files outlive the service."""
-    state = await programs.run("systemctl", "show", "--property=ActiveState", "--value", "systemd-networkd.service")
+    state = await tools.run("systemctl", "show", "--property=ActiveState", "--value", "systemd-networkd.service")
     return state.strip() in ("active", "activating", "reloading")
 
 
@@ -94,7 +94,7 @@ async def _converge(change: Change, *, existed: Collection[str], reconfigure: It
         if found[bond.name].bond_primary and not bond.bond_primary:
             _clear_primary(bond.name)
     await live.adjust(change)
-    await programs.run("networkctl", "reload")
+    await tools.run("networkctl", "reload")
     # Until the reload, networkd may have attached a removed port again. It is now moving those that have a new master.
     await live.dismantle(change, spared={port for each in change.after.values() for port in each.ports})
     # An unchanged .network file still refers to a deleted device, until networkd parses it again.
@@ -102,12 +102,12 @@ async def _converge(change: Change, *, existed: Collection[str], reconfigure: It
     # systemd 252 marks a port as failed when its master is deleted, and then ignores every request to reconfigure it.
     states, affected = await _link_states(), topology.affected(change)
     if is_recreated or any(states[name].get("ADMIN_STATE") == "failed" for name in affected if name in states):
-        await programs.run("systemctl", "restart", "systemd-networkd.service")
+        await tools.run("systemctl", "restart", "systemd-networkd.service")
         return
     emptied = (bond for bond in bonds if found[bond.name].bond_mode != _mode(bond))
     names = {*reconfigure, *(name for bond in emptied for name in (bond.name, *bond.ports))} & found.keys()
     if names:
-        await programs.run("networkctl", "reconfigure", "--", *sorted(names))
+        await tools.run("networkctl", "reconfigure", "--", *sorted(names))
 
 
 def _mode(bond: Interface) -> str:

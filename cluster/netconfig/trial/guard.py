@@ -13,7 +13,7 @@ from pathlib import Path
 from cluster.deadline import time_limit
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.netconfig import programs
+from cluster.netconfig import tools
 from cluster.netconfig.trial import steps
 from cluster.netconfig.trial.journal import Journal, Trial, acquire
 
@@ -24,7 +24,7 @@ _UNIT = ("Restart=on-failure", "RestartSec=5", "StartLimitIntervalSec=1h", "Star
 async def arm(journal: Journal, trial: Trial, timeout_s: float) -> None:
     """Return once the service has loaded its code, so that neither a broken disk nor an upgrade can stop it."""
     command = [sys.executable, "-B", "-m", __name__, str(journal.state_dir.resolve()), trial.id, str(timeout_s)]
-    await programs.start("quire-network-rollback", command, _UNIT, Path(__file__).parents[3])
+    await tools.start("quire-network-rollback", command, _UNIT, Path(__file__).parents[3])
     try:
         async with time_limit(START_S):
             while not (trial.folder / "armed").exists():  # noqa: ASYNC110 - it is not a child process

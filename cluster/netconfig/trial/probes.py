@@ -9,7 +9,7 @@ import socket
 import msgspec
 
 from cluster.deadline import time_limit
-from cluster.netconfig import iproute, programs
+from cluster.netconfig import iproute, tools
 
 CONNECT_S, NEIGHBOUR_WAITS_S = 3.0, (0.05, 0.3, 1.0, 1.0)
 _DISCARD_PORT = 9
@@ -41,7 +41,7 @@ async def _connects(address: str, port: int) -> bool:
 
 async def _resolves(address: str, device: str) -> bool:
     selection = ("to", address, *(("dev", device) if device else ()))
-    await programs.attempt("ip", "neighbour", "flush", *selection)
+    await tools.attempt("ip", "neighbour", "flush", *selection)
     for wait_s in NEIGHBOUR_WAITS_S:
         with contextlib.suppress(OSError), socket.socket(_family(address), socket.SOCK_DGRAM) as datagrams:
             datagrams.setblocking(False)

@@ -16,6 +16,7 @@ from cluster.errors import Busy, TaskFailed
 from cluster.message import Message
 from cluster.node.guests.tasks import Task
 from cluster.node.outgoing.proxy import ProxyOption
+from cluster.process import aio
 from cluster.storage import worker_calls
 
 CALL_S, CLEANUP_S = 90.0, 8.0
@@ -33,10 +34,9 @@ class AuthorityCalls:
         if self._slots.locked():
             raise Busy(Message("Too many ACME requests are running. Try again later."))
         async with self._slots:
-            process = await asyncio.create_subprocess_exec(
+            process = await aio.start(
                 *(sys.executable, "-B", "-P", "-m", "cluster.acme.worker"),
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
+                start_new_session=False,
                 env={**os.environ, **worker_calls.environment(), **self._proxy.environment()},
                 limit=LINE_BYTES_MAX,
             )

@@ -16,7 +16,7 @@ from cluster.errors import NotFound, TaskFailed, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
 from cluster.message import Message
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process.pool import ProcessPool
 
 PATH, KIND = "priv/fence.cfg", "fence"
 TIMEOUT_S, PROCESSES_MAX = 60.0, 8
@@ -61,7 +61,7 @@ def _program(agent: str) -> str | None:
 
 class FenceAgents:
     def __init__(self) -> None:
-        self._processes = Subprocesses(PROCESSES_MAX)
+        self._processes = ProcessPool(PROCESSES_MAX)
 
     async def power_off(self, device: Section) -> None:
         await self._run(device, "off", 0)
@@ -81,7 +81,7 @@ class FenceAgents:
         result = await self._processes.run(program, timeout_s=TIMEOUT_S, given=stdin.encode())
         if result.status in expected:
             return result.status
-        stderr = result.trouble
+        stderr = result.stderr
         for secret in (value for name, value in options.items() if is_secret(name)):
             stderr = stderr.replace(secret, "…")
         lines = [line for line in stderr.splitlines() if line.strip()]

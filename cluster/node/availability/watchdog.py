@@ -6,7 +6,6 @@ import asyncio
 import contextlib
 import json
 import socket
-import subprocess
 import sys
 import time
 from collections.abc import Awaitable, Callable
@@ -20,7 +19,7 @@ from cluster.corosync.service import SYSTEMD
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
 
 PROGRAM = (sys.executable, "-I", "-S", str(Path(watchdog.__file__).with_name("__main__.py")))
 RESPONSE_TIMEOUT_S, START_TIMEOUT_S, POLL_S = 2.0, 10.0, 0.05
@@ -88,14 +87,10 @@ class HostWatchdog:
         self._path.parent.mkdir(parents=True, exist_ok=True)
         if self._device == STANDARD and not Path(STANDARD).exists():
             with contextlib.suppress(Unavailable):  # the process then reports the missing device
-                await Subprocesses().run("modprobe", "softdog", timeout_s=START_TIMEOUT_S, environment=ENVIRONMENT)
+                await aio.run("modprobe", "softdog", timeout_s=START_TIMEOUT_S, environment=ENVIRONMENT)
         launcher = UNIT if SYSTEMD.is_dir() else ("setsid", "--fork")
-        null = subprocess.DEVNULL
         async with time_limit(START_TIMEOUT_S):
-            started = await asyncio.create_subprocess_exec(
-                *launcher, *PROGRAM, str(self._path), self._device, env=ENVIRONMENT, cwd="/", stdin=null, stdout=null
-            )
-            await started.wait()
+            await aio.launch(*launcher, *PROGRAM, str(self._path), self._device, env=ENVIRONMENT, cwd="/")
             while not self._try_connect(sock):  # noqa: ASYNC110 - a detached process cannot be awaited
                 await asyncio.sleep(POLL_S)
 

@@ -9,8 +9,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import json
-import os
-import signal
 import time
 from collections.abc import Callable, Iterator, Mapping
 from dataclasses import asdict
@@ -28,9 +26,10 @@ from cluster.message import Message
 from cluster.node.signals import AsyncSignal
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.process import aio
+from cluster.process.pool import LINE_BYTES_MAX
 from cluster.storage.definition import REPOSITORY, Storage
 from cluster.storage.names import place_of
-from cluster.storage.subprocesses import LINE_BYTES_MAX
 from cluster.storage.worker_calls import command, environment
 
 STALL_S, LOOK_S, POLL_S = 300.0, 12.0, 2.0
@@ -96,8 +95,7 @@ class Archive:
     def close(self) -> None:
         process, self._process = self._process, None
         if process is not None:
-            with contextlib.suppress(ProcessLookupError):
-                os.killpg(process.pid, signal.SIGKILL)
+            aio.kill_group(process)
 
     async def _start(self) -> Process:
         self._known -= {each for each in self._known if each.returncode is not None}
@@ -108,16 +106,7 @@ class Archive:
                     storage=self.storage.name,
                 )
             )
-        process = await asyncio.create_subprocess_exec(
-            *_COMMAND,
-            env=environment(),
-            stdin=asyncio.subprocess.PIPE,
-            stdout=asyncio.subprocess.PIPE,
-            cwd="/",
-            start_new_session=True,
-            umask=0o077,
-            limit=LINE_BYTES_MAX,
-        )
+        process = await aio.start(*_COMMAND, env=environment(), cwd="/", umask=0o077, limit=LINE_BYTES_MAX)
         self._known.add(process)
         how = (psutil.IOPRIO_CLASS_IDLE,) if self._ionice == IDLE else (psutil.IOPRIO_CLASS_BE, self._ionice)
         with contextlib.suppress(psutil.Error):

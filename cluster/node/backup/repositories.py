@@ -17,10 +17,10 @@ from cluster.node.proposals import propose
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.lock_ages import LIFETIME_S, LockWatch
+from cluster.process.pool import ProcessPool
 from cluster.replica.operations import AnyOperation, Expect, Expire, Mkdir, Write, digest_of
 from cluster.storage import restic, restic_records, restic_repository
 from cluster.storage.definition import REPOSITORY, Storage
-from cluster.storage.subprocesses import Subprocesses
 
 LOCK = "priv/lock/restic-init"
 POLL_S = 0.5
@@ -67,7 +67,7 @@ class Repositories:
 
     async def _open(self, storage: Storage, user: str, *, may_create: bool) -> str:
         async with contextlib.AsyncExitStack() as afterwards:
-            processes = Subprocesses()
+            processes = ProcessPool()
             afterwards.push_async_callback(processes.close)
             await restic_repository.check_disk(storage, processes)
             if not (found := await restic_repository.identify(storage, processes)) and may_create:

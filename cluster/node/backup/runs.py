@@ -33,9 +33,9 @@ from cluster.node.guests.config.files import Found, Store, firewall_path
 from cluster.node.guests.tasks import Task
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.process.pool import ProcessPool
 from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import BACKUP_TIME, folder_of, place_of
-from cluster.storage.subprocesses import Subprocesses
 
 FAILURES_NAMED = 100  # in the task's status; its log has the others
 HOOK_S = 6 * 3600.0
@@ -92,7 +92,7 @@ class Runs:
         self._guests, self._files, self._store, self._storages = guests, guests.files, store, storages
         self._volumes, self._rights, self._state = volumes, rights, state
         self._archives, self._locks, self._records = archives, locks, records
-        self._turn, self._hooks = asyncio.Lock(), Subprocesses()
+        self._turn, self._hooks = asyncio.Lock(), ProcessPool()
         self._repositories = repositories
         self.current = ""  # the UPID of the running backup task
 
@@ -316,7 +316,7 @@ class Runs:
         if phase != "job-init":
             environment["DUMPDIR"] = options.dumpdir or folder_of(self._storages.one(options.storage), "backup")
         ran = await self._hooks.run(options.script, phase, *task.hook_words, timeout_s=HOOK_S, environment=environment)
-        for line in (*ran.output.decode(errors="replace").splitlines(), *ran.trouble.splitlines()):
+        for line in (*ran.text.splitlines(), *ran.stderr.splitlines()):
             task.log(line)
         if ran.status:
             raise TaskFailed(f"The hook script {options.script} failed in phase {phase}.")

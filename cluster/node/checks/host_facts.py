@@ -37,10 +37,10 @@ from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
 from cluster.node.host.memory import read_memory
 from cluster.node.options import Options
+from cluster.process import aio
 from cluster.storage.definition import Storage
 from cluster.storage.mount_table import MOUNTED, Mount, mounts
 from cluster.storage.nfs import on_nfs3
-from cluster.storage.subprocesses import Subprocesses
 
 STEP_S = 4.0  # the steps run concurrently
 # A package counts as installed if one of its files exists. A name without a slash is a program.
@@ -168,10 +168,10 @@ async def read_filter_tables(files: HostFiles) -> tuple[FilterTable, ...]:
 
 async def _output(*command: str) -> str | None:
     try:
-        ran = await Subprocesses().run(*command, timeout_s=STEP_S, environment=ENVIRONMENT)
+        ran = await aio.run(*command, timeout_s=STEP_S, environment=ENVIRONMENT)
     except Unavailable:
         return None
-    return None if ran.status else ran.output.decode(errors="replace")
+    return None if ran.status else ran.text
 
 
 class HostCollector:

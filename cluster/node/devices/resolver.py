@@ -16,7 +16,7 @@ from cluster.guests.properties import Properties, is_true
 from cluster.message import Message, joined
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.device_paths import device_paths
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process.pool import ProcessPool
 
 DIRECTORY_S = 10.0
 
@@ -24,7 +24,7 @@ DIRECTORY_S = 10.0
 class Resolver:
     def __init__(self, files: GuestFiles, sysfs: Sysfs) -> None:
         self._files, self._node, self._read = files, files.node, files.read
-        self._sysfs, self._processes = sysfs, Subprocesses(4)
+        self._sysfs, self._processes = sysfs, ProcessPool(4)
 
     async def pci(self) -> list[PciDevice]:
         return await asyncio.to_thread(self._sysfs.pci, device_paths(self._files, with_snapshots=False))

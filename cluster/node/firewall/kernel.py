@@ -8,7 +8,7 @@ from typing import Protocol
 from cluster.errors import TaskFailed
 from cluster.firewall.nftables import TABLE
 from cluster.message import Message
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
 
 LOAD_S = 60.0
 _TRACKING = f"table bridge {TABLE}_probe {{ chain probe {{ ct state new meta ibrname probe; }}; }}"
@@ -64,10 +64,10 @@ class SimulatedKernel:
 
 async def nft(*words: str, given: str = "") -> str:
     """Returns the output. Raises TaskFailed with nft's reason, and Unavailable."""
-    result = await Subprocesses().run("nft", *words, given=given.encode(), timeout_s=LOAD_S)
+    result = await aio.run("nft", *words, given=given.encode(), timeout_s=LOAD_S)
     if result.status:
-        raise TaskFailed(f"nft failed: {' '.join(' '.join(result.trouble.splitlines()[:2]).split())[:300]}")
-    return result.output.decode(errors="replace")
+        raise TaskFailed(f"nft failed: {' '.join(' '.join(result.stderr.splitlines()[:2]).split())[:300]}")
+    return result.text
 
 
 def _enable_br_netfilter() -> None:

@@ -20,7 +20,7 @@ from cluster.network.sdn.applied import applied
 from cluster.node.firewall.environment import attached, is_address, services
 from cluster.node.firewall.files import CLUSTER, FirewallFiles
 from cluster.node.firewall.paths import End, Hop, Paths
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
 
 CONNECT_S = 3
 _CONNECT = """import socket, sys
@@ -96,7 +96,7 @@ class Reach:
 async def connect(address: str, port: int, entering: Sequence[str] = ()) -> str:
     """Returns open, refused, silent or unreachable. `entering` is a command that enters a container's network."""
     command = (*entering, sys.executable, "-I", "-S", "-c", _CONNECT, address, str(port), str(CONNECT_S))
-    return (await Subprocesses().run(*command, timeout_s=CONNECT_S * 5)).output.decode().strip() or "unreachable"
+    return (await aio.run(*command, timeout_s=CONNECT_S * 5)).output.decode().strip() or "unreachable"
 
 
 def _packet(source: End, dest: End, proto: str, port: str) -> Packet:

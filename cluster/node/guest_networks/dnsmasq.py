@@ -16,7 +16,8 @@ from cluster.message import Message
 from cluster.network.vnets.dhcp import DhcpConfig, has_stale_lease
 from cluster.node.polling import until
 from cluster.node.power import systemd
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
+from cluster.process.base import SYSTEM_ENVIRONMENT, SYSTEM_PATH
 
 START_S, STOP_S = 30.0, 5.0
 
@@ -68,12 +69,12 @@ class Dnsmasq:
     async def _start(self, name: str) -> None:
         """dnsmasq forks, and its first process exits once the sockets are open."""
         self._started.discard(name)
-        if not shutil.which("dnsmasq", path=systemd.ENVIRONMENT["PATH"]):
+        if not shutil.which("dnsmasq", path=SYSTEM_PATH):
             raise Unavailable(Message("DHCP needs dnsmasq. Install the package dnsmasq-base."))
         command = (*(APART if systemd.is_running() else ()), "dnsmasq", self._option(name))
-        ran = await Subprocesses().run(*command, timeout_s=START_S, environment=systemd.ENVIRONMENT)
+        ran = await aio.run(*command, timeout_s=START_S, environment=SYSTEM_ENVIRONMENT)
         if ran.status:
-            raise Unavailable(Message("The DHCP server failed to start: {error}", error=" ".join(ran.trouble.split())))
+            raise Unavailable(Message("The DHCP server failed to start: {error}", error=" ".join(ran.stderr.split())))
 
     async def _stop(self, name: str) -> None:
         self._started.discard(name)

@@ -12,8 +12,8 @@ from cluster.network.host.topology import held, is_portless_bridge
 from cluster.network.sdn.model import Vnet
 from cluster.network.vnets.ruleset import gateways_of
 from cluster.node.checks.host_facts import HostFiles
-from cluster.node.power.systemd import ENVIRONMENT
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
+from cluster.process.base import SYSTEM_ENVIRONMENT
 
 TIMEOUT_S = 10.0
 
@@ -54,10 +54,10 @@ async def _warnings(family: str, names: Sequence[str], routed: Sequence[str]) ->
 
 async def _saved(program: str) -> str:
     try:
-        ran = await Subprocesses().run(f"{program}-save", "-t", "filter", timeout_s=TIMEOUT_S, environment=ENVIRONMENT)
+        ran = await aio.run(f"{program}-save", "-t", "filter", timeout_s=TIMEOUT_S, environment=SYSTEM_ENVIRONMENT)
     except Unavailable:  # the host check reports rules that cannot be read
         return ""
-    return ran.output.decode(errors="replace")
+    return ran.text
 
 
 def _warning(program: str, name: str) -> str:

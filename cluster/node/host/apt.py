@@ -18,6 +18,7 @@ from pathlib import Path
 from cluster.errors import Busy, TaskFailed
 from cluster.message import Message
 from cluster.node.host.files import text_of
+from cluster.process import aio
 
 LOCKS = (Path("/var/lib/dpkg/lock-frontend"), Path("/var/lib/apt/lists/lock"))
 POLL_S, JOB_S = 0.2, 4 * 3600.0
@@ -87,15 +88,13 @@ class Apt:
         with self._log.open("ab") as output:
             fcntl.flock(output, fcntl.LOCK_EX)
             self._owner.write_text(owner)
-            process = await asyncio.create_subprocess_exec(
-                *("setsid", "--fork", *scope, "sh", job, self._status),
-                stdin=asyncio.subprocess.DEVNULL,
+            await aio.launch(
+                *("setsid", "--fork", *scope, "sh", str(job), str(self._status)),
                 stdout=output,
                 stderr=output,
                 env={key: value for key, value in os.environ.items() if key != "NOTIFY_SOCKET"} | ENVIRONMENT,
                 umask=0o022,
             )
-            await process.wait()
 
     async def _follow(self, log: Callable[[str], None]) -> Iterable[str]:
         """Returns the error lines."""

@@ -9,7 +9,7 @@ import psutil
 
 from cluster.errors import Unavailable
 from cluster.message import Message, clipped
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
 
 KINDS = ("mon", "osd", "mds")
 ANSWER_S = 20.0
@@ -35,10 +35,10 @@ async def obstacle(daemons: Sequence[str]) -> str:
             continue
         ids = (each.partition(".")[2] for each in names)
         try:
-            ran = await Subprocesses().run("ceph", kind, "ok-to-stop", *ids, timeout_s=ANSWER_S)
+            ran = await aio.run("ceph", kind, "ok-to-stop", *ids, timeout_s=ANSWER_S)
             if not ran.status:
                 continue
-            reason = ran.trouble.rpartition("\n")[2]
+            reason = ran.last_error
         except Unavailable as error:
             reason = error.message
         return Message(

@@ -8,7 +8,6 @@ from __future__ import annotations
 import os
 import re
 import shutil
-import subprocess
 from collections.abc import Iterator
 from dataclasses import dataclass
 from datetime import datetime
@@ -20,6 +19,7 @@ import msgspec
 from cluster.control.host_requests import HostJournal, JournalPage
 from cluster.errors import InvalidInput, Unavailable
 from cluster.node.host.services import KNOWN
+from cluster.process import blocking
 
 JOURNAL_FOLDERS = (Path("/run/log/journal"), Path("/var/log/journal"))
 PROGRAM = ("journalctl",)
@@ -82,15 +82,15 @@ def _query(request: HostJournal, unit: str | None) -> list[Entry]:
     backwards = bool(request.before) and not request.after
     command += [f"--after-cursor={request.before}", "--reverse"] if backwards else []
     try:
-        result = subprocess.run(command, capture_output=True, timeout=DEADLINE_S, stdin=subprocess.DEVNULL, check=False)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise Unavailable(f"The journal cannot be read: {type(error).__name__}.") from None
-    if result.returncode:
-        reason = result.stderr.decode(errors="replace")[:200].strip()
+        result = blocking.run(*command, timeout_s=DEADLINE_S)
+    except Unavailable as error:
+        raise Unavailable(f"The journal cannot be read: {error.message}") from None
+    if result.status:
+        reason = result.stderr[:200].strip()
         if "cursor" in reason:
             raise InvalidInput("Invalid cursor.", fields={"startcursor": "is not a cursor of this journal"})
         raise Unavailable(f"The journal cannot be read: {reason}")
-    entries = [entry for line in result.stdout.splitlines() for entry in _entry(msgspec.json.decode(line))]
+    entries = [entry for line in result.output.splitlines() for entry in _entry(msgspec.json.decode(line))]
     return entries[::-1] if backwards else entries
 
 

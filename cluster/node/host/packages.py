@@ -9,7 +9,6 @@ import contextlib
 import os
 import re
 import shutil
-import subprocess
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, replace
 from functools import lru_cache
@@ -19,6 +18,7 @@ import psutil
 
 from cluster.control.host_requests import InstalledPackage, KernelPackage, PackageRow
 from cluster.errors import Unavailable
+from cluster.process import blocking
 
 DEPENDENCIES = (
     "chrony", "corosync", "corosync-qdevice", "libfuse3-3", "libknet1", "libknet1t64", "openssh-server", "openssl",
@@ -168,13 +168,5 @@ def _candidates(lines: Iterable[str], origins: Mapping[str, str]) -> dict[str, C
 
 
 def _run(command: list[str]) -> list[str]:
-    try:
-        result = subprocess.run(
-            command, capture_output=True, timeout=DEADLINE_S, stdin=subprocess.DEVNULL, check=False,
-            env={**os.environ, "LC_ALL": "C.UTF-8"},
-        )  # fmt: skip
-    except (OSError, subprocess.TimeoutExpired) as error:
-        raise Unavailable(f"{command[0]} failed: {type(error).__name__}.") from None
-    if result.returncode:
-        raise Unavailable(f"{command[0]} failed: {result.stderr.decode(errors='replace')[:200].strip()}")
-    return result.stdout.decode(errors="replace").splitlines()
+    result = blocking.run(*command, timeout_s=DEADLINE_S, environment={**os.environ, "LC_ALL": "C.UTF-8"})
+    return result.check(command[0]).text.splitlines()

@@ -13,7 +13,8 @@ from cluster.errors import Conflict, Unavailable
 from cluster.message import Message
 from cluster.node.host import apt, ceph_daemons, kernel_modules, packages, settings, wake_on_lan
 from cluster.node.power import systemd
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
+from cluster.process.base import SYSTEM_ENVIRONMENT
 
 Log = Callable[[str], None]
 
@@ -114,9 +115,8 @@ class RealSystem:
     async def set_time_zone(self, zone: str) -> None:
         _require_systemd()
         command = ("timedatectl", "set-timezone", zone)
-        ran = await Subprocesses().run(*command, timeout_s=systemd.ANSWER_S, environment=systemd.ENVIRONMENT)
-        if ran.status:
-            raise Unavailable(f"timedatectl failed: {ran.trouble}")
+        ran = await aio.run(*command, timeout_s=systemd.ANSWER_S, environment=SYSTEM_ENVIRONMENT)
+        ran.check("timedatectl")
         time.tzset()
 
     def dns(self) -> dict[str, str]:

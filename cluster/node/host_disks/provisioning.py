@@ -18,9 +18,11 @@ from cluster.host_disks.inventory import Device, Facts
 from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
-from cluster.storage import definition, durable, edits, fstab, programs
+from cluster.process.base import SYSTEM_ENVIRONMENT, not_installed
+from cluster.process.pool import ProcessPool
+from cluster.storage import definition, durable, edits, fstab
 from cluster.storage.definition import MOUNTS, PATH
-from cluster.storage.subprocesses import Subprocesses
+from cluster.storage.tools import reason_in
 
 COMMAND_S, PROBE_S = 1800.0, 15.0
 Work = Callable[[TaskContext, Sequence[Device]], Awaitable[None]]
@@ -39,7 +41,7 @@ class DiskProvisioning:
         self, node: str, facts: Callable[[], Awaitable[Facts]], directory: Directory, tasks: TaskRunner
     ) -> None:
         self._node, self._facts, self._directory, self._tasks = node, facts, directory, tasks
-        self.turn, self._processes = asyncio.Lock(), Subprocesses(2)
+        self.turn, self._processes = asyncio.Lock(), ProcessPool(2)
 
     async def zfs_pool(self, request: requests.CreateZfsPool) -> str:
         def planned(disks: Sequence[Device]) -> list[Command]:
@@ -151,7 +153,7 @@ class DiskProvisioning:
         """Raises InvalidInput unless every disk is empty. udev's record may be outdated, so each is probed too."""
         for tool in tools:
             if not is_installed(tool):
-                raise programs.not_installed(tool)
+                raise not_installed(tool)
         facts = await self._facts()
         disks = await self._unused(facts, paths, field)
         for disk in disks:
@@ -188,10 +190,10 @@ class DiskProvisioning:
         await self._output(command, COMMAND_S, given)
 
     async def _output(self, command: Command, timeout_s: float, given: bytes = b"") -> str:
-        ran = await self._processes.run(*command, timeout_s=timeout_s, given=given, environment=programs.ENVIRONMENT)
+        ran = await self._processes.run(*command, timeout_s=timeout_s, given=given, environment=SYSTEM_ENVIRONMENT)
         if ran.status:
-            raise TaskFailed(f"{command[0]} failed: {programs.reason_in(ran.trouble)}")
-        return ran.output.decode(errors="replace")
+            raise TaskFailed(f"{command[0]} failed: {reason_in(ran.stderr)}")
+        return ran.text
 
 
 def _same(before: Sequence[Device], now: Sequence[Device]) -> Sequence[Device]:

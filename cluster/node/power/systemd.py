@@ -6,10 +6,10 @@ import logging
 
 from cluster.corosync.service import SYSTEMD
 from cluster.errors import Unavailable
-from cluster.storage.subprocesses import Subprocesses
+from cluster.process import aio
+from cluster.process.base import SYSTEM_ENVIRONMENT
 
 ANSWER_S = 30.0
-ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C"}
 REBOOTS = {"reboot.target", "kexec.target", "soft-reboot.target"}
 STAYS = "stays"
 
@@ -22,10 +22,8 @@ def is_running() -> bool:
 
 async def systemctl(*arguments: str, may_fail: bool = False) -> str:
     """Returns the output. Raises Unavailable."""
-    ran = await Subprocesses().run("systemctl", *arguments, timeout_s=ANSWER_S, environment=ENVIRONMENT)
-    if ran.status and not may_fail:
-        raise Unavailable(f"systemctl {arguments[0]} failed: {ran.trouble}")
-    return ran.output.decode(errors="replace")
+    ran = await aio.run("systemctl", *arguments, timeout_s=ANSWER_S, environment=SYSTEM_ENVIRONMENT)
+    return ran.text if may_fail else ran.check(f"systemctl {arguments[0]}").text
 
 
 async def no_action() -> str:

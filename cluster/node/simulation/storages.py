@@ -10,8 +10,8 @@ from collections.abc import Callable, Iterable
 
 from cluster.errors import Unavailable
 from cluster.model import StorageState
+from cluster.process.pool import SILENT
 from cluster.storage.definition import Storage
-from cluster.storage.subprocesses import SILENT
 from cluster.storage.usage import Usage
 
 TIB = 1 << 40

@@ -11,10 +11,10 @@ from cluster.errors import QuireError
 from cluster.node.lifecycle import NodeService
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.process.pool import ProcessPool
 from cluster.storage.ceph.devices import links_of
 from cluster.storage.runtime import remove_credentials
 from cluster.storage.shares.mounting import unmount_others
-from cluster.storage.subprocesses import Subprocesses
 
 EVERY_S = 5.0
 
@@ -31,7 +31,7 @@ class StorageCleanup(NodeService):
         is_ready: Callable[[], bool],
     ) -> None:
         self._runtime, self._storages, self._volumes = runtime, storages, volumes
-        self._busy, self._is_ready, self._processes = busy, is_ready, Subprocesses()
+        self._busy, self._is_ready, self._processes = busy, is_ready, ProcessPool()
 
     async def watch(self) -> None:
         while True:

@@ -13,9 +13,9 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.message import Message
+from cluster.process.pool import ProcessPool
 from cluster.storage import fstab, mount_table
 from cluster.storage.measuring import ANSWER_S, Measured
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.usage import Usage
 
 log = logging.getLogger(__name__)
@@ -25,7 +25,7 @@ class OnKnownMount:
     """`folder` has a file with the mount point of each storage. Setting `is_mountpoint` resets it."""
 
     def __init__(self, measured: Measured, folder: Path) -> None:
-        self._measured, self._storage, self._processes = measured, measured.storage, Subprocesses()
+        self._measured, self._storage, self._processes = measured, measured.storage, ProcessPool()
         self._file = folder / hashlib.sha256(f"{self._storage.name}:{self._storage.path}".encode()).hexdigest()
         self._known, self._resolved = "/", ""
         with contextlib.suppress(OSError):

@@ -22,6 +22,7 @@ from cluster.node.peer_lines import ImageWanted, OpenLine
 from cluster.node.storage.downloads import Task
 from cluster.node.storage.uploads import Uploads
 from cluster.node.storage.volumes import NodeVolumes
+from cluster.process import aio
 from cluster.storage.names import place_of
 
 SIZE = struct.Struct(">Q")
@@ -53,11 +54,8 @@ class PeerImages:
             raise InvalidInput(f"{volume} is not an ISO image, container template or image to import.")
         storage, _, name = volume.partition(":")
         found = await self._volumes.look(storage, "look", name=name)
-        reading = (
-            await asyncio.create_subprocess_exec(  # a storage that hangs holds up a process, and no thread of ours
-                "cat", "--", found["path"], stdin=asyncio.subprocess.DEVNULL, stdout=asyncio.subprocess.PIPE
-            )
-        )
+        # A hung storage then blocks a process, and none of the daemon's threads.
+        reading = await aio.start("cat", "--", found["path"], stdin=asyncio.subprocess.DEVNULL, start_new_session=False)
         return _FileLine(reading, found["size"])
 
     async def bring(self, task: Task, volume: str, user: str, supply: Supply | None = None) -> None:

@@ -10,8 +10,8 @@ from cluster.message import Message
 from cluster.node.outgoing.proxy import ProxyOption
 from cluster.node.storage.downloads import Task, Volumes, store
 from cluster.node.storage.uploads import Uploads
+from cluster.process.pool import ProcessPool
 from cluster.storage.names import file_name
-from cluster.storage.subprocesses import Subprocesses
 
 PULL_S, AT_ONCE = 3600.0, 2
 _REFERENCE = re.compile(r"[A-Za-z0-9][\w.:/@-]{0,299}", re.ASCII)
@@ -31,7 +31,7 @@ def named(reference: str, filename: str = "") -> tuple[str, str]:
 
 class Registries:
     def __init__(self, uploads: Uploads, volumes: Volumes, proxy: ProxyOption) -> None:
-        self._uploads, self._volumes, self._pulls = uploads, volumes, Subprocesses(AT_ONCE)
+        self._uploads, self._volumes, self._pulls = uploads, volumes, ProcessPool(AT_ONCE)
         self._proxy = proxy
 
     async def pull(self, task: Task, storage: str, reference: str, file: str) -> None:
@@ -41,7 +41,7 @@ class Registries:
             command = ("skopeo", "copy", "--quiet", f"docker://{reference}", f"oci-archive:{path}")
             ran = await self._pulls.run(*command, timeout_s=PULL_S, environment=os.environ | self._proxy.environment())
             if ran.status:
-                raise TaskFailed(ran.trouble.rpartition("msg=")[2].strip('"'))
+                raise TaskFailed(ran.stderr.rpartition("msg=")[2].strip('"'))
             await store(task, self._volumes, storage, "vztmpl", source=str(path), file=file)
         finally:
             path.unlink(missing_ok=True)

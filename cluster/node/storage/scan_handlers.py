@@ -21,7 +21,9 @@ from cluster.node.options import Options
 from cluster.node.storage import drafts
 from cluster.node.storage.volumes import LOOK_S, NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.storage import definition, programs, secrets, worker_calls
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.process.pool import ProcessPool
+from cluster.storage import definition, secrets, worker_calls
 from cluster.storage.definition import PATH, Storage
 from cluster.storage.measuring import Measured
 from cluster.storage.pools.measuring import MeasuredPool
@@ -29,7 +31,6 @@ from cluster.storage.runtime import make_directory, remove_credentials
 from cluster.storage.scanning import Scanner
 from cluster.storage.settings import SETTINGS
 from cluster.storage.shares import mounting
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.usage import Usage
 
 CEPH = ("rbd", "cephfs")
@@ -116,9 +117,9 @@ class ScanHandlers:
             raise Conflict(Message("A simulated node has no real storage."))
 
     @contextlib.asynccontextmanager
-    async def _candidate(self, kind: str, given: Mapping[str, str]) -> AsyncIterator[tuple[Storage, Subprocesses]]:
+    async def _candidate(self, kind: str, given: Mapping[str, str]) -> AsyncIterator[tuple[Storage, ProcessPool]]:
         """The storage as it would be defined, with a temporary runtime directory."""
-        name, processes = "candidate", Subprocesses()
+        name, processes = "candidate", ProcessPool()
         files = drafts.added(b"", kind, name, given, has_ceph_conf=self._read(secrets.CEPH_CONF) is not None)
         self._check(kind)
         make_directory(self._options.storage_runtime)
@@ -139,22 +140,22 @@ async def _measure(probe: Measured | MeasuredPool) -> Usage:
         await probe.close()
 
 
-async def _try_share(storage: Storage, processes: Subprocesses) -> Usage:
+async def _try_share(storage: Storage, processes: ProcessPool) -> Usage:
     """Mounts it at a private path, and checks that root may write to it."""
     storage = replace(storage, path=f"{storage.runtime}/share", properties={**storage.properties, "mkdir": "0"})
     try:
         await mounting.mount(storage, processes)
         probe = f"{storage.path}/.quire-test-{os.urandom(8).hex()}"
         for command in ("touch", "rm"):
-            ran = await processes.run(command, probe, timeout_s=mounting.UNMOUNT_S, environment=programs.ENVIRONMENT)
+            ran = await processes.run(command, probe, timeout_s=mounting.UNMOUNT_S, environment=SYSTEM_ENVIRONMENT)
             if ran.status and {"images", "rootdir", "backup"} & set(storage.content):
-                reason = ran.trouble.rpartition(": ")[2]
+                reason = ran.stderr.rpartition(": ")[2]
                 raise Unavailable(
                     Message("The share is mounted, but root cannot write to it: {reason}.", reason=reason)
                 )
         return await _measure(Measured(storage))
     finally:
-        await mounting.unmount(storage.path, Subprocesses(), lazily=True)
+        await mounting.unmount(storage.path, ProcessPool(), lazily=True)
 
 
 def _remove(runtime: Path) -> None:

@@ -16,10 +16,10 @@ from cluster.guests.foreign_data import deletion_notice
 from cluster.node.lifecycle import NodeService
 from cluster.node.signals import AsyncSignal, Signal
 from cluster.node.storage.watch import StorageWatch
+from cluster.process.pool import ProcessPool
 from cluster.storage import worker_calls
 from cluster.storage.definition import Storage
 from cluster.storage.simulated import SimulatedVolumes
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.volumes import act
 
 LOOK_S, WORK_S = 25.0, 6 * 3600.0
@@ -30,8 +30,8 @@ log = logging.getLogger(__name__)
 
 @dataclass
 class _Lanes:
-    look: Subprocesses = field(default_factory=lambda: Subprocesses(LOOKS_AT_ONCE))
-    work: Subprocesses = field(default_factory=lambda: Subprocesses(WORKS_AT_ONCE))
+    look: ProcessPool = field(default_factory=lambda: ProcessPool(LOOKS_AT_ONCE))
+    work: ProcessPool = field(default_factory=lambda: ProcessPool(WORKS_AT_ONCE))
 
 
 class NodeVolumes(NodeService):

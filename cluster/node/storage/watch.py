@@ -1,7 +1,7 @@
 """Tracks this node's storages, measures their usage periodically, and publishes it to all nodes.
 
 Readers get the last measurement and never wait for a storage. An unresponsive storage ties up at most one process
-(`cluster/storage/subprocesses.py`) and does not delay the others.
+(`cluster/process/pool.py`) and does not delay the others.
 """
 
 from __future__ import annotations
@@ -24,9 +24,9 @@ from cluster.node.status.messages import Stored
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.storage.history import UsageHistory
 from cluster.node.waiting_clients import is_client_waiting
+from cluster.process.pool import SILENT
 from cluster.storage import definition
 from cluster.storage.definition import Storage
-from cluster.storage.subprocesses import SILENT
 from cluster.storage.usage import Usage
 
 T = TypeVar("T")

@@ -13,10 +13,10 @@ from typing import Any
 
 from cluster.errors import Conflict, Unavailable
 from cluster.message import Message
+from cluster.process.base import not_installed
 from cluster.storage.ceph import credentials
 from cluster.storage.ceph.credentials import Credentials
 from cluster.storage.definition import Storage
-from cluster.storage.programs import not_installed
 from cluster.storage.secrets import KEYRING
 
 DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with ceph-common, and are not on PyPI

@@ -14,8 +14,8 @@ from cluster.errors import Conflict, Unavailable
 from cluster.storage.ceph.credentials import Credentials
 from cluster.storage.ceph.protocol import MS_MODE, needs_msgr2
 from cluster.storage.definition import Storage
-from cluster.storage.programs import run
 from cluster.storage.runtime import make_directory
+from cluster.storage.tools import run
 
 SYSFS = Path("/sys/bus/rbd/devices")
 MAP_S = 20.0

@@ -7,7 +7,7 @@ import re
 
 from cluster.errors import Unavailable
 from cluster.formats.lvm_filter import GUEST_LINKS
-from cluster.storage.programs import run
+from cluster.storage.tools import run
 
 
 def run_lvm(program: str, *arguments: str) -> str:

@@ -5,9 +5,9 @@ from __future__ import annotations
 import time
 
 from cluster.errors import QuireError, Unavailable
+from cluster.process.pool import ProcessPool
 from cluster.storage import worker_calls
 from cluster.storage.definition import Storage
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.usage import Usage
 
 CEPH_S, LOCAL_S = 12.0, 30.0  # LVM waits for the lock of any command that is changing the volume group
@@ -18,7 +18,7 @@ class MeasuredPool:
     """`storage` has its secrets."""
 
     def __init__(self, storage: Storage) -> None:
-        self._storage, self._processes = storage, Subprocesses()
+        self._storage, self._processes = storage, ProcessPool()
         self._last: tuple[float, Usage | Unavailable] | None = None
 
     async def usage(self) -> Usage:

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 
 from cluster.errors import Conflict, Unavailable
 from cluster.storage.pools.zfs import is_file_system
-from cluster.storage.programs import run
+from cluster.storage.tools import run
 
 Properties = Mapping[str, Mapping[str, str]]  # by `@SNAPSHOT`; the volume's own are under ""
 

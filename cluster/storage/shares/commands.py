@@ -4,10 +4,9 @@ from __future__ import annotations
 
 import contextlib
 import pwd
-import shutil
 from pathlib import Path
 
-from cluster.storage import programs
+from cluster.process.base import SYSTEM_PATH, require_program
 from cluster.storage.ceph import credentials, protocol
 from cluster.storage.definition import Storage
 from cluster.storage.kinds import DISKS
@@ -23,8 +22,7 @@ def mount_command(storage: Storage) -> list[str]:
     """`storage` has its secrets. Blocking. Raises Unavailable."""
     is_fuse = storage.kind == "cephfs" and storage.is_on("fuse")
     kind = "ceph" if storage.kind == "cephfs" else storage.kind
-    if not shutil.which(helper := "ceph-fuse" if is_fuse else f"mount.{kind}", path=programs.ENVIRONMENT["PATH"]):
-        raise programs.not_installed(helper)
+    require_program("ceph-fuse" if is_fuse else f"mount.{kind}", SYSTEM_PATH)
     own = [*filter(None, storage.properties.get("options", "").split(","))]
     if is_fuse:
         return _ceph_fuse(storage, own)

@@ -15,12 +15,14 @@ from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.storage import fstab, mount_table, os_errors, programs
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.process.pool import ProcessPool
+from cluster.storage import fstab, mount_table, os_errors
 from cluster.storage.definition import Storage
 from cluster.storage.measuring import Measured
 from cluster.storage.runtime import write_private
 from cluster.storage.shares.commands import mount_command
-from cluster.storage.subprocesses import Subprocesses
+from cluster.storage.tools import reason_in
 from cluster.storage.usage import Usage
 
 MOUNT_S, UNMOUNT_S, RETRY_S = 20.0, 5.0, 5.0
@@ -33,7 +35,7 @@ class Share:
     """`storage` has its secrets."""
 
     def __init__(self, storage: Storage) -> None:
-        self._storage, self._measured, self._processes = storage, Measured(storage), Subprocesses()
+        self._storage, self._measured, self._processes = storage, Measured(storage), ProcessPool()
         self._mounting: asyncio.Task[None] | None = None
         self._problem: str = Message("The share is being mounted.")
         self._retry_s, self._has_compared = 0.0, False
@@ -85,7 +87,7 @@ class Share:
             self._problem, self._retry_s = error.message, time.monotonic() + (DENIED_RETRY_S if is_denied else RETRY_S)
 
 
-async def mount(storage: Storage, processes: Subprocesses) -> None:
+async def mount(storage: Storage, processes: ProcessPool) -> None:
     """Raises Unavailable."""
     try:
         command = await asyncio.to_thread(mount_command, storage)
@@ -96,13 +98,13 @@ async def mount(storage: Storage, processes: Subprocesses) -> None:
         write_private(_mark(storage.runtime, storage.name), json.dumps(_description(storage)))
     except OSError as error:
         raise os_errors.unavailable(error, storage.path) from None
-    ran = await processes.run(*command, timeout_s=MOUNT_S, environment=programs.ENVIRONMENT)
+    ran = await processes.run(*command, timeout_s=MOUNT_S, environment=SYSTEM_ENVIRONMENT)
     if ran.status or not _is_mounted(storage.path):
-        reason = programs.reason_in(re.sub(r"(?m)^(Refer to the|\s*dmesg\(1\)|Created symlink).*", "", ran.trouble))
+        reason = reason_in(re.sub(r"(?m)^(Refer to the|\s*dmesg\(1\)|Created symlink).*", "", ran.stderr))
         raise Unavailable(Message("The share cannot be mounted: {reason}", reason=reason))
 
 
-async def unmount(path: str, processes: Subprocesses, *, lazily: bool = False) -> bool:
+async def unmount(path: str, processes: ProcessPool, *, lazily: bool = False) -> bool:
     """Returns whether the mount is gone. One that is in use stays, unless `lazily`."""
     with contextlib.suppress(Unavailable):
         await processes.run(
@@ -112,12 +114,12 @@ async def unmount(path: str, processes: Subprocesses, *, lazily: bool = False) -
             "--",
             path,
             timeout_s=UNMOUNT_S,
-            environment=programs.ENVIRONMENT,
+            environment=SYSTEM_ENVIRONMENT,
         )
     return not _is_mounted(path)
 
 
-async def unmount_others(runtime: str, names: Collection[str], processes: Subprocesses) -> None:
+async def unmount_others(runtime: str, names: Collection[str], processes: ProcessPool) -> None:
     """Unmount the shares that were mounted here, except those of these storages."""
     for mark in _marks(runtime):
         if (name := mark.stem) not in names:

@@ -8,10 +8,10 @@ import logging
 import os
 import select
 import socket
-import subprocess
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.process import blocking
 from cluster.store.mount import protocol
 
 MOUNT_OPTIONS = "allow_other,default_permissions,nosuid,nodev,fsname=quire"
@@ -110,19 +110,12 @@ def mount(path: Path) -> Channel:
     ours, theirs = socket.socketpair()
     with ours, theirs:
         environment = {**os.environ, "_FUSE_COMMFD": str(theirs.fileno())}
-        try:
-            process = subprocess.run(
-                ["fusermount3", "-o", MOUNT_OPTIONS, "--", str(path)], env=environment, pass_fds=[theirs.fileno()],
-                capture_output=True, text=True, timeout=MOUNT_TIMEOUT_S,
-            )  # fmt: skip
-        except FileNotFoundError:
-            raise Unavailable("fusermount3 is missing; it is in Debian's package fuse3") from None
-        except subprocess.TimeoutExpired:
-            raise Unavailable(f"fusermount3 did not end within {MOUNT_TIMEOUT_S:.0f} s") from None
+        command = ("fusermount3", "-o", MOUNT_OPTIONS, "--", str(path))
+        result = blocking.run(*command, timeout_s=MOUNT_TIMEOUT_S, environment=environment, pass_fds=[theirs.fileno()])
         ours.setblocking(False)
         devices: list[int] = []
         with contextlib.suppress(BlockingIOError):
             _, devices, _, _ = socket.recv_fds(ours, 1, 1)
-    if process.returncode or not devices:
-        raise Unavailable(process.stderr.strip() or "fusermount3 did not return a device")
+    if result.status or not devices:
+        raise Unavailable(result.stderr or "fusermount3 did not return a device")
     return Channel(devices[0])

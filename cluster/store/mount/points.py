@@ -8,11 +8,12 @@ from __future__ import annotations
 import logging
 import os
 import re
-import subprocess
 from dataclasses import dataclass
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.process import blocking
+from cluster.process.base import TimedOut
 
 CONNECTIONS = Path("/sys/fs/fuse/connections")
 STAT_TIMEOUT_S = 5.0
@@ -46,8 +47,8 @@ def clear_stale(path: Path) -> None:
     if point is None or not point.kind.startswith("fuse"):
         return
     try:
-        responds = subprocess.run(["stat", str(path)], capture_output=True, timeout=STAT_TIMEOUT_S).returncode == 0
-    except subprocess.TimeoutExpired:
+        responds = blocking.run("stat", str(path), timeout_s=STAT_TIMEOUT_S).status == 0
+    except TimedOut:
         responds = False
     if responds:
         raise Unavailable(f"The store cannot be mounted at {path}: another file system in use is there already.")
@@ -68,11 +69,6 @@ def unmount(path: Path) -> None:
         return
     command = ["umount", "-l"] if os.geteuid() == 0 else ["fusermount3", "-u", "-z"]
     try:
-        process = subprocess.run([*command, str(path)], capture_output=True, text=True, timeout=UNMOUNT_TIMEOUT_S)
-    except (OSError, subprocess.TimeoutExpired) as error:
-        log.warning("%s could not be unmounted: %s.", path, error)
-    else:
-        if process.returncode:
-            log.warning(
-                "%s could not be unmounted: %s", path, process.stderr.strip() or f"status {process.returncode}."
-            )
+        blocking.run(*command, str(path), timeout_s=UNMOUNT_TIMEOUT_S).check(command[0])
+    except Unavailable as error:
+        log.warning("%s could not be unmounted: %s", path, error.message)

@@ -7,7 +7,7 @@ import struct
 import subprocess
 from pathlib import Path
 
-from cluster.netconfig.programs import ENVIRONMENT
+from cluster.netconfig.tools import ENVIRONMENT
 from lab.cloud_image import CACHE
 from lab.debian_hosts.cache import cached
 from lab.kernel import CLONE_NEWNET, CLONE_NEWNS, unshare

@@ -8,7 +8,8 @@ from cluster.formats.lvm_filter import REJECT_GUESTS
 from cluster.health.hosts.facts import GuestSupport
 from cluster.health.hosts.guest_support import check_guest_support
 from cluster.node.checks.lvm import scanned_storages
-from cluster.storage import definition, programs
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.storage import definition
 
 STORAGES = definition.storages(b"zfspool: tank\n\tpool tank\n\nrbd: mapped\n\tkrbd 1\n\nrbd: ceph\n\tpool vms\n")
 BOTH = ("tank", "mapped")
@@ -28,7 +29,7 @@ BOTH = ("tank", "mapped")
 )
 async def test_the_storages_that_the_filter_does_not_cover_are_found(tmp_path, setting, scanned):
     def run(command):
-        return subprocess.check_output(command, text=True, env=programs.ENVIRONMENT | {"LVM_SYSTEM_DIR": str(tmp_path)})
+        return subprocess.check_output(command, text=True, env=SYSTEM_ENVIRONMENT | {"LVM_SYSTEM_DIR": str(tmp_path)})
 
     async def output(*command):
         return run(command)

@@ -21,6 +21,7 @@ from cluster.node.devices.assignment import HostDevices
 from cluster.node.devices.claims import Claims
 from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
+from cluster.process.base import Result
 from cluster.replica.operations import Mkdir, Write
 from cluster.store import syntax
 from tests.node.guests.office import Office
@@ -229,5 +230,5 @@ def test_a_nic_without_an_address_is_in_use_if_it_carries_routes_or_pppoe(sys, m
     (sys / "class/net/eno2/device").symlink_to(sys / "bus/pci/devices/0000:02:00.0")
     write(sys.parent / "proc/net", pppoe=f"Id       Address              Device\n{sessions}")
     monkeypatch.setattr("psutil.net_if_addrs", dict)
-    monkeypatch.setattr("subprocess.check_output", lambda *words, **options: routes)
+    monkeypatch.setattr("cluster.process.blocking.run", lambda *words, **options: Result(0, routes.encode(), ""))
     assert {each.address: each.host_use for each in Sysfs(sys).pci({})}["0000:02:00.0"] == use

@@ -17,11 +17,11 @@ from cluster.node.options import Options
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext
+from cluster.process.pool import ProcessPool
 from cluster.replica.tree import Tree
 from cluster.storage import os_errors
 from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import folder_of
-from cluster.storage.subprocesses import Subprocesses
 from cluster.storage.worker_calls import command, environment
 from cluster.store import exchange
 
@@ -32,7 +32,7 @@ _COMMAND = command("cluster.backup.config_backups")
 class ConfigBackups:
     def __init__(self, options: Options, store: LocalStore, storages: StorageWatch) -> None:
         self._options, self._store, self._storages = options, store, storages
-        self._apart: dict[str, Subprocesses] = {}  # by directory, so that one that hangs blocks no other
+        self._apart: dict[str, ProcessPool] = {}  # by directory, so that one that hangs blocks no other
 
     async def save(self, task: TaskContext, values: Mapping[str, str]) -> None:
         """`values` are vzdump's effective options. Raises NotFound, Unavailable."""
@@ -46,10 +46,10 @@ class ConfigBackups:
         copy = Tree.from_entries(tuple(tree.walk()), tree.version, root.mtime_s, root.writer)
         data = await asyncio.to_thread(_packed, copy, self._options.state_dir)
         words = (folder, self._options.name, str(int(time.time())), json.dumps(retention))
-        ran = await self._apart.setdefault(folder, Subprocesses()).run(
+        ran = await self._apart.setdefault(folder, ProcessPool()).run(
             *_COMMAND, *words, timeout_s=TIMEOUT_S, given=data, environment=environment()
         )
-        result = json.loads(ran.output) if ran.status == 0 else {"error": ran.trouble.rpartition("\n")[2]}
+        result = json.loads(ran.output) if ran.status == 0 else {"error": ran.last_error}
         if "error" in result:
             raise _failed(result["error"])
         if not result["private"]:

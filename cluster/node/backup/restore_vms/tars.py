@@ -10,7 +10,7 @@ import tarfile
 from collections.abc import AsyncIterator
 from pathlib import Path
 
-from cluster.backup.archives.programs import has_room
+from cluster.backup.archives.space import has_room
 from cluster.control.backup_requests import FILE_WARNINGS
 from cluster.errors import TaskFailed
 from cluster.message import Message

@@ -16,6 +16,7 @@ from cluster.deadline import time_limit, within
 from cluster.errors import QuireError, TaskFailed
 from cluster.message import Message
 from cluster.node.backup.restore_vms.replies import DATA_BYTES_MAX, Reply, receive
+from cluster.process import aio
 from cluster.storage.worker_calls import command, environment
 
 REPLY_S, STOP_S = 600.0, 5.0  # replaying a large journal in emulation takes minutes
@@ -60,16 +61,13 @@ class RestoreVm:
             theirs.setsockopt(socket.SOL_SOCKET, socket.SO_SNDBUF, DATA_BYTES_MAX)
             channel = await asyncio.open_unix_connection(sock=ours, limit=DATA_BYTES_MAX)
             self._channel = channel
-            self._process = await asyncio.create_subprocess_exec(
+            self._process = await aio.start(
                 *command("cluster.backup.restore_vm.supervisor"),
                 str(theirs.fileno()),
                 *self._arguments,
                 env=environment(),
-                stdin=asyncio.subprocess.PIPE,
-                stdout=asyncio.subprocess.PIPE,
                 pass_fds=[theirs.fileno()],
                 cwd="/",
-                start_new_session=True,
             )
         if self._stopping:  # before there was a process to stop
             await self._stop()

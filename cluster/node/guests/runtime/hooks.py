@@ -6,17 +6,17 @@ import asyncio
 import contextlib
 import logging
 import os
-import signal
 import tempfile
 from collections.abc import AsyncIterator, Awaitable, Callable, Container, Iterator
 from pathlib import Path
 from weakref import WeakValueDictionary
 
-from cluster.deadline import within
 from cluster.errors import InvalidInput, QuireError, TaskFailed
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.guests.volumes.disks import Disks
+from cluster.process import aio
+from cluster.process.base import TimedOut
 
 SCRIPT_S, POLL_S = 600.0, 2.0
 OUTPUT_BYTES_MAX = 64 << 10
@@ -130,8 +130,6 @@ class Hooks:
             reason = f"exit status {status}" if status else ""
         except QuireError as error:
             reason = error.message
-        except TimeoutError:
-            reason = f"it did not finish within {SCRIPT_S:g} s"
         return reason and f"hookscript error for {guest_id} on {phase}: {script}: {reason}"
 
 
@@ -139,21 +137,21 @@ async def _execute(task: Task, *command: str) -> int:
     """env opens the script, so a hanging storage cannot block the daemon. The output goes to a file, which a process
     that the script leaves running may keep open."""
     with tempfile.TemporaryFile() as output:
-        process = await asyncio.create_subprocess_exec(
-            "env",
-            *command,
-            stdin=asyncio.subprocess.DEVNULL,
-            stdout=output,
-            stderr=output,
-            cwd="/",
-            env={name: value for name, value in os.environ.items() if name != "NOTIFY_SOCKET"},
-            start_new_session=True,
-        )
+        environment = {name: value for name, value in os.environ.items() if name != "NOTIFY_SOCKET"}
         try:
-            return await within(process.wait(), SCRIPT_S)
+            result = await aio.run(
+                "env",
+                *command,
+                timeout_s=SCRIPT_S,
+                environment=environment,
+                stdout=output,
+                stderr=output,
+                cwd="/",
+                umask=-1,  # inherited
+            )
+            return result.status
+        except TimedOut:
+            raise TimedOut(f"it did not finish within {SCRIPT_S:g} s") from None
         finally:
-            if process.returncode is None:
-                with contextlib.suppress(ProcessLookupError):
-                    os.killpg(process.pid, signal.SIGKILL)
             for line in os.pread(output.fileno(), OUTPUT_BYTES_MAX, 0).decode(errors="replace").splitlines():
                 task.log(line)

@@ -11,13 +11,13 @@ from cluster.guests.requirements import requirements
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.storage.watch import StorageWatch
+from cluster.process.pool import ProcessPool
 from cluster.storage import fstab
-from cluster.storage.subprocesses import Subprocesses
 
 
 class Readiness:
     def __init__(self, node: str, hypervisor: Hypervisor, storages: StorageWatch) -> None:
-        self._node, self._hypervisor, self._storages, self._processes = node, hypervisor, storages, Subprocesses()
+        self._node, self._hypervisor, self._storages, self._processes = node, hypervisor, storages, ProcessPool()
 
     async def missing(self, config: GuestConfig) -> str:
         """The first thing to wait for, as a message, or ""."""

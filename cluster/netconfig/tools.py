@@ -1,19 +1,20 @@
-"""Runs the programs that change a host's network."""
+"""The search path, timeout and launcher of the tools that change a host's network."""
 
 from __future__ import annotations
 
-import asyncio
+import contextlib
 import os
 import shutil
-import subprocess
 import uuid
 from collections.abc import Sequence
 from pathlib import Path
+from subprocess import DEVNULL
 
 from cluster.deadline import time_limit
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.storage.subprocesses import SILENT, Ran, Subprocesses
+from cluster.process import aio
+from cluster.process.base import Result
 
 TIMEOUT_S = 60.0
 ENVIRONMENT = {"PATH": "/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8"}
@@ -32,20 +33,16 @@ def is_in_host_namespace() -> bool:
         return False
 
 
-async def attempt(*command: str, given: str = "") -> Ran:
+async def attempt(*command: str, given: str = "") -> Result:
     """Raises Unavailable only if the program cannot be run or does not end."""
-    try:
-        return await Subprocesses().run(*command, given=given.encode(), timeout_s=TIMEOUT_S, environment=ENVIRONMENT)
-    except Unavailable as error:
-        if error.message is not SILENT:
-            raise
-        raise Unavailable(Message("{program} did not finish in time.", program=command[0])) from None
+    return await aio.run(*command, given=given.encode(), timeout_s=TIMEOUT_S, environment=ENVIRONMENT)
 
 
-async def run(*command: str) -> None:
-    ran = await attempt(*command)
-    if ran.status:
-        raise failed(" ".join(command), ran.trouble)
+async def run(*command: str) -> str:
+    """The output of a network manager's tool, untranslated. Raises Unavailable."""
+    environment = ENVIRONMENT | {"PATH": os.environ.get("PATH", os.defpath)}
+    result = await aio.run(*command, timeout_s=TIMEOUT_S, environment=environment)
+    return result.check(" ".join(command)).output.decode(errors="surrogateescape")
 
 
 def failed(command: str, reason: str) -> Unavailable:
@@ -58,21 +55,8 @@ async def start(name: str, command: Sequence[str], properties: Sequence[str] = (
     if is_in_host_namespace() and Path("/run/systemd/system").is_dir():
         launcher = ["systemd-run", "--quiet", "--collect", "--same-dir", f"--unit={name}-{uuid.uuid4().hex[:8]}"]
         launcher += [f"--property={each}" for each in ("Type=exec", *properties)]
-    quiet = subprocess.DEVNULL  # a pipe would stay open in the program
-    try:
+    with contextlib.suppress(OSError):
         async with time_limit(TIMEOUT_S):
-            process = await asyncio.create_subprocess_exec(
-                *launcher,
-                *command,
-                env=ENVIRONMENT,
-                cwd=directory,
-                umask=0o022,
-                stdin=quiet,
-                stdout=quiet,
-                stderr=quiet,
-            )
-            if await process.wait() == 0:
+            if not await aio.launch(*launcher, *command, env=ENVIRONMENT, cwd=directory, umask=0o022, stderr=DEVNULL):
                 return
-    except OSError:
-        pass
     raise Unavailable(Message("{launcher} could not start {name}. See the journal.", launcher=launcher[0], name=name))

@@ -1,30 +1,11 @@
-"""Runs the managers' command-line tools, and writes their temporary files."""
+"""Reads and writes the network managers' files."""
 
 from __future__ import annotations
 
-import os
 from pathlib import Path
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.storage.subprocesses import SILENT, Subprocesses
-
-TIMEOUT_S = 60.0
-
-
-async def run(*command: str) -> str:
-    """Its output, untranslated. Raises Unavailable."""
-    environment = {"PATH": os.environ.get("PATH", os.defpath), "LC_ALL": "C.UTF-8"}
-    try:
-        ran = await Subprocesses().run(*command, timeout_s=TIMEOUT_S, environment=environment)
-    except Unavailable as error:
-        if error.message != SILENT:
-            raise
-        raise Unavailable(Message("{command} timed out.", command=" ".join(command))) from None
-    if ran.status:
-        reason = " ".join(ran.trouble.split())
-        raise Unavailable(Message("{command} failed: {reason}", command=" ".join(command), reason=reason))
-    return ran.output.decode(errors="surrogateescape")
 
 
 def read(path: Path) -> bytes | None:
