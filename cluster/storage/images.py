@@ -12,6 +12,7 @@ import tempfile
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.process import blocking
 from cluster.storage import progress
 
 CREATE_S, COPY_S = 3600.0, 24 * 3600.0
@@ -130,21 +131,7 @@ def write(path: Path, format: str, data: bytes) -> None:
 
 def qemu_img(*words: str, timeout_s: float = CREATE_S, stdout: int = subprocess.PIPE) -> str:
     """→ what it prints. Raises Unavailable with its reason."""
-    try:
-        ran = subprocess.run(
-            ["qemu-img", *words],
-            stdin=subprocess.DEVNULL,
-            stdout=stdout,
-            stderr=subprocess.PIPE,
-            text=True,
-            errors="replace",
-            timeout=timeout_s,
-            check=False,
-        )
-    except FileNotFoundError:
-        raise Unavailable("qemu-img is not installed on this node. Install the package qemu-utils.") from None
-    except subprocess.TimeoutExpired:
-        raise Unavailable(f"qemu-img {words[0]} timed out after {timeout_s:g} s.") from None
-    if ran.returncode:
-        raise Unavailable(f"qemu-img failed: {ran.stderr.strip().removeprefix('qemu-img: ')}")
-    return ran.stdout
+    ran = blocking.run("qemu-img", *words, timeout_s=timeout_s, stdout=stdout)
+    if ran.status:
+        raise Unavailable(f"qemu-img failed: {ran.stderr.removeprefix('qemu-img: ')}")
+    return ran.text

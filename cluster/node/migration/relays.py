@@ -2,16 +2,15 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 import sys
-from asyncio.subprocess import PIPE, STDOUT, Process
+from asyncio.subprocess import STDOUT, Process
 from collections.abc import AsyncIterator, Callable
 
 from cluster import codec
 from cluster.control.relay import Job
 from cluster.deadline import time_limit
-from cluster.storage.subprocesses import END_S
+from cluster.process import aio
 from cluster.storage.worker_calls import environment
 
 START_S = 60.0
@@ -55,14 +54,11 @@ class Relay:
 async def started(job: Job, on_report: Callable[[str, str], None] = lambda word, text: None) -> AsyncIterator[Relay]:
     """`on_report` gets the reports that nobody waits for, up to the last."""
     try:
-        process = await asyncio.create_subprocess_exec(
+        process = await aio.start(
             *(sys.executable, "-P", "-m", "cluster.control.relay"),
             env=environment(),
-            stdin=PIPE,
-            stdout=PIPE,
             stderr=STDOUT,
             pass_fds=[job.stream],
-            start_new_session=True,
         )
     except OSError as error:
         raise RelayFailed(f"Cannot start the relay process: {error.strerror}") from None
@@ -75,7 +71,7 @@ async def started(job: Job, on_report: Callable[[str, str], None] = lambda word,
         process.stdin.close()
         try:
             with contextlib.suppress(TimeoutError):
-                async with time_limit(END_S):
+                async with time_limit(aio.END_S):
                     with contextlib.suppress(RelayFailed):
                         await relay.until(None)
                     await process.wait()

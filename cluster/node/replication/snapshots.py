@@ -24,10 +24,10 @@ from cluster.node.guests.config.files import Found, Store
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.quiescing import quiesced
 from cluster.node.storage.volumes import LOOK_S
+from cluster.process.pool import SILENT
 from cluster.replication import records
 from cluster.shielding import shielded
 from cluster.storage.replicas import process
-from cluster.storage.subprocesses import SILENT
 
 OWNER = "quire-copy"  # of libvirt's job and of bitmaps; backups have their own
 FREEZE_S = 90.0  # shorter than the idle timeout of the connection

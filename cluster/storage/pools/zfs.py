@@ -14,7 +14,7 @@ from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage.definition import Storage
 from cluster.storage.pools.pool import BASE, Entry, rounded_up
-from cluster.storage.programs import run
+from cluster.storage.tools import run
 from cluster.storage.usage import Usage
 
 DEVICE_S, POLL_S = 20.0, 0.05

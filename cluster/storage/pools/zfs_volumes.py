@@ -20,7 +20,7 @@ from cluster.storage.pools.volumes import PoolVolumes, flush_device, is_internal
 from cluster.storage.pools.zfs import FILE_SYSTEM, ZfsPool, is_file_system
 from cluster.storage.pools.zfs_names import BOOKMARKS, INCOMING, ORIGIN, REPLICA, SNAPSHOTS, bookmark_of, snapshot_of
 from cluster.storage.pools.zfs_properties import DEFERRED, Properties
-from cluster.storage.programs import run
+from cluster.storage.tools import run
 
 
 class ZfsVolumes(PoolVolumes):

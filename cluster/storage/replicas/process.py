@@ -2,10 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
-import os
-import signal
 import socket
 from asyncio.subprocess import DEVNULL, PIPE, Process
 from collections.abc import AsyncIterator, Awaitable, Callable
@@ -18,7 +15,8 @@ from cluster.control.failures import from_wire
 from cluster.deadline import time_limit, within
 from cluster.errors import Unavailable
 from cluster.message import Message, joined
-from cluster.storage.subprocesses import END_S, SILENT
+from cluster.process import aio
+from cluster.process.pool import SILENT
 from cluster.storage.worker_calls import command, environment
 
 ACT_S = 6 * 3600.0
@@ -77,14 +75,12 @@ async def idle(stream: socket.socket | None, *, cleans_up: bool = False) -> Asyn
     """A worker that waits for requests. One that `cleans_up` at the end of its stream gets time for that."""
     inherited = [stream.fileno()] if stream else []
     try:
-        process = await asyncio.create_subprocess_exec(
+        process = await aio.start(
             *_COMMAND,
             env=environment(),
-            stdin=PIPE,
             stdout=DEVNULL,
             stderr=PIPE,
             pass_fds=inherited,
-            start_new_session=True,
             umask=0o022,
             limit=LINE_BYTES_MAX,
         )
@@ -97,10 +93,9 @@ async def idle(stream: socket.socket | None, *, cleans_up: bool = False) -> Asyn
         process.stdin.close()
         if cleans_up:
             with contextlib.suppress(TimeoutError):
-                await within(process.wait(), END_S)
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(process.pid, signal.SIGKILL)
+                await within(process.wait(), aio.END_S)
+        aio.kill_group(process)
         with contextlib.suppress(TimeoutError, RuntimeError):  # the latter: its answer is still being read
-            await within(process.communicate(), END_S)
+            await within(process.communicate(), aio.END_S)
         with contextlib.suppress(OSError):  # what it did not read any more; else asyncio logs that
-            await within(process.stdin.wait_closed(), END_S)
+            await within(process.stdin.wait_closed(), aio.END_S)

@@ -29,7 +29,6 @@ from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.lifecycle.provisioning import Provisioning
 from cluster.node.guests.lifecycle.recovery import Recovery
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.runtime.capacity import ANY_ROOM
 from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import Account, GuestTasks
@@ -45,6 +44,7 @@ from cluster.storage.bandwidth import BandwidthLimits
 from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
+from tests.node.guests.doubles import ANY_ROOM, SIMULATED_VLANS, LocalImages, no_secrets, unguarded
 from tests.node.guests.office import ONLY_ROOT, MemoryStore
 from tests.node.guests.quorum import Quorum
 
@@ -79,18 +79,26 @@ class Node:
         own, hypervisor, tasks = Door(self, self), Door(self, self.hypervisor), GuestTasks(self.runner)
         self.files = GuestFiles(name, own)
         self.ownership = Ownership(self.files, own, lambda: map(self.storage, ("local", "fast")))
-        disks = Disks(own, self.storage, self.ownership, BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT))
+        disks = Disks(
+            own,
+            self.storage,
+            self.ownership,
+            BandwidthLimits(self.tree.read, lambda user, *_: user == ROOT),
+            no_secrets,
+        )
         admission = Admission(self.files, disks, ONLY_ROOT)
         rule = StartRule(self.files, Quorum(), list, lambda _: False, self.folder)
         self.operations = operations = Operations(self.files, tasks, disks, admission, rule.check_current)
-        self.power = PowerControl(self.files, operations, hypervisor, disks, self.folder, rule)
+        self.power = PowerControl(
+            self.files, operations, hypervisor, disks, self.folder, rule, ANY_ROOM, unguarded, SIMULATED_VLANS
+        )
         self.lxc, self.deleted = (
             SimulatedContainers(time.time),
             DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
         )
         copies = LiveCopies(self.files, hypervisor, disks, self.lxc)
         self.provisioning = guests = Provisioning(
-            self.files, operations, self.power, disks, Identifiers(), self.deleted, copies
+            self.files, operations, self.power, disks, Identifiers(), self.deleted, copies, ANY_ROOM, LocalImages()
         )
         self.containers = Containers(
             self.files,
@@ -103,6 +111,8 @@ class Node:
             AsyncMock(),
             self.folder,
             rule,
+            unguarded,
+            SIMULATED_VLANS,
         )
         self.migration = Migration(
             self.files, own, operations, self.runner, hypervisor, disks, self.power, self.containers.power,

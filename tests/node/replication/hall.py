@@ -21,6 +21,7 @@ from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import Mkdir
 from cluster.replication import records
 from cluster.storage.definition import Storage, storages
+from tests.node.guests.doubles import NO_LIMITS, no_secrets
 from tests.node.migration.hall import ROOT, Door, Hall, Node
 
 
@@ -28,7 +29,7 @@ class Copier:
     def __init__(self, hall: CopyHall, node: Node) -> None:
         self.hall, self.node, self.holders = hall, node, list[str]()
         own = Door(node, node)
-        self.disks = Disks(own, node.storage, node.ownership)
+        self.disks = Disks(own, node.storage, node.ownership, NO_LIMITS, no_secrets)
         self.transfers = node.migration.transfers
         self.transfers.open_line = self.open_line
         leftovers = node.migration.leftovers
