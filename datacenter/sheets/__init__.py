@@ -13,6 +13,16 @@ To add a page with a table and dialogs:
        GUARD = Guard(lambda privs, row: privs.holds("Group.Allocate", "/access/groups"), _("Requires Group.Allocate."))
        NAME, COMMENT = Field("groupid", _("Name"), required=True), Field("comment", _("Comment"))
        CREATE, UPDATE = ApiCall("POST", "/access/groups"), ApiCall("PUT", "/access/groups/{groupid}")
+       DELETE = Action(
+           "delete",
+           _("Delete"),
+           ApiCall("DELETE", "/access/groups/{groupid}"),
+           keys=("groupid",),
+           applies=lambda row: not row.get("users"),
+           dangerous=True,
+           guard=GUARD,
+           dialog=Dialog(intro=_("The group's permissions are deleted too.")),
+       )
        GROUPS = TableView(
            "groups",
            _("Groups"),
@@ -20,13 +30,16 @@ To add a page with a table and dialogs:
            groups,
            EmptyState("folder", _("No groups")),
            actions=(Action("add", _("Add group"), CREATE, (NAME, COMMENT), guard=GUARD),),
-           row_actions=(Action("edit", _("Edit"), UPDATE, (COMMENT,), ("groupid",), guard=GUARD),),
+           row_actions=(Action("edit", _("Edit"), UPDATE, (COMMENT,), ("groupid",), guard=GUARD), DELETE),
        )
        PAGE = TablePage("teams", _("Teams"), (GROUPS,))
 
+   Each `Endpoint` in `datacenter/api/` declares its path, its parameters, and the permission that the guard mirrors.
+
 2. Add `*PAGE.urls()` to `datacenter/urls.py`. This serves /datacenter/teams, and dialogs such as
    /datacenter/teams/groups/edit?groupid=admins.
-3. Add `(_("Teams"), "teams", SIGNED_IN)` to the menu in `datacenter/sections.py`.
+3. Add `(_("Teams"), "teams", SIGNED_IN)` to a group of `DATACENTER` in `datacenter/sections.py`. To restrict the page,
+   pass the same permission (`datacenter/api/permission.py`) there and to `urls`.
 4. Run `script/translate`, and add the translations that it lists.
 
 A new tab on an existing page only needs an entry in that page's `tabs`. The tables of a node or a guest are listed in

@@ -82,7 +82,7 @@ class Action:
     name: str  # the last segment of its URL; unique within the table
     label: str  # of the button
     call: ApiCall
-    fields: tuple[Field, ...] = ()  # without fields, the dialog is a confirmation
+    fields: tuple[Field, ...] = ()  # without fields, a confirmation that shows the row's keys and `Dialog.intro`
     keys: tuple[str, ...] = ()  # the entries that identify the row; a row action needs them to find its values
     title: str = ""  # of the dialog; by default the label
     applies: Callable[[Values], bool] = lambda row: True  # whether the row has this button at all

@@ -16,7 +16,7 @@ Format = Literal[
     "name",  # an identifier, in monospace
     "label",  # a text marked with `_`, translated
     "message",  # a `Message` from the daemon, translated
-    "flag",  # Yes or No
+    "flag",  # Yes for any true value, else No
     "datetime",  # Unix time; 0 is Never
     "size",  # bytes
     "tags",  # a list, or comma-separated text

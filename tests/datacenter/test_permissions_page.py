@@ -269,3 +269,5 @@ async def test_the_example_in_the_sheets_package_works(node: Alone, settings: An
     await save(root, "/datacenter/teams/groups/add", groupid="admins")
     await save(root, "/datacenter/teams/groups/edit?groupid=admins", comment="On call")
     assert "On call" in await root.page("/datacenter/teams")
+    await save(root, "/datacenter/teams/groups/delete?groupid=admins")
+    assert "On call" not in await root.page("/datacenter/teams")
