@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import math
 import time
 from collections.abc import Callable
 
@@ -25,6 +26,7 @@ class StateRefresh:
         self.due: Signal[[float]] = Signal()
         self._asked_s = 0.0
         self._waiting: asyncio.TimerHandle | None = None
+        self._deadline_s = 0.0  # of `_waiting`
         self._ended_s, self._rest_s = -AT_MOST_EVERY_S, 0.0
         self._refilled_s = 0.0  # a token bucket, as the time at which it is full again
 
@@ -44,16 +46,20 @@ class StateRefresh:
             self._show()
 
     def _within(self, rest_s: float) -> None:
-        """Of the last show; sooner, where that was asked for already."""
-        loop = asyncio.get_running_loop()
-        wait_s = max(0.0, self._ended_s + rest_s - self._now_s())
-        if self._waiting is not None:
-            if self._waiting.when() <= loop.time() + wait_s:
-                return
-            self._waiting.cancel()
-        else:
+        """Publish `rest_s` after the last publication, unless one is already scheduled by then."""
+        # Compare deadlines on one clock. Converting to the loop's adds jitter, which would re-arm the timer.
+        deadline_s = self._ended_s + rest_s
+        wait_s = deadline_s - self._now_s()
+        if wait_s <= 0:
+            deadline_s = -math.inf  # immediately, so no later request can precede it
+        if self._waiting is None:
             self._asked_s = self._unix_s()
-        self._waiting = loop.call_later(wait_s, self._show)
+        elif self._deadline_s <= deadline_s:
+            return
+        else:
+            self._waiting.cancel()
+        self._deadline_s = deadline_s
+        self._waiting = asyncio.get_running_loop().call_later(max(0.0, wait_s), self._show)
 
     def _show(self) -> None:
         self._waiting = None

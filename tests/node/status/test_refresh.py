@@ -99,3 +99,14 @@ async def test_what_is_shown_is_as_old_as_the_first_that_waited_for_it() -> None
     here.now_s += 0.03
     here.refresh.now()
     assert here.asked_s == [1000.0, 1000.01]
+
+
+async def test_repeated_requests_keep_the_timer() -> None:
+    here = Shows(takes_s=60.0)
+    here.refresh.soon()
+    await turn()
+    here.refresh.before_long()
+    timer = here.refresh._waiting
+    here.now_s += 1.0
+    here.refresh.before_long()
+    assert here.refresh._waiting is timer
