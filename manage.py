@@ -1,12 +1,14 @@
 #!/usr/bin/env python3
 """Django's command line for Quire: `runnode` starts a node, `check` looks at the site's settings."""
 
-import gc
 import os
 import sys
 
 if __name__ == "__main__":
-    gc.disable()  # until everything is loaded: `datacenter/web/garbage.py`
+    if sys.argv[1:2] in (["runnode"], ["runweb"]):
+        from quire import startup
+
+        startup.prepare()
     if sys.argv[1:2] == ["runnode"]:
         from cluster import compiled
 

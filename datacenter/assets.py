@@ -13,7 +13,7 @@ import hashlib
 import re
 from collections.abc import Awaitable, Callable, MutableMapping
 from dataclasses import dataclass
-from functools import cache
+from functools import cache, cached_property
 from pathlib import Path
 from typing import Any
 
@@ -48,14 +48,17 @@ HEADERS = {**SECURITY_HEADERS, "Content-Security-Policy": "default-src 'none'; f
 FOR_A_YEAR = "public, max-age=31536000, immutable"
 
 
-@dataclass(frozen=True, slots=True)
+@dataclass(frozen=True)
 class Asset:
     """One file as it is sent."""
 
     body: bytes
-    compressed: bytes
     content_type: str
     brotli: bytes = b""
+
+    @cached_property
+    def compressed(self) -> bytes:
+        return b"" if self.content_type == TYPES[".png"] else gzip.compress(self.body, 9, mtime=0)
 
 
 @dataclass(frozen=True, slots=True)
@@ -178,9 +181,8 @@ def _is_made_of_these(folder: Path) -> bool:
 
 def _asset(name: str, body: bytes, folder: Path) -> Asset:
     kind = Path(name).suffix
-    compressed = b"" if kind == ".png" else gzip.compress(body, 9, mtime=0)
     brotli = folder / BROTLI / f"{hashlib.sha256(body).hexdigest()}.br"
-    return Asset(body, compressed, TYPES[kind], brotli.read_bytes() if brotli.is_file() else b"")
+    return Asset(body, TYPES[kind], brotli.read_bytes() if brotli.is_file() else b"")
 
 
 def _accepted_encodings(headers: list[tuple[bytes, bytes]]) -> set[str]:

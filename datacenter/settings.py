@@ -90,7 +90,7 @@ DATA_UPLOAD_MAX_MEMORY_SIZE = 1536 * 1024  # of a file; what others may send is 
 DATA_UPLOAD_MAX_NUMBER_FIELDS = 200
 FILE_UPLOAD_HANDLERS = ["django.core.files.uploadhandler.MemoryFileUploadHandler"]
 
-# Static files are served from memory, bundled and compressed at start: see `assets.py`.
+# Static files are served from memory, bundled and compressed: see `assets.py`.
 STATIC_URL = "/static/"
 STATIC_DIR = FILES_DIR / "static"
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import gc
 import os
 import sys
 from collections.abc import Sequence
@@ -54,7 +53,9 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def serve(command: str, words: Sequence[str]) -> None:
     """Run the Django management command, which exits the process if it fails."""
-    gc.disable()  # until everything is loaded: `datacenter/web/garbage.py`
+    from quire import startup
+
+    startup.prepare()
     if command == "node":
         from cluster import compiled
 

@@ -11,7 +11,6 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
-import gc
 import importlib
 import json
 import os
@@ -133,8 +132,9 @@ def _line_to_original(with_site: bool) -> socket.socket:
 
 def _serve(line: socket.socket, with_site: bool) -> None:
     from cluster import compiled
+    from quire import startup
 
-    gc.disable()  # as manage.py; each program switches it on
+    startup.prepare()  # as manage.py; each program enables garbage collection
     compiled.use()
     for name in MODULES:
         importlib.import_module(name)

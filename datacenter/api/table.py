@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import re
 import typing
+from functools import cache
 from typing import Any
 
 import msgspec
@@ -242,6 +243,7 @@ def _index(path: str) -> Endpoint:
     return Endpoint("GET", path, "List the subpaths of this path.", index, SIGNED_IN, kind, returns)
 
 
+@cache
 def _type_of(name: str) -> Any:
     """A parameter's type, as the endpoint that has it in its path says."""
     having = next(each for each in _ANSWERING if f"{{{name}}}" in each.path)

@@ -31,6 +31,8 @@ from datacenter.sheets.privileges import Privileges
 KEYS = ("key",)
 BUSES = {"scsi": "SCSI", "virtio": "VirtIO Block", "sata": "SATA", "ide": "IDE"}
 _NUMBER = Field("number", _("Device number"), "number", placeholder=_("auto"), layout=ADVANCED_INLINE)
+# Each call of `lazy` defines a class, so all guards share this one.
+_requires_text = lazy(lambda privilege: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)
 Perform = Callable[[Any, Guest, str, Values], Awaitable[Any]]  # takes the request, the guest, the key and the input
 Run = Callable[[Any, dict[str, Any]], Awaitable[Any]]
 
@@ -156,8 +158,7 @@ def permission(key: str, value: str = "") -> Guard:
 def requiring(groups: Sequence[Sequence[str]]) -> Guard:
     """Requires one privilege out of each group."""
     privilege = ", ".join(dict.fromkeys(group[0] for group in groups))
-    reason = lazy(lambda: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)()
-    return Guard(lambda privs, row: _holds(privs, row, groups), reason)
+    return Guard(lambda privs, row: _holds(privs, row, groups), _requires_text(privilege))
 
 
 def _form_permission(form: Form) -> Guard:

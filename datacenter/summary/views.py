@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from json import JSONEncoder
 from typing import Any
 
 from django.http import HttpResponse, HttpResponseRedirect, JsonResponse
@@ -104,4 +105,4 @@ async def history(request: Any) -> HttpResponse:
         ]
         for node in (await load_snapshot()).cluster.guest_nodes
     ]
-    return JsonResponse({"data": total_history(histories)})
+    return JsonResponse({"data": total_history(histories)}, encoder=JSONEncoder)

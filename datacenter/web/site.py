@@ -44,7 +44,8 @@ def check_redis_acl() -> asyncio.Task[None]:
 
 def load() -> None:
     """Import the site and the server before anything urgent runs on the loop."""
-    import datacenter.asgi  # noqa: F401
+    import datacenter.asgi
+    import datacenter.urls  # noqa: F401
 
     prepare()
 
