@@ -32,7 +32,9 @@ KEYS = ("key",)
 BUSES = {"scsi": "SCSI", "virtio": "VirtIO Block", "sata": "SATA", "ide": "IDE"}
 _NUMBER = Field("number", _("Device number"), "number", placeholder=_("auto"), layout=ADVANCED_INLINE)
 # Each call of `lazy` defines a class, so all guards share this one.
-_requires_text = lazy(lambda privilege: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str)
+_requires_text: Callable[[str], str] = lazy(
+    lambda privilege: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str
+)
 Perform = Callable[[Any, Guest, str, Values], Awaitable[Any]]  # takes the request, the guest, the key and the input
 Run = Callable[[Any, dict[str, Any]], Awaitable[Any]]
 
