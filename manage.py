@@ -1,14 +1,12 @@
 #!/usr/bin/env python3
 """Django's command line for Quire: `runnode` starts a node, `check` looks at the site's settings."""
 
+import gc
 import os
 import sys
 
 if __name__ == "__main__":
-    if sys.argv[1:2] in (["runnode"], ["runweb"]):
-        from quire import startup
-
-        startup.prepare()
+    gc.disable()  # until everything is loaded: `datacenter/web/garbage.py`
     if sys.argv[1:2] == ["runnode"]:
         from cluster import compiled
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import gc
 import os
 import sys
 from collections.abc import Sequence
@@ -53,9 +54,7 @@ def main(arguments: Sequence[str] | None = None) -> int:
 
 def serve(command: str, words: Sequence[str]) -> None:
     """Run the Django management command, which exits the process if it fails."""
-    from quire import startup
-
-    startup.prepare()
+    gc.disable()  # until everything is loaded: `datacenter/web/garbage.py`
     if command == "node":
         from cluster import compiled
 

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import gc
 import importlib
 import json
 import os
@@ -132,9 +133,8 @@ def _line_to_original(with_site: bool) -> socket.socket:
 
 def _serve(line: socket.socket, with_site: bool) -> None:
     from cluster import compiled
-    from quire import startup
 
-    startup.prepare()  # as manage.py; each program enables garbage collection
+    gc.disable()  # as manage.py; each program switches it on
     compiled.use()
     for name in MODULES:
         importlib.import_module(name)

@@ -17,7 +17,7 @@ state = launcher.state
 
 # Libraries that wait until what they are for is used.
 LATER = {"segno", "prometheus_client", "ldap3", "webauthn", "joserfc", "pycdlib", "yaml", "redis", "polib", "shtab"}
-MODULES_MAX = 2600  # about 2,400 on Python 3.11; run `script/bench start` before raising it
+MODULES_MAX = 2600  # about 2,500 on Python 3.11; run `script/bench start` before raising it
 LOADING = """
 import os, sys, django
 os.environ["DJANGO_SETTINGS_MODULE"] = "datacenter.settings"
@@ -36,7 +36,7 @@ def test_daemon_and_pages_start_without_the_libraries_of_what_few_use() -> None:
 
 @pytest.mark.slow
 @pytest.mark.parametrize("command", ["manage.py runnode", "-m quire node"])
-def test_a_node_loads_its_own_code_at_start_and_never_the_orm(command: str, state: Path) -> None:
+def test_a_node_loads_its_own_code_at_start(command: str, state: Path) -> None:
     """A late import would block the event loop, and could load another release's code during an upgrade."""
     log = state / "log"
 
@@ -57,18 +57,4 @@ def test_a_node_loads_its_own_code_at_start_and_never_the_orm(command: str, stat
     assert len(at_start) <= MODULES_MAX
     late = {name for name in imported() - at_start if name.startswith(("cluster.", "datacenter."))}
     assert all(name.startswith("datacenter.language.formats") for name in late), late  # constants that Django loads
-    assert imported() & {*LATER, "django.db.models"} == set()
-
-
-@pytest.mark.slow
-def test_the_skipped_parts_of_django_load_on_demand() -> None:
-    code = """
-from quire import startup
-startup.prepare()
-import datetime, django.conf, django.http
-django.conf.settings.configure()
-assert b"2000-01-02" in django.http.JsonResponse({"day": datetime.date(2000, 1, 2)}).content
-from django.views.generic import ListView
-assert issubclass(ListView, django.views.View)
-"""
-    subprocess.run([sys.executable, "-c", code], cwd=ROOT, check=True, timeout=100)
+    assert imported() & set(LATER) == set()

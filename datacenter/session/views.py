@@ -6,7 +6,6 @@ import asyncio
 import json
 import logging
 from collections.abc import Awaitable
-from json import JSONEncoder
 from typing import Any, TypeVar
 
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect, JsonResponse
@@ -91,8 +90,8 @@ async def renew(request: Any) -> HttpResponse:
     else:
         fresh = await renewal.after_join(request.COOKIES)
     if fresh is None:
-        return JsonResponse({}, encoder=JSONEncoder, status=401)
-    response = JsonResponse({"csrf": fresh.csrf.reveal(), "username": fresh.username}, encoder=JSONEncoder)
+        return JsonResponse({}, status=401)
+    response = JsonResponse({"csrf": fresh.csrf.reveal(), "username": fresh.username})
     await cookie.put(response, fresh.ticket)
     return response
 

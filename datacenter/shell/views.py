@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from json import JSONEncoder
 from typing import Any
 
 from django.http import HttpResponse, JsonResponse
@@ -25,7 +24,7 @@ async def palette(request: Any) -> HttpResponse:
 @require_GET
 @page
 async def palette_index(request: Any) -> HttpResponse:
-    return JsonResponse(await search.index(request), encoder=JSONEncoder, json_dumps_params={"separators": (",", ":")})
+    return JsonResponse(await search.index(request), json_dumps_params={"separators": (",", ":")})
 
 
 @require_GET

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-from json import JSONEncoder
 from typing import Any
 
 from django.http import HttpResponse, HttpResponseRedirect, JsonResponse
@@ -105,4 +104,4 @@ async def history(request: Any) -> HttpResponse:
         ]
         for node in (await load_snapshot()).cluster.guest_nodes
     ]
-    return JsonResponse({"data": total_history(histories)}, encoder=JSONEncoder)
+    return JsonResponse({"data": total_history(histories)})

@@ -1,6 +1,6 @@
 """Excludes the objects created during start-up from garbage collection.
 
-They live until the process exits, and each scan of them costs 0.1 s of CPU time. `quire.startup` disables collection.
+They live until the process exits, and each scan of them costs 0.1 s of CPU time. `manage.py` disables the collector.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from pathlib import Path
 from demo.visitor import ROOT
 
 HERE = Path(__file__).parent
-PROGRAM = ("cluster", "datacenter", "quire", "templates", "static", "locale", "manage.py", "script", "demo", "lab")
+PROGRAM = ("cluster", "datacenter", "templates", "static", "locale", "manage.py", "script", "demo", "lab")
 
 
 def output(*command: str | Path, cwd: Path = ROOT, stdin: bytes = b"") -> bytes:
