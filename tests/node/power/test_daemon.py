@@ -16,7 +16,7 @@ from cluster.node.polling import until
 from cluster.node.power.shutdown import timeout_s
 from cluster.node.power.systemd import action_of
 from tests.node.alone import alone
-from tests.node.test_availability import done, stands
+from tests.node.test_availability import run_task, wait_for_state
 
 CONFIGS = {
     "qemu-server/100": "memory: 64\nstartup: order=1\n",
@@ -31,7 +31,7 @@ async def node(tmp_path: Path):
     async with alone(tmp_path / "node", hypervisor="simulated") as running:
         for name, text in CONFIGS.items():
             await running.write(f"nodes/alpha/{name}.conf", text)
-            assert (await done(running, guests.StartGuest(int(name[-3:]))))[1] == "OK"
+            assert (await run_task(running, guests.StartGuest(int(name[-3:]))))[1] == "OK"
         yield running
 
 
@@ -64,7 +64,7 @@ async def test_guests_stop_in_reverse_order_and_only_when_the_host_shuts_down(no
     output = await stop_unit(node)
     assert stopped == [103, 102, 101, 100]
     assert "CT 101: shutting down, timeout 40 s\nCT 101: stopped\n" in output and output.endswith("TASK OK\n")
-    assert "is shutting down" in (await done(node, guests.StartGuest(100)))[1]
+    assert "is shutting down" in (await run_task(node, guests.StartGuest(100)))[1]
 
 
 @pytest.mark.parametrize(("action", "expected"), [("stays", []), ("poweroff", [103, 102, 101, 100])])
@@ -75,18 +75,18 @@ async def test_an_exiting_daemon_stops_guests_only_with_the_host(node, action: s
 
 
 async def test_a_paused_or_unresponsive_vm_is_forced_off_and_other_tasks_are_cancelled(node) -> None:
-    await done(node, guests.SuspendGuest(103))
+    await run_task(node, guests.SuspendGuest(103))
     node.daemon.hypervisor.refuse["shut_down"] = "The guest does not answer."
     backup = node.daemon.tasks.start("vzdump", "100", "root@pam", lambda task: asyncio.Event().wait())
     stopped = shut_down_host(node)
-    assert await done(node, HostShutdown()) == ("stopall", "WARNINGS: 3")
+    assert await run_task(node, HostShutdown()) == ("stopall", "WARNINGS: 3")
     assert stopped == [103, 102, 101, 100] and node.daemon.tasks.status(backup).status == "stopped"
 
 
 async def test_no_backup_job_starts_during_the_shutdown(node) -> None:
     job = await node.ask(jobs.AddBackupJob({"vmid": "100", "schedule": "02:00", "storage": "local"}))
     shut_down_host(node)
-    await done(node, HostShutdown())
+    await run_task(node, HostShutdown())
     assert await node.ask(jobs.RunBackupJob(job)) == [{"node": "alpha", "error": "alpha is shutting down."}]
 
 
@@ -95,9 +95,9 @@ async def test_ha_guests_keep_their_place_in_the_order_and_the_lease_is_released
     """With `migrate` there is no other node, so the guest is shut down."""
     await node.write("datacenter.cfg", f"ha: shutdown_policy={policy}\n")
     await node.ask(ha.ChangeResource("100", "add"))
-    await stands(node, 100, "started", "running")
+    await wait_for_state(node, 100, "started", "running")
     stopped, lease = shut_down_host(node), node.daemon.availability.driver.member.agent.lease
-    assert await done(node, HostShutdown()) == ("stopall", "OK")
+    assert await run_task(node, HostShutdown()) == ("stopall", "OK")
     assert stopped == [103, 102, 101, 100]
     assert lease.is_at_rest and lease.pledge.mode == mode
 
