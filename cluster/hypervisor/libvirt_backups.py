@@ -17,9 +17,9 @@ from xml.etree import ElementTree as ET
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import OWNER, Export
+from cluster.hypervisor.block_exports import private_folder
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.libvirt_connection import CALL_TIMEOUT_S, Connection, checked, description, taken
-from cluster.hypervisor.write_tracking import private_folder
 
 LOOK_S = 0.02
 log = logging.getLogger(__name__)

@@ -12,7 +12,7 @@ import os
 import shutil
 import socket
 import struct
-from collections.abc import AsyncIterator, Awaitable, Callable, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, get_args
@@ -23,6 +23,7 @@ from cluster.control.line import BULK_BYTES, Line, StreamLine
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
+from cluster.hypervisor.block_exports import Monitor
 from cluster.hypervisor.incoming_control import IncomingControl
 from cluster.hypervisor.libvirt_connection import (
     KEEPALIVE_S,
@@ -59,7 +60,6 @@ CREDENTIALS = struct.Struct("iII")
 STATISTICS_S = 1.0  # for the event that follows a migration
 
 Parameters = list[tuple[str, str | int]]
-Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
 
 log = logging.getLogger(__name__)
 

@@ -3,16 +3,14 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
-from pathlib import Path
+from collections.abc import Sequence
 from typing import Any
 
 from cluster.errors import TaskFailed
+from cluster.hypervisor.block_exports import Monitor, exported, open_disks
 from cluster.shielding import shielded
 
 OWNER = "quire-migration"
-
-Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
 
 
 class WriteTracker:
@@ -21,18 +19,16 @@ class WriteTracker:
     def __init__(self, monitor: Monitor, guest_id: int) -> None:
         self._monitor, self._guest_id = monitor, guest_id
         self._nodes: list[str] = []
-        self._socket = ""
         self._block_bytes = 0
         self._rotations = 0
 
     async def start(self, paths: Sequence[str], block_bytes: int) -> None:
         await self.stop()
-        disks = [each["inserted"] for each in await self._command("query-block") if "inserted" in each]
+        disks = await open_disks(self._monitor, self._guest_id)
         nodes = {each["file"]: each["node-name"] for each in disks}
         if missing := [path for path in paths if path not in nodes]:
             raise TaskFailed(f"The running VM does not use {missing[0]}. Reboot it, or migrate it offline.")
         self._nodes = [nodes[path] for path in paths]
-        self._socket = str(await private_folder(self._monitor, self._guest_id) / f"{OWNER}.sock")
         self._block_bytes = block_bytes
         await self._on_bitmaps("add", self._recording, granularity=block_bytes)
 
@@ -46,17 +42,8 @@ class WriteTracker:
         await self._on_bitmaps("disable", finished)
         return finished
 
-    @contextlib.asynccontextmanager
-    async def exported(self, bitmap: str) -> AsyncIterator[str]:
-        """Yields a socket that serves each disk's current content under its index, with this bitmap."""
-        await self._command("nbd-server-start", {"addr": {"type": "unix", "data": {"path": self._socket}}})
-        try:
-            for index, node in enumerate(self._nodes):
-                export = {"type": "nbd", "id": f"{OWNER}-{index}", "node-name": node, "name": str(index)}
-                await self._command("block-export-add", {**export, "bitmaps": [bitmap]})
-            yield self._socket
-        finally:
-            await self._command("nbd-server-stop")
+    def exported(self, bitmap: str) -> contextlib.AbstractAsyncContextManager[str]:
+        return exported(self._monitor, self._guest_id, self._nodes, [bitmap])
 
     async def discard(self, bitmap: str) -> None:
         await self._on_bitmaps("remove", bitmap)
@@ -86,10 +73,3 @@ class WriteTracker:
 
     async def _command(self, name: str, arguments: dict[str, Any] | None = None) -> Any:
         return await shielded(self._monitor(self._guest_id, name, arguments))
-
-
-async def private_folder(monitor: Monitor, guest_id: int) -> Path:
-    """The directory of the monitor's socket, where QEMU may write however it is confined."""
-    devices = await monitor(guest_id, "query-chardev", None)
-    address = next(each["filename"] for each in devices if each["label"] == "charmonitor")
-    return Path(address.partition("unix:")[2].partition(",server")[0]).parent

@@ -17,6 +17,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor, Run
+from cluster.hypervisor.block_exports import activate_disks
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.config.files import Found, GuestFiles
 from cluster.node.guests.runtime.power import PowerControl, opened_volumes
@@ -38,6 +39,7 @@ from cluster.node.migration.messages import (
 )
 from cluster.node.migration.restart import run_again
 from cluster.node.migration.transfers import Transfers
+from cluster.shielding import shielded
 from cluster.storage import streams
 
 BEHIND_S = 10.0  # how far this node's store may lag behind the source's
@@ -186,6 +188,11 @@ async def restore_run_state(hypervisor: Hypervisor, guest_id: int, run: str) -> 
         await hypervisor.migrator.reclaim(guest_id)
     if now is Run.PAUSED and run == Run.RUNNING.value:
         await hypervisor.resume(guest_id)  # the other node's libvirt may have given the disks to root meanwhile
+    elif now is Run.PAUSED and hypervisor.opens_disks:
+        try:
+            await shielded(activate_disks(hypervisor.monitor, guest_id))
+        except (NotFound, TaskFailed) as error:
+            log.warning("The disks of VM %d stay inactive until it is resumed: %s", guest_id, error.message)
     return now is not None
 
 
