@@ -6,7 +6,9 @@ The guest answers pings, and half of its memory holds random bytes. Downtime is 
 from __future__ import annotations
 
 import itertools
+import json
 import os
+import random
 import statistics
 import subprocess
 import tempfile
@@ -28,11 +30,12 @@ from demo import containers
 from demo.bench.ui import Line, Readings
 from demo.machines import COUNTER, LOCAL, Machine, furnish, lab_of
 from demo.noise import TICKS_PER_S, noise, used_ticks
-from demo.visitor import Visit, eventually, visit
+from demo.visitor import Visit, Visited, eventually, visit
 from lab import guest, libvirt, pings, processes
 
 ROUNDS, IN_A_ROW, EMPTIED, SOON_S = 4, 30, 10, 120.0
 RAM_MIB, DISK_MB, CONTAINER_MB = 1024, 250, 200
+REPLICATED_MIB = 1000
 ECHO = "local:import/echo.raw"
 WAYS = [("alpha", "beta"), ("beta", "alpha")]
 WRITE_EVERY_S, IDLE_S = 0.01, 5.0
@@ -59,7 +62,7 @@ def run_migration(first_address: str) -> list[Line]:
         furnish(here)
         pings.connect(lab_of(here))
         guest.build(lab_of(here).path("alpha", f"{LOCAL}/import/echo.raw"), "echo.s")
-        for part in (shared_disk, local_disks, in_a_row, restarted, emptied):
+        for part in (shared_disk, local_disks, replicated, in_a_row, restarted, emptied):
             with noise(f"QUIRE_DEMO={here.state}") as during:
                 read = list(part(here))
             lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
@@ -81,6 +84,41 @@ def local_disks(here: Visit) -> Readings:
     machine = _started(here, 101, "local")
     yield from _beside_virsh(here, machine, f"local disks, {DISK_MB} MB")
     machine.do("status/stop")
+
+
+def replicated(here: Visit) -> Readings:
+    """1 % of a full disk changes, in unaligned writes of 1 MiB. All traffic of the source counts, including the RAM."""
+    size, offsets = REPLICATED_MIB << 20, random.Random(1)
+    machine = Machine(here.first, 103).create(image=COUNTER, virtio1=f"local:{size / (1 << 30)},format=raw", start=0)
+    disk = f"{LOCAL}/images/103/vm-103-disk-1.raw"
+    here.first.command("qemu-io", "-f", "raw", "-c", f"write -P 7 0 {size}", disk, timeout_s=SOON_S).check_returncode()
+    machine.do("status/start")
+    here.first.post("/cluster/replication", id="103-0", type="local", target="beta", schedule="2099-01-01")
+    for pattern, (mode, target) in enumerate((("live", "beta"), ("offline", "alpha")), start=1):
+        source = machine.node
+        eventually("the job has run", partial(_has_synced, machine), SOON_S, pause_s=0.5)
+        for _ in range(REPLICATED_MIB // 100):
+            write = f"write -P {pattern} {offsets.randrange(0, size - (1 << 20), 4096)} 1M"
+            line = f'qemu-io -d /machine/peripheral/ua-virtio1/virtio-backend "{write}"'
+            source.command("virsh", "qemu-monitor-command", "quire-103", "--hmp", line).check_returncode()
+        if mode == "offline":
+            machine.do("status/stop")
+        before, began_s = _transmitted(source), time.monotonic()
+        machine = machine.migrate(here[target])
+        sent = _transmitted(source) - before
+        beside = f"{sent / (1 << 20):.1f} of {REPLICATED_MIB} MiB in {time.monotonic() - began_s:.1f} s"
+        yield f"replicated VM after a 1 % change, {mode}: data sent", 100 * sent / size, "%", 3, beside
+    here.first.delete("/cluster/replication/103-0")
+
+
+def _has_synced(machine: Machine) -> bool:
+    status = machine.node.get(f"/nodes/{machine.node.name}/replication/{machine.vmid}-0/status")
+    return bool(status["last_sync"]) and "pid" not in status
+
+
+def _transmitted(node: Visited) -> int:
+    links = json.loads(node.command("ip", "-json", "-stats", "link", "show", "type", "veth").stdout)
+    return sum(link["stats64"]["tx"]["bytes"] for link in links)
 
 
 def in_a_row(here: Visit) -> Readings:
