@@ -1,0 +1,102 @@
+"""Migration over a ZFS replica, and the reversal of its job, between two hosts."""
+
+import re
+
+import pytest
+
+from tests.hosts import storages
+from tests.hosts.lab import in_parallel
+from tests.hosts.node import Node, wait_for
+from tests.hosts.storages import IMAGE, SMALL_VM, TEMPLATE, ask
+
+MIB = 1 << 20
+DATA, REPLICA = "tank/vm-100-disk-1", "tank/replica_vm-100-disk-1"
+
+
+@pytest.fixture(scope="module")
+def nodes(shared_lab):
+    pair = shared_lab.cluster(2)
+    for prepare in (storages.add_guest_files, storages.add_zfs, Node.set_clock):
+        in_parallel(prepare, pair)
+    return pair
+
+
+def synced(node, vmid):
+    """Waits for the first sync from this node, and returns the bytes that it has sent."""
+    path = f"/nodes/{node.name}/replication/{vmid}-0/status"
+    wait_for("the job has run", lambda: (status := node.api.get(path))["last_try"] and "pid" not in status)
+    assert "error" not in (status := node.api.get(path)), status
+    return status["sent"]
+
+
+def begin(source, target, guest, **options):
+    in_parallel(Node.set_clock, (source, target))
+    return source.api.post(f"/nodes/{source.name}/{guest}/migrate", target=target.name, **options)
+
+
+def sent(source, upid):
+    print(log := source.finish(upid))
+    return float(re.search(r"Sent (\S+) MiB to the replica", log)[1]) * MIB
+
+
+def digest(node):
+    return node.run("md5sum", f"/dev/zvol/{DATA}")
+
+
+def overwrite(node, dataset, mib):
+    node.shell(f"udevadm settle; dd if=/dev/urandom of=/dev/zvol/{dataset} bs=1M count={mib} conv=fsync,nocreat")
+
+
+def test_a_vm_migrates_and_fails_over_incrementally(nodes):
+    alpha, beta = nodes
+    alpha.task("/qemu", vmid=100, virtio0=f"tank:0,import-from={IMAGE}", virtio1="tank:0.0078125", **SMALL_VM)
+    overwrite(alpha, DATA, 8)
+    model = digest(alpha)
+    alpha.run("zfs", "set", "sync=always", DATA)
+    alpha.task("/qemu/100/status/start")
+    alpha.api.post("/cluster/replication", id="100-0", type="local", target="beta", schedule="2099-01-01")
+    assert synced(alpha, 100) > 8 * MIB
+    ask(alpha, 100, "before")
+    overwrite(beta, REPLICA, 1)
+
+    upid = begin(alpha, beta, "qemu/100", online=1)
+    wait_for("the sync has its snapshot", lambda: "(zfs send)" in str(alpha.api.get(f"/nodes/alpha/tasks/{upid}/log")))
+    ask(alpha, 100, "mirrored")
+    assert sent(alpha, upid) < MIB and synced(beta, 100) < MIB
+    assert ask(beta, 100) == "mirrored" and digest(beta) == model
+    assert "always" in beta.run("zfs", "get", "sync", DATA) and "standard" in alpha.run("zfs", "get", "sync", REPLICA)
+
+    ask(beta, 100, "lost")
+    beta.task("/qemu/100/status/stop")
+    overwrite(beta, DATA, 1)
+    alpha.run("mv", "/etc/pve/nodes/beta/qemu-server/100.conf", "/etc/pve/nodes/alpha/qemu-server/")
+    alpha.task("/qemu/100/status/start")
+    assert ask(alpha, 100) == "mirrored" and digest(alpha) == model
+    assert synced(alpha, 100) < MIB and beta.run("md5sum", f"/dev/zvol/{REPLICA}")[:32] == model[:32]
+
+    alpha.task("/qemu/100/status/stop")
+    overwrite(beta, REPLICA, 1)
+    beta.shell(f"name=$(zfs list -H -t snapshot -o name {REPLICA}); zfs destroy $name; zfs snapshot $name")
+    assert sent(alpha, begin(alpha, beta, "qemu/100")) >= 8 * MIB and digest(beta) == model
+    assert synced(beta, 100) < MIB
+
+    beta.api.delete("/cluster/replication/100-0")
+    wait_for(
+        "nothing is left", lambda: "vm-100" not in alpha.run("zfs", "list") + beta.run("zfs", "list", "-t", "snap")
+    )
+
+
+def test_a_container_migrates_there_and_back_incrementally(nodes):
+    alpha, beta = nodes
+    alpha.task("/lxc", vmid=101, ostemplate=TEMPLATE, rootfs="tank:0.125", start=1)
+    alpha.run("dd", "if=/dev/urandom", "of=/tank/subvol-101-disk-0/data", "bs=1M", "count=4")
+    model = alpha.run("md5sum", "/tank/subvol-101-disk-0/data")
+    alpha.api.post("/cluster/replication", id="101-0", type="local", target="beta", schedule="2099-01-01")
+    assert synced(alpha, 101) > 4 * MIB
+    for source, target in ((alpha, beta), (beta, alpha)):
+        source.run("touch", f"/tank/subvol-101-disk-0/root/{source.name}")
+        assert sent(source, begin(source, target, "lxc/101", restart=1, timeout=30)) < MIB
+        assert synced(target, 101) < MIB
+    assert alpha.run("pct", "exec", "101", "--", "ls", "/root").split() == ["alpha", "beta"]
+    assert alpha.run("md5sum", "/tank/subvol-101-disk-0/data") == model
+    assert "128M" in alpha.run("zfs", "get", "refquota", "tank/subvol-101-disk-0")
