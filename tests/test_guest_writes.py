@@ -45,7 +45,9 @@ EXEMPT = {
         guests/handlers/inspection_handlers.rescan_containers guests/handlers/inspection_handlers.rescan_vms
         backup/missing_disk_handlers.recover replication/receiver.answer
     """,
-    "failover, which no user requests": "availability/actions.perform replication/receiver.take_over",
+    "failover, which no user requests": """
+        availability/actions.perform replication/receiver.release replication/receiver.take_over
+    """,
 }
 # The other way to write a config is to build its path.
 KNOW_THE_PATH = {
