@@ -61,6 +61,10 @@ class Job:
         """`full` or `local` (the copy stays) of one that is marked to be removed."""
         return self.properties.get("remove_job", "")
 
+    @property
+    def is_active(self) -> bool:
+        return not self.is_disabled and not self.removal
+
     def with_(self, **properties: str) -> Job:
         return Job(self.name, self.guest_id, self.number, {**self.properties, **properties})
 

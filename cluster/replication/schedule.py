@@ -14,7 +14,7 @@ RETRIES_S = (300, 600, 900, 1800)  # after so many failures in a row; the last h
 
 def next_run_s(job: Job, last: Outcome, *, is_whole: bool, zone: tzinfo | None = None) -> int | None:
     """None for never; a time in the past for now. `is_whole`: the target has a copy of every disk that is wanted."""
-    if job.is_disabled or job.removal:
+    if not job.is_active:
         return None
     if last.failures:
         return last.began_s + int(last.duration_s) + RETRIES_S[min(last.failures, len(RETRIES_S)) - 1]

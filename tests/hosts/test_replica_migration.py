@@ -100,3 +100,30 @@ def test_a_container_migrates_there_and_back_incrementally(nodes):
     assert alpha.run("pct", "exec", "101", "--", "ls", "/root").split() == ["alpha", "beta"]
     assert alpha.run("md5sum", "/tank/subvol-101-disk-0/data") == model
     assert "128M" in alpha.run("zfs", "get", "refquota", "tank/subvol-101-disk-0")
+
+
+def replicated_vm(node, vmid):
+    """Creates a stopped VM with a replica on beta, and returns the name of its volume."""
+    node.task("/qemu", vmid=vmid, virtio0="tank:0.0078125", **SMALL_VM)
+    overwrite(node, f"tank/vm-{vmid}-disk-0", 8)
+    node.api.post("/cluster/replication", id=f"{vmid}-0", type="local", target="beta", schedule="2099-01-01")
+    synced(node, vmid)
+    return f"vm-{vmid}-disk-0"
+
+
+def checksum(node, name):
+    return node.shell(f"udevadm settle; md5sum </dev/zvol/tank/{name}")
+
+
+def test_a_disabled_job_keeps_the_failed_nodes_volume_through_a_failback(nodes):
+    alpha, beta = nodes
+    name = replicated_vm(alpha, 102)
+    overwrite(alpha, f"tank/{name}", 1)
+    unsynced = checksum(alpha, name)
+    alpha.api.put("/cluster/replication/102-0", disable=1)
+    beta.run("mv", "/etc/pve/nodes/alpha/qemu-server/102.conf", "/etc/pve/nodes/beta/qemu-server/")
+    beta.task("/qemu/102/status/start")
+    beta.task("/qemu/102/status/stop")
+    wait_for("the volume is set aside", lambda: f"{name}-stale-0" in alpha.run("zfs", "list"))
+    beta.finish(begin(beta, alpha, "qemu/102"))
+    assert checksum(alpha, f"{name}-stale-0") == unsynced

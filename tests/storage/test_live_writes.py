@@ -5,6 +5,7 @@ import os
 import random
 import shutil
 from dataclasses import replace
+from pathlib import Path
 
 from cluster.storage.replicas import chunks, live_writes, receiving
 from cluster.storage.replicas.chunks import BLOCK_BYTES
@@ -33,3 +34,13 @@ def test_a_failover_at_any_flush_gets_the_committed_generation(tmp_path, monkeyp
     for images in (*crashes, disk.images):
         receiving.place([crashed := replace(disk, images=str(images))], "current")
         assert crashed.place.read_bytes() == committed
+
+
+def test_a_disk_that_is_set_aside_is_not_the_next_base_through_a_leftover_link(tmp_path):
+    disk = receiving.ReplicaDisk(str(tmp_path), 100, "a.raw", size=4)
+    disk.folder.mkdir(parents=True)
+    (disk.folder / "first").write_bytes(b"data")
+    receiving.place([disk], "first")
+    (kept,) = receiving.retire([disk], reuse=False)
+    assert receiving.prepare([disk], [], "", "second") == [""]
+    assert Path(kept).read_bytes() == b"data"

@@ -352,7 +352,9 @@ class Receiver:
                 raise Conflict(
                     Message("Guest {guest_id} still runs on {node}. Stop it there.", guest_id=guest_id, node=node)
                 )
-            reuse = self._is_target(guest_id) and self._copy(guest_id) is None
+            # Disabling the job is how an administrator keeps the changes that were not replicated.
+            will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
+            reuse = will_sync and self._copy(guest_id) is None
             await self._demote(guest_id, left, reuse=reuse, with_snapshots=False)
         await self._store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 

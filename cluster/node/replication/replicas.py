@@ -24,7 +24,7 @@ def for_migration(tree: Tree, guest_id: int) -> dict[str, Replica]:
     """By node, for the guest's enabled jobs."""
     found = {}
     for job in records.jobs_of(tree, guest_id):
-        if not job.is_disabled and not job.removal:
+        if job.is_active:
             copy = records.copy_on(tree, job.target, guest_id)
             wanted = frozenset(disk.volume for disk in present_disks(tree, guest_id) if disk.is_wanted)
             found[job.target] = Replica(wanted, frozenset(copy.disks if copy else ()))

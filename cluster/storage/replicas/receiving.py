@@ -241,6 +241,10 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
     moved = []
     with locked(disks):
         for disk in (each for each in disks if each.place.exists()):
+            # The next sync would overwrite the volume through a link that `place` has left.
+            for link in filter(disk.place.samefile, list(disk.folder.glob("*"))):
+                link.unlink()
+                durable.flush(disk.folder)
             if reuse and _stands_alone(disk):
                 disk.folder.mkdir(exist_ok=True)
                 disk.place.replace(disk.folder / STALE)

@@ -88,3 +88,13 @@ async def test_a_disabled_job_is_not_used(copied: CopyHall) -> None:
     await copied.copiers["alpha"].edits.change("100-0", {"disable": "1"}, [], "", ROOT)
     assert await copied.alpha.migrate("beta") == "OK"
     assert not copied.disk("beta").samefile(*copied.kept("beta")) and copied.kept("alpha") == []
+
+
+async def test_a_disabled_job_keeps_the_failed_nodes_disk_through_a_failback(copied: CopyHall) -> None:
+    unsynced = write(copied.disk("alpha"), 0, b"rescue me")
+    await copied.recover_on("beta")
+    await copied.copiers["beta"].edits.change("100-0", {"disable": "1"}, [], "", ROOT)
+    await copied.later()
+    assert await copied.beta.migrate("alpha") == "OK"
+    await copied.later()
+    assert copied.disk("alpha", "vm-100-disk-0-stale-0.raw").read_bytes() == unsynced
