@@ -67,7 +67,7 @@ class ReplicaTransfer:
             await self._tracker.start([each.image.path for each in self.mirrored], chunks.BLOCK_BYTES)
         before = self._record()
         async with self._connection() as outbound:
-            await self._syncing.emit(Sync(self._found.guest_id, outbound, self._task.log, verify=not self._generation))
+            await self._syncing.emit(Sync(self._found.guest_id, outbound, self._log, verify=not self._generation))
         after = self._record()
         if after is None or after == before or after.disks.keys() != set(self._plan.replicated):
             raise Changed("The replication job was changed. Try again.")
@@ -77,7 +77,7 @@ class ReplicaTransfer:
         """After the last sync: makes the replica accessible as the guest's volumes on the target."""
         if self._plan.replicated:
             for line in await self._call(LendCopy(*self._header, self._task.upid)):
-                self._task.log(line)
+                self._log(line)
 
     @contextlib.asynccontextmanager
     async def mirroring(self) -> AsyncIterator[WriteMirror | None]:
@@ -106,6 +106,13 @@ class ReplicaTransfer:
         async with contextlib.aclosing(Tunnel(transfers.offers, self._outbound.tunnel.limit)) as tunnel:
             yield Outbound(transfers, tunnel, plan.target, plan.route, self._task.log)
         self.sent += tunnel.sent
+
+    def _log(self, line: str) -> None:
+        """Replication marks its warnings with a prefix, and the task's result must count them."""
+        if line.startswith("WARN: "):
+            self._task.warn(line.removeprefix("WARN: "))
+        else:
+            self._task.log(line)
 
     @property
     def _header(self) -> tuple[int, str, str]:

@@ -5,10 +5,12 @@ from __future__ import annotations
 import os
 import random
 from pathlib import Path
+from unittest.mock import AsyncMock
 
 import pytest
 
 from cluster.hypervisor.base import Run
+from cluster.node.replication.messages import CopyCall, LendCopy
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
 from tests.node.replication import test_runs
@@ -98,3 +100,16 @@ async def test_a_disabled_job_keeps_the_failed_nodes_disk_through_a_failback(cop
     assert await copied.beta.migrate("alpha") == "OK"
     await copied.later()
     assert copied.disk("alpha", "vm-100-disk-0-stale-0.raw").read_bytes() == unsynced
+
+
+async def test_warnings_of_the_sync_and_of_lending_are_counted(copied: CopyHall) -> None:
+    receiver = copied.copiers["beta"].receiver
+    answer = receiver.answer
+
+    async def answer_with_warning(request: CopyCall) -> object:
+        result = await answer(request)
+        return ["WARN: refquota was rejected"] if isinstance(request, LendCopy) else result
+
+    receiver.answer = answer_with_warning
+    copied.alpha.migration.departure.syncing.connect(AsyncMock(side_effect=lambda sync: sync.log("WARN: deleted")))
+    assert await copied.alpha.migrate("beta") == "WARNINGS: 2"
