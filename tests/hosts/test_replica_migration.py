@@ -102,10 +102,11 @@ def test_a_container_migrates_there_and_back_incrementally(nodes):
     assert "128M" in alpha.run("zfs", "get", "refquota", "tank/subvol-101-disk-0")
 
 
-def replicated_vm(node, vmid):
-    """Creates a stopped VM with a replica on beta, and returns the name of its volume."""
+def replicated_vm(node, vmid, start=""):
+    """Creates a stopped VM with a replica on beta, and returns the name of its volume, which begins with `start`."""
     node.task("/qemu", vmid=vmid, virtio0="tank:0.0078125", **SMALL_VM)
     overwrite(node, f"tank/vm-{vmid}-disk-0", 8)
+    node.shell(f"printf '{start}' | dd of=/dev/zvol/tank/vm-{vmid}-disk-0 conv=fsync,nocreat")
     node.api.post("/cluster/replication", id=f"{vmid}-0", type="local", target="beta", schedule="2099-01-01")
     synced(node, vmid)
     return f"vm-{vmid}-disk-0"
@@ -127,3 +128,21 @@ def test_a_disabled_job_keeps_the_failed_nodes_volume_through_a_failback(nodes):
     wait_for("the volume is set aside", lambda: f"{name}-stale-0" in alpha.run("zfs", "list"))
     beta.finish(begin(beta, alpha, "qemu/102"))
     assert checksum(alpha, f"{name}-stale-0") == unsynced
+
+
+def test_a_replica_that_a_scrub_found_damaged_is_sent_in_full(nodes):
+    alpha, beta = nodes
+    name = replicated_vm(alpha, 103, start="damage-this-block")
+    model = checksum(alpha, name)
+    beta.shell("""
+        zpool sync tank
+        for device in $(zpool list -HPv tank | grep -o '/dev/[^[:space:]]*'); do
+            blockdev --flushbufs $device
+            for at in $(tr '\\0' '\\n' <$device | LC_ALL=C grep -Fabo -m1 damage-this-block | cut -d: -f1); do
+                printf rotten | dd of=$device bs=1 seek=$at conv=fsync,nocreat
+            done
+        done
+        zpool scrub -w tank
+    """)
+    assert f"replica_{name}" in beta.run("zpool", "status", "-v", "tank")
+    assert sent(alpha, begin(alpha, beta, "qemu/103")) >= 8 * MIB and checksum(beta, name) == model

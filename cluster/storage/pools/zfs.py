@@ -151,6 +151,15 @@ class ZfsPool:
     def children(self, name: str) -> Sequence[str]:
         return [each.name for each in self._entries("-d", "1", self.dataset(name))[1:]]
 
+    def is_damaged(self, name: str) -> bool:
+        """Whether a scrub or a read has found permanent errors in the volume or its snapshots."""
+        status = run("zpool", "status", "-v", self._parent.partition("/")[0])
+        if not (errors := status.partition("\nerrors:")[2].splitlines()[1:]):
+            return False
+        # The files of a mounted dataset are listed by path.
+        prefixes = (f"{self.dataset(name)}:", f"{self.dataset(name)}@", f"{self.path(name)}/")
+        return any(line.lstrip().startswith(prefixes) for line in errors)
+
     def value(self, name: str, property: str) -> str:
         return self._get(name, property)[0]
 

@@ -85,9 +85,10 @@ class ZfsVolumes(PoolVolumes):
         return base, {name: own[prefix + base] for name, own in bookmarks.items() if prefix + base in own}
 
     def matching_replicas(self, guids: Mapping[str, str], generation: str) -> Sequence[str]:
-        """The volumes whose replica has the source's snapshot, and not merely one of the same name."""
+        """The volumes whose replica has no known damage, and the source's snapshot rather than one of its name."""
         snapshots = {name: f"{REPLICA}{self._own(name)}@{snapshot_of(generation)}" for name in guids}
-        return [name for name, guid in guids.items() if self._zfs.value(snapshots[name], "guid") == guid]
+        matching = (name for name, guid in guids.items() if self._zfs.value(snapshots[name], "guid") == guid)
+        return [name for name in matching if not self._zfs.is_damaged(REPLICA + self._own(name))]
 
     def begin_replication(self, volumes: Sequence[str], job: str, current: str, generation: str) -> None:
         """Snapshot the volumes at one instant."""
