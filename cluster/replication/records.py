@@ -36,7 +36,7 @@ class Copy(msgspec.Struct, frozen=True):
 
 class Outcome(msgspec.Struct, frozen=True):
     """Of a job's last run; `failures` are those in a row, `sent` is in bytes. `running_s` is when the next one
-    began, while that is a long one under way."""
+    began, while that is a long one under way. `was_offline`: it failed while the target was offline."""
 
     began_s: int = 0
     duration_s: float = 0.0
@@ -44,6 +44,7 @@ class Outcome(msgspec.Struct, frozen=True):
     error: str = ""
     sent: int = 0
     running_s: int = 0
+    was_offline: bool = False
 
 
 class Stale(msgspec.Struct, frozen=True):

@@ -21,10 +21,11 @@ def replica_times(tree: Tree, guest_id: int) -> dict[str, int]:
 
 
 def for_migration(tree: Tree, guest_id: int) -> dict[str, Replica]:
-    """By node, for the guest's enabled jobs."""
+    """By node, for the guest's enabled jobs. A failing job is omitted, because it would fail the migration too."""
     found = {}
     for job in records.jobs_of(tree, guest_id):
-        if job.is_active:
+        last = records.outcome_of(tree, job)
+        if job.is_active and (not last.failures or last.was_offline):
             copy = records.copy_on(tree, job.target, guest_id)
             wanted = frozenset(disk.volume for disk in present_disks(tree, guest_id) if disk.is_wanted)
             found[job.target] = Replica(wanted, frozenset(copy.disks if copy else ()))

@@ -99,6 +99,11 @@ class Runs:
         self._migrating.add(job.guest_id)
         try:
             await run.copy(lambda: Outcome(int(began_s), round(now_s() - began_s, 1), sent=run.sent))
+        except QuireError as error:
+            if not isinstance(error, Changed | PeerError):  # the next migration then avoids the replica
+                with contextlib.suppress(QuireError):
+                    await self._record_failure(job, error, began_s, records.outcome_of(self._store.tree, job))
+            raise
         finally:
             self._migrating.remove(job.guest_id)
 
@@ -200,9 +205,13 @@ class Runs:
             await self._record(job, last)
             return
         run_log.log(f"end replication job with error: {error.message}")
+        await self._record_failure(job, error, began_s, last)
+
+    async def _record_failure(self, job: Job, error: QuireError, began_s: float, last: Outcome) -> None:
+        was_offline = isinstance(error, PeerError) and job.target not in self._online
         duration_s = round(self._source.now_s() - began_s, 1)
         reason = error.message if len(error.message) <= ERROR_LENGTH_MAX else error.message[:ERROR_LENGTH_MAX]
-        await self._record(job, Outcome(int(began_s), duration_s, last.failures + 1, reason))
+        await self._record(job, Outcome(int(began_s), duration_s, last.failures + 1, reason, was_offline=was_offline))
 
     async def _watched(self, job: Job, run_log: RunLog, began_s: float) -> None:
         """Aborts the run if an urgent task needs the guest, or the job is removed or disabled."""

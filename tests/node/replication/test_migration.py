@@ -9,6 +9,7 @@ from unittest.mock import AsyncMock
 
 import pytest
 
+from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.node.replication.messages import CopyCall, LendCopy
 from cluster.storage.replicas.chunks import CHUNK_BYTES
@@ -113,3 +114,21 @@ async def test_warnings_of_the_sync_and_of_lending_are_counted(copied: CopyHall)
     receiver.answer = answer_with_warning
     copied.alpha.migration.departure.syncing.connect(AsyncMock(side_effect=lambda sync: sync.log("WARN: deleted")))
     assert await copied.alpha.migrate("beta") == "WARNINGS: 2"
+
+
+@pytest.mark.parametrize("first_failure", ["scheduled", "migration"])
+async def test_a_failing_job_does_not_block_migrations(hall: CopyHall, first_failure: str) -> None:
+    content = (await hall.alpha.make_container()).read_bytes()
+    await hall.add()
+    hall.copiers["alpha"].snapshots.flush = AsyncMock(side_effect=TaskFailed("out of space"))
+    failure = (await hall.later())["error"] if first_failure == "scheduled" else await hall.alpha.migrate("beta")
+    assert "out of space" in failure
+    await hall.recover()
+    assert await hall.alpha.migrate("beta") == "OK" and hall.disk("beta").read_bytes() == content
+
+
+async def test_the_replica_is_used_as_soon_as_its_node_is_back_online(copied: CopyHall) -> None:
+    copied.beta.die()
+    assert (await copied.later())["fail_count"] == 1
+    copied.beta.is_dead = False
+    assert await copied.alpha.migrate("beta") == "OK" and copied.disk("beta").samefile(*copied.kept("beta"))
