@@ -7,6 +7,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any
 
+from cluster.errors import TaskFailed
 from cluster.shielding import shielded
 
 Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
@@ -28,7 +29,11 @@ async def exported(monitor: Monitor, guest_id: int, nodes: Sequence[str], bitmap
 
 async def activate_disks(monitor: Monitor, guest_id: int) -> None:
     """For a VM that stays paused after a migration. QEMU 7.2 leaves its disks inactive, and would crash in the next
-    migration. It has no command to activate them, but does so for an export."""
+    migration. It has no command to activate them, but does so for an export.
+
+    The caller holds the migration's lock, so a running server was left by a daemon that was killed."""
+    with contextlib.suppress(TaskFailed):  # it is not running
+        await monitor(guest_id, "nbd-server-stop", None)
     nodes = [each["node-name"] for each in await open_disks(monitor, guest_id)]
     async with exported(monitor, guest_id, nodes, ()):
         pass
