@@ -119,7 +119,7 @@ class Departure:
         elif target == found.node:  # its config was moved here by hand, so the received RAM may be stale
             await self._hypervisor.stop(guest_id)
         elif run and target and not await self._hypervisor.migrator.has_stayed(guest_id):
-            if await call(self._open_line, target, Holds(guest_id, upid)):
+            if not self._lacks_writes(target, guest_id) and await call(self._open_line, target, Holds(guest_id, upid)):
                 await self._hand_over(task, guest_id)
                 await self._power.firmware.forget(guest_id)
                 return f"VM {guest_id} is on {target}."
@@ -238,6 +238,8 @@ class Departure:
         target, run = (unfinished.get(config, key) for key in (unfinished.TARGET, unfinished.RUN))
         if not target:
             raise Changed("The guest's lock was removed.")
+        if self._lacks_writes(target, guest_id):
+            raise TaskFailed("libvirt completed the migration before the VM's last writes reached the target.")
         rename_volumes(config, copies)
         unfinished.begin(config, "migrate")
         config.special[unfinished.SECTION] |= {unfinished.SOURCE: found.node, unfinished.RUN: run}
@@ -263,6 +265,10 @@ class Departure:
             await propose(self._store, reversing, task.user, RESERVE_TRIES)
         else:
             await self._store.propose([*handover, *moves.copy_dropped(self._store.tree, target, guest_id)], task.user)
+
+    def _lacks_writes(self, target: str, guest_id: int) -> bool:
+        expected = leftovers.read(self._store.tree, target, guest_id)
+        return expected is not None and expected.lacks_writes
 
     async def _keep(self, task: Task, guest_id: int, run: str) -> None:
         """Resumes first, which needs no quorum. The VM is unmarked only once the config names no target."""

@@ -24,6 +24,7 @@ from cluster.node.guests.volumes.disks import Disks
 from cluster.node.signals import AsyncSignal
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree
+from cluster.replication.records import unchanged
 
 log = logging.getLogger(__name__)
 
@@ -31,12 +32,14 @@ log = logging.getLogger(__name__)
 class Left(msgspec.Struct, frozen=True):
     """`marked`: the VM has left, and its mark remains if libvirt was interrupted.
 
-    The `replicated` volumes are not among `volumes`, because they become a replica instead of being deleted."""
+    The `replicated` volumes are not among `volumes`, because they become a replica instead of being deleted. With
+    `lacks_writes`, the target has not confirmed that they have the running VM's last writes."""
 
     task: str
     volumes: tuple[str, ...]
     marked: bool = False
     replicated: tuple[str, ...] = ()
+    lacks_writes: bool = False
 
 
 def noting(
@@ -53,6 +56,15 @@ def noting(
     deleted = tuple(each for each in volumes if each not in replicated)
     data = codec.to_json(Left(task, deleted, marked, replicated)) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
+
+
+def noting_writes(tree: Tree, node: str, guest_id: int, task: str, *, lacking: bool) -> list[AnyOperation]:
+    """Raises Conflict if the node has already cleaned up after this migration."""
+    path, left = f"{_folder(node)}/{guest_id}", read(tree, node, guest_id)
+    if left is None or left.task != task:
+        raise Conflict("That migration has ended.")
+    data = codec.to_json(msgspec.structs.replace(left, lacks_writes=lacking)) + b"\n"
+    return [unchanged(tree, path), Write(path, data)]
 
 
 def read(tree: Tree, node: str, guest_id: int) -> Left | None:

@@ -16,10 +16,12 @@ from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.write_tracking import WriteTracker
 from cluster.node.guests.config.files import Found, Store
 from cluster.node.guests.tasks import Task
+from cluster.node.migration import leftovers
 from cluster.node.migration.calls import call
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.migration.write_mirror import WriteMirror
+from cluster.node.proposals import propose
 from cluster.node.replication.messages import CopyCall, LendCopy, ReceiveWrites
 from cluster.node.signals import AsyncSignal
 from cluster.replication import records
@@ -85,6 +87,7 @@ class ReplicaTransfer:
         if not self.mirrored:
             yield None
             return
+        await self._note_writes(lacking=True)
         volumes = tuple(each.volume for each in self.mirrored)
         async with (
             self._connection() as outbound,
@@ -93,11 +96,22 @@ class ReplicaTransfer:
             contextlib.aclosing(outbound.tunnel) as tunnel,
         ):
             request = ReceiveWrites(*self._header, self._task.upid, volumes, stream.ticket, stream.pickup)
-            mirror = WriteMirror(self._tracker, len(volumes), worker, tunnel.start(self._call(request)))
+            mirror = WriteMirror(self._tracker, len(volumes), worker, tunnel.start(self._deliver(request)))
             await tunnel.run(stream.claimed.wait())
             await tunnel.run(mirror.catch_up())
             self._outbound.tunnel.depend_on(tunnel.start(tunnel.run(mirror.follow())))
             yield mirror
+
+    async def _deliver(self, request: ReceiveWrites) -> None:
+        await self._call(request)
+        await self._note_writes(lacking=False)
+
+    async def _note_writes(self, *, lacking: bool) -> None:
+        """In the store, because the handover may be decided after a restart of either daemon."""
+        migration = self._plan.target, self._found.guest_id, self._task.upid
+        await propose(
+            self._store, lambda: leftovers.noting_writes(self._store.tree, *migration, lacking=lacking), self._task.user
+        )
 
     @contextlib.asynccontextmanager
     async def _connection(self) -> AsyncIterator[Outbound]:

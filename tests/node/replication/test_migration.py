@@ -11,6 +11,8 @@ import pytest
 
 from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run
+from cluster.node.migration.replica_transfer import ReplicaTransfer
+from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
@@ -132,3 +134,27 @@ async def test_the_replica_is_used_as_soon_as_its_node_is_back_online(copied: Co
     assert (await copied.later())["fail_count"] == 1
     copied.beta.is_dead = False
     assert await copied.alpha.migrate("beta") == "OK" and copied.disk("beta").samefile(*copied.kept("beta"))
+
+
+@pytest.mark.parametrize("daemon_dies", [False, True])
+async def test_a_vm_is_not_handed_over_without_its_last_writes(
+    hall: CopyHall, monkeypatch: pytest.MonkeyPatch, daemon_dies: bool
+) -> None:
+    """The simulated hypervisor completes a migration without a Finish call."""
+    lend = ReplicaTransfer.lend
+
+    async def lend_and_mirror(transfer: ReplicaTransfer) -> None:
+        await lend(transfer)
+        transfer.mirrored = list(transfer._plan.transfers)
+        write(hall.disk("alpha"), 0, b"last words")
+
+    monkeypatch.setattr(ReplicaTransfer, "lend", lend_and_mirror)
+    monkeypatch.setattr(WriteMirror, "_round", AsyncMock(return_value=0))
+    await hall.alpha.make()
+    await hall.add()
+    hall.at_step = lambda name: hall.alpha.die() if daemon_dies and "alpha" not in hall.machines() else None
+    outcome = await hall.alpha.migrate("beta")
+    hall.at_step = lambda name: None
+    await hall.recover()
+    assert hall.machines() == {"alpha": Run.RUNNING} and hall.disk("alpha").read_bytes().startswith(b"last words")
+    assert daemon_dies or "last writes" in outcome
