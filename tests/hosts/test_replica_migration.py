@@ -146,3 +146,16 @@ def test_a_replica_that_a_scrub_found_damaged_is_sent_in_full(nodes):
     """)
     assert f"replica_{name}" in beta.run("zpool", "status", "-v", "tank")
     assert sent(alpha, begin(alpha, beta, "qemu/103")) >= 8 * MIB and checksum(beta, name) == model
+
+
+def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(nodes):
+    _, beta = nodes
+    with storages.driver_of(beta, "tank") as zfs:
+        name = f"vm-{zfs.new_guest()}-disk-0"
+        beta.shell(f"""
+            zfs create -s -V 8M tank/replica_{name}; zfs snapshot tank/replica_{name}@test
+            zfs clone tank/replica_{name}@test tank/recovery-test; zfs snapshot tank/replica_{name}@__replica_a__
+        """)
+        for _ in range(2):
+            zfs("activate_replica", name=name, generation="a", size=8 * MIB)
+            assert zfs("demote", name=name, after="lending") == ""

@@ -30,6 +30,7 @@ from cluster.replica.operations import AnyOperation, Remove
 from cluster.replication import moves, records, volumes
 from cluster.replication.records import Copy
 from cluster.storage import names
+from cluster.storage.pools.zfs_names import Demotion
 from cluster.storage.replicas import process
 
 BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
@@ -145,7 +146,7 @@ class Receiver:
             elif is_lent and not any(map(on_pool, unused)):  # the files are hard links to the replica
                 await self._disks.free(guest_id, unused, log.debug)
             else:
-                await self._demote(guest_id, unused, reuse=True, with_snapshots=True)
+                await self._demote(guest_id, unused, reuse=True, after="lending" if is_lent else "migration")
 
     async def _prepare_datasets(self, request: messages.PrepareDatasets) -> Any:
         storage, base = request.storage, request.counting or request.origin
@@ -355,15 +356,15 @@ class Receiver:
             # Disabling the job is how an administrator keeps the changes that were not replicated.
             will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
             reuse = will_sync and self._copy(guest_id) is None
-            await self._demote(guest_id, left, reuse=reuse, with_snapshots=False)
+            await self._demote(guest_id, left, reuse=reuse, after="failover")
         await self._store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
-    async def _demote(self, guest_id: int, unused: Sequence[str], *, reuse: bool, with_snapshots: bool) -> None:
+    async def _demote(self, guest_id: int, unused: Sequence[str], *, reuse: bool, after: Demotion) -> None:
         """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name."""
         kept = await process.ask("retire", disks=self._disks_of(guest_id, dict.fromkeys(unused, 0)), reuse=reuse)
         for volume in filter(on_pool, unused):
             if reuse:
-                kept.append(await self._disks.act(volume, "demote", with_snapshots=with_snapshots))
+                kept.append(await self._disks.act(volume, "demote", after=after))
             else:
                 kept.append(await self._disks.act(volume, "set_aside"))
         for moved in filter(None, kept):

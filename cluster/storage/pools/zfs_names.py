@@ -2,10 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 REPLICA, INCOMING = "replica_", "incoming_"  # before a volume's name; a full copy is received beside the old replica
 SNAPSHOTS = "__replica_"
 BOOKMARKS = "replica_"
 ORIGIN = "origin"  # in place of a job, for the bookmark of the generation at which a replica became the volume
+
+Demotion = Literal["failover", "migration", "lending"]  # the event after which a volume becomes a replica
 
 
 def snapshot_of(generation: str) -> str:

@@ -18,7 +18,16 @@ from cluster.storage.definition import Storage
 from cluster.storage.pools import zfs_properties
 from cluster.storage.pools.volumes import PoolVolumes, flush_device, is_internal
 from cluster.storage.pools.zfs import FILE_SYSTEM, ZfsPool, is_file_system
-from cluster.storage.pools.zfs_names import BOOKMARKS, INCOMING, ORIGIN, REPLICA, SNAPSHOTS, bookmark_of, snapshot_of
+from cluster.storage.pools.zfs_names import (
+    BOOKMARKS,
+    INCOMING,
+    ORIGIN,
+    REPLICA,
+    SNAPSHOTS,
+    Demotion,
+    bookmark_of,
+    snapshot_of,
+)
 from cluster.storage.pools.zfs_properties import DEFERRED, Properties
 from cluster.storage.tools import run
 
@@ -144,14 +153,14 @@ class ZfsVolumes(PoolVolumes):
         self._zfs.create_bookmark(own, snapshot_of(generation), bookmark_of(ORIGIN, generation))
         return moved, [*warnings, *self.finish_receiving(own, size, {"": self._deferred(own)})]
 
-    def demote(self, name: str, with_snapshots: bool) -> str:
+    def demote(self, name: str, after: Demotion) -> str:
         """Turn an unused volume into a replica, or else set it aside and return its new name. Idempotent.
 
         Its data is unchanged until the next sync rolls it back, which would delete newer snapshots."""
         own = self._own(name)
         if self._zfs.entry(own) is None:
             return ""
-        if not self._can_demote(own, with_snapshots):
+        if not self._can_demote(own, after):
             return self.set_aside(own)
         dataset, limits = self._zfs.dataset(own), ["refreservation=none"]
         if is_file_system(own):
@@ -166,11 +175,13 @@ class ZfsVolumes(PoolVolumes):
         self._zfs.rename(own, REPLICA + own)
         return ""
 
-    def _can_demote(self, name: str, with_snapshots: bool) -> bool:
+    def _can_demote(self, name: str, after: Demotion) -> bool:
         snapshots = self._zfs.snapshots(name)
         generations = [each for each in snapshots if each.startswith(SNAPSHOTS)]
-        if not generations or (generations != snapshots and not with_snapshots) or self._zfs.entry(REPLICA + name):
+        if not generations or (generations != snapshots and after == "failover") or self._zfs.entry(REPLICA + name):
             return False
+        if after == "lending":  # it was the replica before, and its record is still valid
+            return True
         has_children = is_file_system(name) and self._zfs.children(name)
         return not (has_children or self._zfs.clones(name) or self._zfs.value(name, "origin") != "-")
 
