@@ -159,3 +159,19 @@ def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(nodes):
         for _ in range(2):
             zfs("activate_replica", name=name, generation="a", size=8 * MIB)
             assert zfs("demote", name=name, after="lending") == ""
+
+
+def test_the_reversed_job_recovers_from_a_large_block_mismatch(nodes):
+    alpha, beta = nodes
+    alpha.task("/lxc", vmid=104, ostemplate=TEMPLATE, rootfs="tank:0.125")
+    alpha.shell("""
+        zfs set recordsize=1M tank/subvol-104-disk-0; cd /tank/subvol-104-disk-0
+        head -c 2M /dev/urandom >large; zpool sync tank; rm large; zpool sync tank
+    """)
+    alpha.api.post("/cluster/replication", id="104-0", type="local", target="beta", schedule="2099-01-01")
+    synced(alpha, 104)
+    sent(alpha, begin(alpha, beta, "lxc/104"))
+    job = "/nodes/beta/replication/104-0"
+    wait_for("the first run has ended", lambda: beta.api.get(f"{job}/status")["last_try"])
+    beta.api.post(f"{job}/schedule_now")
+    wait_for("the guest has a replica", lambda: beta.api.get(f"{job}/status")["last_sync"])

@@ -25,6 +25,11 @@ class DatasetReceiver:
         # Without force, ZFS rejects a stream if the replica is snapshotted or changed meanwhile. The retry is forced,
         # because frequent snapshots would otherwise stop the replication.
         self._rejected: set[str] = set()
+        self._incompatible: set[str] = set()
+
+    def needs_full_stream(self, volume: str) -> bool:
+        """A dataset that has had large blocks rejects the changes of a copy that never had any (openzfs/zfs#18101)."""
+        return volume in self._incompatible
 
     async def receive(self, request: ReceiveDataset) -> list[str]:
         """Returns lines for the job's log."""
@@ -40,10 +45,13 @@ class DatasetReceiver:
         try:
             await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
         except TaskFailed as error:
+            if "--large-block" in error.message:
+                self._incompatible.add(volume)
             if before and ("modified" in error.message or await act("replica_snapshots") != before):
                 self._rejected.add(volume)
             raise
         self._rejected.discard(volume)
+        self._incompatible.discard(volume)
         lines = [
             f"WARN: {each}" for each in await act("defer_properties", prefix=prefix, properties=request.properties)
         ]

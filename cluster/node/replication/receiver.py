@@ -153,6 +153,7 @@ class Receiver:
         await self._retire(request.guest_id)
         self._swept.get(storage, set()).add(request.guest_id)
         kept = await self._settle_datasets(storage, request.guest_id, base)
+        kept = [name for name in kept if not self._datasets.needs_full_stream(f"{storage}:{name}")]
         if request.guids is None:
             return kept
         guids = {name: guid for name, guid in request.guids.items() if name in kept}

@@ -4,6 +4,8 @@ from unittest.mock import AsyncMock, Mock, create_autospec
 
 import pytest
 
+from cluster.errors import TaskFailed
+from cluster.node.replication.messages import PrepareDatasets, ReceiveDataset
 from cluster.node.replication.receiver import Receiver
 from cluster.replication import records
 from cluster.storage.pools import zfs_properties, zfs_volumes
@@ -44,3 +46,21 @@ async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(r
     disks.act.side_effect = lambda volume, act, **given: getattr(zfs_volumes.ZfsVolumes(STORAGE), act)(NAME, **given)
     await receiver.release(100, [VOLUME])
     pool.rename.assert_called_once_with(NAME, f"replica_{NAME}")
+
+
+@pytest.mark.parametrize(
+    ("reason", "bases"),
+    [("incremental send stream requires -L (--large-block), to match previous receive.", []), ("out of space", [NAME])],
+)
+async def test_only_a_large_block_mismatch_makes_the_next_transfer_a_full_one(hall, receiver, disks, reason, bases):
+    def on_storage(storage, act, **given):
+        return ([NAME], []) if act == "settle_replicas" else list(given["guids"])
+
+    disks.on_storage.side_effect, disks.act.return_value = on_storage, []
+    hall.copiers["beta"].transfers.receive = AsyncMock(side_effect=[TaskFailed(reason), None])
+    prepare = PrepareDatasets(100, "alpha", "a", "tank", guids={NAME: "7"})
+    with pytest.raises(TaskFailed):
+        await receiver.answer(ReceiveDataset(100, "alpha", "a", VOLUME, True, "ticket"))
+    assert await receiver.answer(prepare) == bases
+    await receiver.answer(ReceiveDataset(100, "alpha", "a", VOLUME, bool(bases), "ticket"))
+    assert await receiver.answer(prepare) == [NAME]
