@@ -30,12 +30,15 @@ from cluster.storage.replicas import chunks, process
 
 @dataclass(frozen=True, slots=True)
 class Sync:
-    """A migration's request to run the job for its target. With `verify`, image files are compared by checksum."""
+    """A migration's request to run the job for its target. With `verify`, image files are compared by checksum.
+
+    In the directory `digests`, that sync leaves the replica's new digests for the next one."""
 
     guest_id: int
     outbound: Outbound
     log: Callable[[str], None]
     verify: bool
+    digests: str = ""
 
 
 class ReplicaTransfer:
@@ -60,7 +63,7 @@ class ReplicaTransfer:
         self._generation = ""
         self.sent = 0
 
-    async def sync(self) -> None:
+    async def sync(self, digests: str = "") -> None:
         """The first call also verifies the replica, which is about to become the only current copy."""
         if not self._plan.replicated:
             return
@@ -69,7 +72,8 @@ class ReplicaTransfer:
             await self._tracker.start([each.image.path for each in self.mirrored], chunks.BLOCK_BYTES)
         before = self._record()
         async with self._connection() as outbound:
-            await self._syncing.emit(Sync(self._found.guest_id, outbound, self._log, verify=not self._generation))
+            request = Sync(self._found.guest_id, outbound, self._log, verify=not self._generation, digests=digests)
+            await self._syncing.emit(request)
         after = self._record()
         if after is None or after == before or after.disks.keys() != set(self._plan.replicated):
             raise Changed("The replication job was changed. Try again.")

@@ -47,7 +47,7 @@ class Restart:
             return tunnel.sent - before
 
         with tempfile.TemporaryDirectory(prefix="quire-migration-") as digests:
-            await sending.replica.sync()
+            await sending.replica.sync(digests if run else "")
             reporting = tunnel.start(sending.report_progress())
             for rounds in range(ROUNDS_MAX if run else 1):
                 if await copy(again=rounds > 0) < FEW_BYTES:
@@ -63,7 +63,7 @@ class Restart:
             try:
                 await asyncio.shield(ending)
                 await copy(again=True)
-                await sending.replica.sync()
+                await sending.replica.sync(digests)
                 await self._finish(sending, mounted.values())
             except BaseException:
                 await asyncio.gather(ending, return_exceptions=True)  # a shutdown cannot be canceled

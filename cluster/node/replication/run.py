@@ -10,6 +10,7 @@ import tempfile
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, replace
+from hashlib import sha256
 from pathlib import Path
 from typing import Any
 
@@ -111,6 +112,19 @@ class Run:
         await propose(source.store, lambda: self._committing(copy, outcome()))
         if not source.is_simulated:
             await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
+            if not is_zfs and self._migration and self._migration.verify:
+                await self._prefetch_digests(disks)
+
+    async def _prefetch_digests(self, disks: dict[str, SourceDisk]) -> None:
+        """The target would otherwise read the whole replica while the container is down."""
+        self._header = (*self._header[:2], self._generation)
+        for volume, disk in disks.items():
+            if path := self._prefetched(volume, self._generation):
+                await self._fetch_digests(volume, self._generation, chunks.count(disk.size), path)
+
+    def _prefetched(self, volume: str, generation: str) -> Path | None:
+        folder = self._migration and self._migration.digests
+        return Path(folder, sha256(f"{volume}@{generation}".encode()).hexdigest()) if folder else None
 
     def _committing(self, copy: Copy, outcome: Outcome) -> list[AnyOperation]:
         """The store refuses the operations if the guest has left this node."""
@@ -190,6 +204,9 @@ class Run:
 
     async def _with_digests(self, volume: str, disk: SourceDisk, bases: dict[str, str], into: Path) -> SourceDisk:
         """The digests are fetched before the snapshot, to keep it short. Clears the base if it is unreadable."""
+        path = self._prefetched(volume, bases[volume])
+        if path is not None and await asyncio.to_thread(path.exists):
+            return replace(disk, digests=str(path), is_unchanged=False)
         try:
             await self._fetch_digests(volume, bases[volume], chunks.count(disk.size), into)
         except PeerError:

@@ -158,3 +158,18 @@ async def test_a_vm_is_not_handed_over_without_its_last_writes(
     await hall.recover()
     assert hall.machines() == {"alpha": Run.RUNNING} and hall.disk("alpha").read_bytes().startswith(b"last words")
     assert daemon_dies or "last writes" in outcome
+
+
+async def test_a_containers_replica_is_not_read_during_the_downtime(hall: CopyHall) -> None:
+    image, downtime = await hall.alpha.make_container(), list[str]()
+    await hall.add()
+
+    def at_step(name: str) -> None:
+        if name == "alpha after resume":
+            write(image, 0, b"last words")
+        if not hall.machines():
+            downtime.append(name)
+
+    hall.at_step = at_step
+    assert await hall.alpha.migrate("beta") == "OK" and hall.disk("beta").read_bytes().startswith(b"last words")
+    assert "alpha asks ReceiveCopy" in downtime and "alpha asks CopyDigests" not in downtime
