@@ -96,7 +96,7 @@ async def test_ha_guests_keep_their_place_in_the_order_and_the_lease_is_released
     await node.write("datacenter.cfg", f"ha: shutdown_policy={policy}\n")
     await node.ask(ha.ChangeResource("100", "add"))
     await wait_for_state(node, 100, "started", "running")
-    stopped, lease = shut_down_host(node), node.daemon.availability.driver.member.agent.lease
+    stopped, lease = shut_down_host(node), node.daemon.availability.driver.manager.agent.lease
     assert await run_task(node, HostShutdown()) == ("stopall", "OK")
     assert stopped == [103, 102, 101, 100]
     assert lease.is_at_rest and lease.pledge.mode == mode
