@@ -99,7 +99,7 @@ async def test_ha_guests_keep_their_place_in_the_order_and_the_lease_is_released
     stopped, lease = shut_down_host(node), node.daemon.availability.driver.manager.agent.lease
     assert await run_task(node, HostShutdown()) == ("stopall", "OK")
     assert stopped == [103, 102, 101, 100]
-    assert lease.is_at_rest and lease.pledge.mode == mode
+    assert lease.is_released and lease.published.mode == mode
 
 
 @pytest.mark.slow
