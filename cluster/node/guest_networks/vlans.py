@@ -29,7 +29,7 @@ class VlanBridges:
     """With `is_real` false the guests are simulated, and the host's network is left alone. A guest's VNets are
     checked along with its VLANs."""
 
-    def __init__(self, *, is_real: bool, vnets: Vnets | None = None, unmanaged: Unmanaged | None = None) -> None:
+    def __init__(self, *, is_real: bool, vnets: Vnets | None, unmanaged: Unmanaged | None) -> None:
         self._unmanaged = unmanaged
         self._is_real, self._vnets, self._changing = is_real, vnets, asyncio.Lock()
 

@@ -63,7 +63,7 @@ async def test_only_vlan_bridges_that_no_guest_needs_are_deleted():
         ],
     )
     try:
-        await VlanBridges(is_real=True).clean_up(files)
+        await VlanBridges(is_real=True, vnets=None, unmanaged=None).clean_up(files)
         assert set(await iproute.links()) - before == {"vmbr0v2", "vmbr0v3", "veth200i0", "inside", "vmbr0v5"}
     finally:
         for name in {*names, "veth200i0", "uplink"} & set(await iproute.links()):

@@ -6,7 +6,7 @@ from cluster.storage.bandwidth import BandwidthLimits
 
 ANY_ROOM = Room(lambda: None, lambda storage: None)
 NO_LIMITS = BandwidthLimits(lambda path: None, lambda user, path, privilege: False)
-SIMULATED_VLANS = VlanBridges(is_real=False)
+SIMULATED_VLANS = VlanBridges(is_real=False, vnets=None, unmanaged=None)
 
 
 class LocalImages:
