@@ -37,6 +37,7 @@ from cluster.hypervisor.libvirt_connection import (
 from cluster.hypervisor.libvirt_cpus import topology_flags
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
 from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
+from cluster.hypervisor.migration_abort import MigrationAbort
 from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
 from cluster.hypervisor.migration_target import (
     Software,
@@ -104,12 +105,15 @@ class LibvirtMigrator:
 
     @contextlib.asynccontextmanager
     async def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AsyncIterator[None]:
+        abort = MigrationAbort(self._libvirt, self._monitor, guest_id)
+
         def accept(channel: Channel, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            carry(channel, StreamLine(reader, writer, BULK_BYTES))
+            line = StreamLine(reader, writer, BULK_BYTES)
+            carry(channel, abort.guard(line) if direct and channel == "control" else line)
 
         uid = await self._uid()
         name = await self._libvirt.on(guest_id, lambda lib, one: lib.ffi.string(lib.main.virDomainGetName(one)))
-        with contextlib.ExitStack() as afterwards:
+        with contextlib.closing(abort), contextlib.ExitStack() as afterwards:
             try:
                 self._leaving[guest_id] = qemu = MigratingQemu(os.fsdecode(name))
             except (OSError, ValueError) as error:
@@ -129,7 +133,12 @@ class LibvirtMigrator:
                 if channel != "control":  # which leads to the other node's libvirt, and is not for QEMU
                     os.chown(path, uid, -1)
             folder.chmod(0o711)
-            yield
+            try:
+                yield
+            except BaseException:
+                if direct and guest_id in self._leaving:
+                    await abort.cancel(self._leaving[guest_id], direct)
+                raise
 
     async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
         self._sizes[guest_id] = size = asyncio.get_running_loop().create_future()

@@ -27,7 +27,8 @@ from cluster.hypervisor import library
 STATE_FOLDER = Path("/run/libvirt/qemu")
 CONFIRMED = re.compile(rb"<job [^>]*async='migration out' phase='confirm3'")
 POLL_S = 0.002
-SO_MAX_PACING_RATE = 47
+SO_SNDBUFFORCE, SO_MAX_PACING_RATE = 32, 47
+UNSENT_BYTES_MAX = 512 << 20  # the kernel doubles it
 
 log = logging.getLogger(__name__)
 
@@ -60,6 +61,14 @@ class MigratingQemu:
             for connection in connections:
                 with contextlib.suppress(OSError):  # already reset
                     connection.shutdown(socket.SHUT_RDWR)
+
+    def unblock(self, address: str, ports: Collection[int]) -> None:
+        """Let QEMU's writes to these ports succeed although nobody reads them. Unsent data is dropped on close."""
+        with self.connections(address, ports) as connections:
+            for connection in connections:
+                connection.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
+                with contextlib.suppress(PermissionError):  # in a user namespace
+                    connection.setsockopt(socket.SOL_SOCKET, SO_SNDBUFFORCE, UNSENT_BYTES_MAX)
 
     @contextlib.contextmanager
     def connections(self, address: str, ports: Collection[int]) -> Iterator[list[socket.socket]]:

@@ -18,10 +18,12 @@ _LENGTH_BYTES = 4
 
 
 class OutgoingControl:
-    """Calls `on_finish` when libvirt wants to complete the migration, and withholds that call until `proceed`."""
+    """Calls `on_finish` when libvirt wants to complete the migration, and withholds that call until `proceed`.
 
-    def __init__(self, libvirt: Line, on_finish: Callable[[OutgoingControl], None]) -> None:
-        self._libvirt, self._on_finish = libvirt, on_finish
+    With `canceled`, it does so for the call that ends a failed migration instead."""
+
+    def __init__(self, libvirt: Line, on_finish: Callable[[OutgoingControl], None], *, canceled: bool = False) -> None:
+        self._libvirt, self._on_finish, self._canceled = libvirt, on_finish, canceled
         self._pending = bytearray()
         self._decided = asyncio.Event()
         self._is_closed = False
@@ -31,7 +33,8 @@ class OutgoingControl:
 
     async def read(self) -> bytes:
         message = await self._next_message()
-        if message.startswith(FINISH_CALL, _LENGTH_BYTES) and message.endswith(_NOT_CANCELED):
+        is_canceled = not message.endswith(_NOT_CANCELED)
+        if message.startswith(FINISH_CALL, _LENGTH_BYTES) and is_canceled == self._canceled:
             self._on_finish(self)
             await self._decided.wait()
         return b"" if self._is_closed else message

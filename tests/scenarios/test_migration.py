@@ -25,7 +25,7 @@ from cluster.node.migration import qemu_certificates
 from cluster.node.migration.direct import PORTS
 from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
-from lab import faults, guest, libvirt, pings, processes
+from lab import faults, guest, libvirt, pings, processes, threads
 from lab.kernel import enter_netns, nft
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.ansible import Ansible
@@ -162,6 +162,52 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
         eventually("cleaned up", lambda: not status.exists(), SOON_S)
         processes.send(source, signal.SIGCONT)
     assert web.node.task_end(upid, SOON_S).endswith("still runs on alpha."), web.node.task_log(upid)
+    assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == {"alpha": source}
+    has_lost_nothing(hosts, web, before)
+
+
+@pytest.mark.parametrize("storage", ["local", "shared"] if EXHAUSTIVE else ["local"])
+def test_canceling_a_migration_that_is_stuck_in_its_final_pause_resumes_the_vm(
+    hosts: Visit, web: Machine, storage: str
+) -> None:
+    """The long downtime pauses the VM at once. The network then drops most of its memory."""
+    before, digest = start_filled(hosts, web, storage, with_disk=False, migrate_downtime="600")
+    source, netns = qemus(hosts, web.vmid), lab_of(hosts).netns("beta")
+    chain = "add chain inet cut input { type filter hook input priority 0; }"
+    rule = f"add rule inet cut input tcp dport {PORTS[0]}-{PORTS[-1]} quota over 8 mbytes drop"
+    nft(netns, ["add table inet cut", chain, rule])
+    try:
+        upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
+        eventually("paused", lambda: web.state() == "paused", SOON_S, pause_s=0.2)
+        strike(hosts, web, upid, "alpha", "task")
+        assert web.node.task_end(upid, SOON_S) != "OK"
+    finally:
+        nft(netns, ["delete table inet cut"])
+    assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == source
+    assert libvirt.memory_digest(source["alpha"], RAM_MIB, FILLED_MIB) == digest
+    has_lost_nothing(hosts, web, before)
+
+
+@pytest.mark.parametrize("victim", ["alpha task", "beta qemu"])
+def test_the_vm_survives_an_abort_that_qemu_is_slow_to_notice(hosts: Visit, web: Machine, victim: str) -> None:
+    """QEMU 7.2 crashes if libvirt turns multifd off before the migration thread has ended."""
+    before, _ = start_filled(hosts, web, "shared", with_disk=False)
+    upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
+    eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
+    source, target = qemus(hosts, web.vmid).values()
+    processes.send(target, signal.SIGSTOP)
+    eventually("the channel is full", lambda: threads.waits_to_send(source), SOON_S, pause_s=0.2)
+
+    def has_reacted() -> bool:
+        is_gone = not lab_of(hosts).path("beta", f"/run/libvirt/qemu/quire-{web.vmid}.xml").exists()
+        status = web.node.command("virsh", "qemu-monitor-command", f"quire-{web.vmid}", "query-migrate").stdout
+        return "cancelling" in status or ("failed" in status and is_gone)
+
+    with threads.stopped(source, "live_migration", "mig/src/main"):
+        strike(hosts, web, upid, *victim.split())
+        eventually("libvirt has reacted", has_reacted, SOON_S, pause_s=0.2)
+    processes.send(target, signal.SIGCONT)
+    assert web.node.task_end(upid, SOON_S) != "OK"
     assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == {"alpha": source}
     has_lost_nothing(hosts, web, before)
 
