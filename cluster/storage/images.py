@@ -25,9 +25,10 @@ def create(path: Path, format: str, size: int, preallocation: str = "off") -> No
     qemu_img("create", "-q", "-f", format, *options, "--", str(path), str(size))
 
 
-def check(path: Path) -> None:
-    """Raises Unavailable if an unused qcow2 image is corrupt. Frees the clusters that a killed writer has leaked."""
-    qemu_img("check", "-q", "-f", "qcow2", "-r", "leaks", "--", str(path))
+def check(path: Path, format: str) -> None:
+    """Raises Unavailable if an unused image is corrupt. Frees the qcow2 clusters that a killed writer has leaked."""
+    repair = ("-r", "leaks") if format == "qcow2" else ()
+    qemu_img("check", "-q", "-f", format, *repair, "--", str(path))
 
 
 def create_over(path: Path, parent: str, parent_format: str) -> None:

@@ -180,6 +180,15 @@ def test_a_failed_migration_leaves_the_vm_and_its_replica_intact(hosts: Visit, v
 
 
 @pytest.mark.exhaustive
+def test_removing_the_job_aborts_the_migration_with_that_reason(hosts: Visit, vm: ReplicatedVm) -> None:
+    source, upid = qemus(hosts, vm.id), vm.begin_slow_migration()
+    hosts.first.delete(f"/cluster/replication/{vm.id}-0")
+    assert "The replication job was removed" in vm.machine.node.task_end(upid, SOON_S)
+    assert settled(hosts, vm.id) == vm.machine and qemus(hosts, vm.id) == source
+    vm.verify()
+
+
+@pytest.mark.exhaustive
 def test_firmware_volumes_and_an_unreplicated_disk_migrate_through_the_tunnel(hosts: Visit, vm: ReplicatedVm) -> None:
     machine, extra = vm.machine, {"tpmstate0": "local:1,version=v2.0", "efidisk0": "local:1", "ide2": "local:cloudinit"}
     machine.do("status/stop")

@@ -10,7 +10,7 @@ from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.errors import Changed
+from cluster.errors import Changed, PeerError
 from cluster.guests.migration import Plan
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.write_tracking import WriteTracker
@@ -140,4 +140,9 @@ class ReplicaTransfer:
         return records.copy_on(self._store.tree, self._plan.target, self._found.guest_id)
 
     async def _call(self, request: CopyCall) -> Any:
-        return await call(self._outbound.transfers.open_line, self._plan.target, request)
+        try:
+            return await call(self._outbound.transfers.open_line, self._plan.target, request)
+        except PeerError:
+            if self._record() is None:  # the target has closed the connection to delete the replica
+                raise Changed("The replication job was removed. Try again.") from None
+            raise

@@ -299,7 +299,7 @@ class Receiver:
             if not self._is_wanted(guest_id, storage) and not busy(guest_id):
                 self._cancel_transfer(guest_id)
                 async with self._lock(guest_id):
-                    if not self._is_wanted(guest_id, storage):
+                    if not await self._lacks_disks(guest_id, storage) and not self._is_wanted(guest_id, storage):
                         if is_pool:
                             await self._settle_datasets(storage, guest_id, "")
                         else:
@@ -307,6 +307,16 @@ class Receiver:
                         self._swept[storage].remove(guest_id)
         if is_pool:
             await self._prune(storage)
+
+    async def _lacks_disks(self, guest_id: int, storage: str) -> bool:
+        """A guest that was moved here without a complete replica may have no other data than its remains."""
+        disks = present_disks(self._store.tree, guest_id) if self._files.is_here(guest_id) else ()
+        try:
+            for volume in (each.volume for each in disks if storage_of(each.volume) == storage):
+                await self._disks.size(volume)
+        except NotFound:
+            return True
+        return False
 
     async def _prune(self, storage: str) -> None:
         """Deletes the replication snapshots of this node's guests whose last job was removed."""

@@ -17,6 +17,7 @@ from typing import Any
 from cluster.errors import Changed, Conflict, PeerError, QuireError, Unavailable
 from cluster.formats.transport import read_transports
 from cluster.guests.keys import Kind
+from cluster.guests.volume_ids import format_of
 from cluster.hypervisor.backups import Export
 from cluster.message import Message, joined
 from cluster.node.guests.config.files import OPTIONS, GuestFiles, Store
@@ -149,7 +150,11 @@ class Run:
         tracked = await snapshots.open_disks(found.guest_id, paths, self._current)
         is_running = found.kind is Kind.CONTAINER and await snapshots.flush(found)
         stamps = await process.ask("stamps", paths=[disk.path for disk in disks.values()])
-        trusted = None if self._migration and self._migration.verify else self._before
+        trusted = self._before
+        if self._migration and self._migration.verify:
+            trusted = None
+            # qemu-img cannot detect that two offsets of a vmdk share their data, and a patch would change both.
+            bases |= {volume: "" for volume in bases if format_of(volume) == "vmdk"}
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))
             for number, (each, stamp) in enumerate(zip(wanted, stamps, strict=True)):
@@ -212,7 +217,8 @@ class Run:
         except PeerError:
             raise
         except Unavailable as error:
-            self._log(f"{volume}: full transfer, because the replica is damaged. {error.message}")
+            first_error = error.message.partition("\n")[0]
+            self._log(f"{volume}: full transfer, because the replica is damaged. {first_error}")
             bases[volume] = ""
             return replace(disk, stamp="", is_unchanged=False)
         return replace(disk, digests=str(into), is_unchanged=False)

@@ -15,7 +15,7 @@ from pathlib import Path
 import msgspec
 
 from cluster.backup.calendar import read_event
-from cluster.errors import Changed, PeerError, QuireError
+from cluster.errors import Changed, PeerError, QuireError, TaskFailed
 from cluster.message import Message
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
@@ -100,10 +100,11 @@ class Runs:
         try:
             await run.copy(lambda: Outcome(int(began_s), round(now_s() - began_s, 1), sent=run.sent))
         except QuireError as error:
-            if not isinstance(error, Changed | PeerError):  # the next migration then avoids the replica
-                with contextlib.suppress(QuireError):
-                    await self._record_failure(job, error, began_s, records.outcome_of(self._store.tree, job))
-            raise
+            if isinstance(error, Changed | PeerError):
+                raise
+            with contextlib.suppress(QuireError):  # the record makes the next migration avoid the replica
+                await self._record_failure(job, error, began_s, records.outcome_of(self._store.tree, job))
+            raise TaskFailed(f"{error.message.rstrip('.')}. Migrate again to copy the disks in full.") from error
         finally:
             self._migrating.remove(job.guest_id)
 

@@ -92,9 +92,9 @@ def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
 
 def digests(disk: ReplicaDisk, first: int, count: int) -> str:
     """Of `count` chunks of its base, in base64. Raises Unavailable if the image is damaged."""
-    if first == 0 and disk.format == "qcow2":  # with wrong reference counts it reads correctly, until it is written
+    if first == 0 and disk.format != "raw":  # with damaged metadata it may read correctly, until it is written
         with locked([disk]):
-            images.check(disk.folder / disk.base)
+            images.check(disk.folder / disk.base, disk.format)
     found = bytearray(count * chunks.DIGEST_BYTES)
     with locked([disk]), contextlib.closing(open_image(str(disk.folder / disk.base), disk.format)) as image:
         for number in itertools.takewhile(lambda number: number < first + count, chunks.numbers(image.data())):

@@ -61,6 +61,40 @@ async def test_a_damaged_replica_never_becomes_the_disk(hall: CopyHall, tmp_path
     qemu("qemu-img", "check", hall.disk("beta", "b.qcow2"))
 
 
+@pytest.mark.parametrize("then", ["migration", "failover"])
+async def test_a_truncated_vmdk_replica_is_not_patched(hall: CopyHall, tmp_path: Path, then: str) -> None:
+    """New data would be appended where the lost grains were, so two offsets would share it."""
+    name = await hall.alpha.work("local", "allocate", guest=100, size=16 << 20, format="vmdk", name="b.vmdk")
+    qemu("qemu-io", "-c", "write -P 1 8M 4M", source := hall.disk("alpha", "b.vmdk"))
+    await hall.alpha.make(more=f"scsi0: local:{name}", runs=False)
+    await hall.add()
+    await hall.later()
+    truncate(*hall.kept("beta"))
+    qemu("qemu-io", "-c", "write -P 2 0 512K", source)
+    qemu("qemu-img", "convert", source, model := tmp_path / "model")
+    if then == "migration":
+        qemu("qemu-io", "-c", "write -P 3 0 4M", *hall.kept("beta"))  # hides the damage from qemu-img check
+        assert await hall.alpha.migrate("beta") == "OK"
+    else:
+        await hall.later()
+        await hall.recover_on("beta")
+    qemu("qemu-img", "compare", model, hall.disk("beta", "b.vmdk"))
+
+
+async def test_a_failover_before_the_reversed_job_has_run_keeps_the_former_disk(copied: CopyHall) -> None:
+    content = write(copied.disk("alpha"), 0, b"the last copy")
+    assert await copied.alpha.migrate("beta") == "OK"
+    await copied.recover_on("alpha")
+    for _ in range(2):
+        await copied.later()
+    (former,) = copied.kept("alpha")
+    assert former.read_bytes() == content
+    copied.disk("alpha").parent.mkdir(exist_ok=True)
+    copied.disk("alpha").write_bytes(content)
+    await copied.later()
+    assert copied.kept("alpha") == []
+
+
 async def test_a_container_arrives_with_what_it_wrote_after_the_first_sync(hall: CopyHall) -> None:
     other = await hall.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name="b.raw")
     image, last = await hall.alpha.make_container(more=f"mp0: local:{other},mp=/b,replicate=0"), []
@@ -124,7 +158,7 @@ async def test_a_failing_job_does_not_block_migrations(hall: CopyHall, first_fai
     await hall.add()
     hall.copiers["alpha"].snapshots.flush = AsyncMock(side_effect=TaskFailed("out of space"))
     failure = (await hall.later())["error"] if first_failure == "scheduled" else await hall.alpha.migrate("beta")
-    assert "out of space" in failure
+    assert "out of space" in failure and ("Migrate again" in failure) == (first_failure == "migration")
     await hall.recover()
     assert await hall.alpha.migrate("beta") == "OK" and hall.disk("beta").read_bytes() == content
 
