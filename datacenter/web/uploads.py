@@ -71,7 +71,12 @@ class Upload:
         if response.status != 200:
             return response
         self._path = json.loads(response.body)["data"]
-        self._file = os.open(self._path, os.O_WRONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
+        try:
+            self._file = os.open(self._path, os.O_WRONLY | os.O_NOFOLLOW | os.O_CLOEXEC)
+        except OSError as error:
+            message = f"The web service cannot write to {os.path.dirname(self._path)}: {error.strerror}."
+            body = json.dumps({"data": None, "message": message}).encode()
+            return Response(500, [(b"Content-Type", b"application/json")], body)
         if not self.ready.done():
             self.ready.set_result(True)
         self._flush()

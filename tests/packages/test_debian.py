@@ -12,6 +12,7 @@ from pathlib import Path
 import pytest
 
 from cluster.version import VERSION
+from demo.sample_images import upload_placeholder
 from demo.visitor import eventually
 from tests.packages.debian_host import MAKE_S, DebianHost, begin_to_make
 from tests.places import on_the_machines_network
@@ -124,6 +125,12 @@ def test_the_web_service_is_shut_off_from_the_host(host: DebianHost) -> None:
     assert exposure and float(exposure[1]) <= EXPOSURE_MAX
     user = host.run("stat", "-c", "%U", f"/proc/{host.state('quire-web.service', 'MainPID')}")
     assert user.strip() == "quire-web"
+
+
+def test_the_confined_web_service_can_receive_an_upload(host: DebianHost) -> None:
+    node = eventually("root signs in", host.visited.sign_in, START_S)
+    assert node.task_end(upload_placeholder(node)) == "OK"
+    host.run("find", "/var/lib/vz/template", "-type", "f", "-delete")
 
 
 def test_a_cluster_is_there_again_after_a_power_cut_though_the_network_comes_late(host: DebianHost) -> None:
