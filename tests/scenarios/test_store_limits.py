@@ -150,13 +150,15 @@ def test_every_socket_gives_the_same_answers_as_the_mounts(office: Office) -> No
 def test_the_tree_is_full_at_128_mib_on_every_node_and_statfs_says_so(office: Office) -> None:
     alpha, beta, gamma = office.nodes
     room = TREE_SIZE_MAX - size_of_tree(alpha)
-    sizes = [FILE_SIZE_MAX] * (room // FILE_SIZE_MAX) + [room % FILE_SIZE_MAX]
+    sizes = [FILE_SIZE_MAX] * (room // FILE_SIZE_MAX)
     with ThreadPoolExecutor(4) as pool:
         list(
             pool.map(
                 lambda one: ask(alpha, store_requests.StoreWrite(f"fill/{one[0]}", bytes(one[1]))), enumerate(sizes)
             )
         )
+    # Measured again, because a node that has just joined may have recorded its session meanwhile.
+    ask(alpha, store_requests.StoreWrite("fill/rest", bytes(TREE_SIZE_MAX - size_of_tree(alpha))))
     await_one_store(office.nodes, SETTLED_S)
     for node in office.nodes:
         size, blocks, free, entries, entries_free, longest = run(node, STATFS)
