@@ -5,6 +5,7 @@ The guest answers pings, and half of its memory holds random bytes. Downtime is 
 
 from __future__ import annotations
 
+import contextlib
 import itertools
 import json
 import os
@@ -73,9 +74,9 @@ def shared_disk(here: Visit) -> Readings:
     machine = _started(here, 100, "shared")
     yield from _beside_virsh(here, machine, "shared disk")
     idle = _write_p99_ms(here, partial(time.sleep, IDLE_S))
-    ours, virsh = (
-        _write_p99_ms(here, partial(_there_and_back, here, machine, move)) for move in (_by_quire, _by_virsh)
-    )
+    ours = _write_p99_ms(here, partial(_there_and_back, here, machine, _by_quire))
+    with _without_config(machine):
+        virsh = _write_p99_ms(here, partial(_there_and_back, here, machine, _by_virsh))
     machine.do("status/stop")
     yield "store write p99 on the source", ours, "ms", round(2 * idle, 1), f"idle {idle:.1f} ms, virsh {virsh:.1f} ms"
 
@@ -171,13 +172,24 @@ def _started(here: Visit, vmid: int, storage: str) -> Machine:
 def _beside_virsh(here: Visit, machine: Machine, name: str) -> Readings:
     """Quire goes first: it installs the certificates, and virsh leaves old images behind."""
     with pings.pinging(lab_of(here), "gamma") as replies:
-        ours, virsh = (_timed(here, machine.vmid, move, replies) for move in (_by_quire, _by_virsh))
+        ours = _timed(here, machine.vmid, _by_quire, replies)
+        with _without_config(machine):
+            virsh = _timed(here, machine.vmid, _by_virsh, replies)
     goal_s, beside = 1.2 * virsh.total_s + 0.3, f"virsh {virsh.total_s:.2f} s; medians of {ROUNDS}"
     yield f"{name}: total time", ours.total_s, "s", round(goal_s, 2), beside
     ours_ms, virsh_ms = 1000 * ours.downtime_s, 1000 * virsh.downtime_s
     yield f"{name}: downtime", ours_ms, "ms", round(virsh_ms + 50), f"virsh {virsh_ms:.0f} ms"
     beside = f"{ours.daemons_s:.2f} of {ours.cpu_s:.2f} s; with virsh {virsh.daemons_s:.2f} of {virsh.cpu_s:.2f} s"
     yield f"{name}: the daemons' CPU time", 100 * ours.daemons_s / ours.cpu_s, "%", 10, beside
+
+
+@contextlib.contextmanager
+def _without_config(machine: Machine) -> Iterator[None]:
+    """Quire would pause a VM that virsh has moved away from the node of its config."""
+    config, aside = f"/etc/pve/nodes/{machine.node.name}/qemu-server/{machine.vmid}.conf", "/etc/pve/bench-config"
+    machine.node.command("mv", config, aside).check_returncode()
+    yield
+    machine.node.command("mv", aside, config).check_returncode()
 
 
 def _timed(here: Visit, vmid: int, move: Move, replies: pings.Replies) -> Timing:
