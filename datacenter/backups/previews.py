@@ -62,7 +62,7 @@ async def pruning(request: Any) -> HttpResponse:
     for each in sorted(backups, key=lambda each: each["ctime"]):
         day = date.fromtimestamp(each["ctime"]).isoformat()
         row = days.setdefault(day, {"day": day, "made": 0, "kept": 0, "by": ""})
-        row.update(made=row["made"] + 1, kept=row["kept"] + (each.etag != "remove"))
+        row.update(made=row["made"] + 1, kept=row["kept"] + (each["mark"] != "remove"))
     return fragment(request, "backups/_pruning.html", **drawn(days.values()))
 
 
