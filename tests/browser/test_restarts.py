@@ -118,6 +118,8 @@ def test_a_page_notices_a_push_that_was_lost_or_comes_twice(fate: str, site: Sit
     page.evaluate(NOTE_MARKS)
     fates.append(fate)
     site.do("set_online", name="beta", online=False)
+    # Otherwise both changes may be in one push. Playwright runs `tamper` only during a call to the page.
+    eventually("the first push has passed", lambda: page.evaluate("true") and not fates, 30)
     site.do("set_online", name="gamma", online=False)
     for node in ("beta", "gamma"):
         expect(page.locator(f"#node-state-{node}")).to_have_attribute("data-state", "offline")
