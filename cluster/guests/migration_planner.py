@@ -90,8 +90,9 @@ def _using_replica(migrant: Migrant, target: Host, transfers: tuple[Transfer, ..
     is_one_zfs = all(each.by_zfs for each in covered) and len({storage_of(each.to) for each in covered}) == 1
     if any(each.involves_pool for each in covered) and not is_one_zfs:  # the job cannot run
         return transfers
+    reusable = {volume for volume in replica.present if format_of(volume) != "vmdk"}  # a vmdk cannot be verified
     return tuple(
-        replace(each, replicated=True, has_replica=each.volume in replica.present) if each in covered else each
+        replace(each, replicated=True, has_replica=each.volume in reusable) if each in covered else each
         for each in transfers
     )
 

@@ -50,6 +50,7 @@ from cluster.hypervisor.migration_target import (
 from cluster.hypervisor.migration_xml import devices, exempt_shared, relocate, writable_files
 from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
 from cluster.hypervisor.nfs_disks import drop_exemptions
+from cluster.shielding import shielded
 
 FOLDER = Path("/run/libvirt/quire")
 SEND_S = 48 * 3600.0
@@ -137,7 +138,7 @@ class LibvirtMigrator:
                 yield
             except BaseException:
                 if direct and guest_id in self._leaving:
-                    await abort.cancel(self._leaving[guest_id], direct)
+                    await shielded(abort.cancel(self._leaving[guest_id], direct))
                 raise
 
     async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:

@@ -102,8 +102,10 @@ class Runs:
         except QuireError as error:
             if isinstance(error, Changed | PeerError):
                 raise
-            with contextlib.suppress(QuireError):  # the record makes the next migration avoid the replica
+            try:  # the record makes the next migration avoid the replica
                 await self._record_failure(job, error, began_s, records.outcome_of(self._store.tree, job))
+            except QuireError:
+                raise error from None
             raise TaskFailed(f"{error.message.rstrip('.')}. Migrate again to copy the disks in full.") from error
         finally:
             self._migrating.remove(job.guest_id)
