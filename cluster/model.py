@@ -152,9 +152,9 @@ class MachineState:
     pid: int = 0
 
 
-def runs(machines: tuple[MachineState, ...]) -> list[tuple[int, str]]:
-    """What of them is no figure."""
-    return [(each.guest_id, each.run) for each in machines]
+def runs(machines: tuple[MachineState, ...]) -> list[tuple[int, str, int]]:
+    """The guests' states without their metrics. A quick restart changes only the PID."""
+    return [(each.guest_id, each.run, each.pid) for each in machines]
 
 
 @dataclass(frozen=True, slots=True)
