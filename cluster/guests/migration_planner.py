@@ -16,7 +16,7 @@ from cluster.guests.migration import LOCAL, Host, Migrant, Plan, Space, Transfer
 from cluster.guests.migration_checks import blockers, risks
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.routes import Hindrance, routing
-from cluster.guests.volume_ids import file_of, format_of, is_image, is_iso, on_pool, storage_of
+from cluster.guests.volume_ids import file_of, format_of, is_image, is_iso, is_verifiable, on_pool, storage_of
 from cluster.message import Message
 
 _STORAGE = r"[A-Za-z][A-Za-z0-9_.-]*"
@@ -90,7 +90,7 @@ def _using_replica(migrant: Migrant, target: Host, transfers: tuple[Transfer, ..
     is_one_zfs = all(each.by_zfs for each in covered) and len({storage_of(each.to) for each in covered}) == 1
     if any(each.involves_pool for each in covered) and not is_one_zfs:  # the job cannot run
         return transfers
-    reusable = {volume for volume in replica.present if format_of(volume) != "vmdk"}  # a vmdk cannot be verified
+    reusable = {volume for volume in replica.present if is_verifiable(volume)}
     return tuple(
         replace(each, replicated=True, has_replica=each.volume in reusable) if each in covered else each
         for each in transfers

@@ -65,3 +65,8 @@ def is_image(volume: str) -> bool:
 def is_partial(volume: str) -> bool:
     """A copy or import has such a name until it is complete."""
     return re.fullmatch(r"vm-[0-9]+-partial-[0-9a-f]{8}(\.\w+)?", file_of(volume)) is not None
+
+
+def is_verifiable(volume: str) -> bool:
+    """qemu-img cannot detect that two offsets of a vmdk share their data, so a patch could change both."""
+    return format_of(volume) != "vmdk"

@@ -1,4 +1,4 @@
-"""The tables of one's own account. They ask the API as any table does, for whoever is signed in."""
+"""The tables of the signed-in user's account."""
 
 from __future__ import annotations
 

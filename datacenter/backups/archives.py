@@ -49,7 +49,7 @@ async def _found(request: Any) -> tuple[list[dict[str, Any]], list[str]]:
 
 async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]], list[str]]:
     every, turn = await storages(request, "backup"), asyncio.Semaphore(NODES_AT_ONCE)
-    if (cluster := (await load_snapshot()).cluster).engine == "simulated":  # the other nodes are only pretended
+    if (cluster := (await load_snapshot()).cluster).engine == "simulated":  # the other nodes have no daemon
         every = [each for each in every if each["node"] == cluster.local_node]
     if "volume" in request.GET:  # a dialog about one
         wanted = (request.GET.get("node"), request.GET["volume"].partition(":")[0])

@@ -1,6 +1,6 @@
 """Runs Twisted on the current asyncio loop.
 
-The first import of `twisted.internet.reactor` fixes its loop for good, so `install` must precede all Twisted imports.
+The first import of `twisted.internet.reactor` binds it to one loop, so `install` must precede all Twisted imports.
 """
 
 from __future__ import annotations

@@ -17,7 +17,7 @@ from typing import Any
 from cluster.errors import Changed, Conflict, PeerError, QuireError, Unavailable
 from cluster.formats.transport import read_transports
 from cluster.guests.keys import Kind
-from cluster.guests.volume_ids import format_of
+from cluster.guests.volume_ids import is_verifiable
 from cluster.hypervisor.backups import Export
 from cluster.message import Message, joined
 from cluster.node.guests.config.files import OPTIONS, GuestFiles, Store
@@ -153,8 +153,7 @@ class Run:
         trusted = self._before
         if self._migration and self._migration.verify:
             trusted = None
-            # qemu-img cannot detect that two offsets of a vmdk share their data, and a patch would change both.
-            bases |= {volume: "" for volume in bases if format_of(volume) == "vmdk"}
+            bases |= {volume: "" for volume in bases if not is_verifiable(volume)}
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))
             for number, (each, stamp) in enumerate(zip(wanted, stamps, strict=True)):
