@@ -43,10 +43,10 @@ EXEMPT = {
     "only for root@pam": """
         containers/file_system_handlers.mount containers/file_system_handlers.unmount guests/lifecycle/adoption.convert
         guests/handlers/inspection_handlers.rescan_containers guests/handlers/inspection_handlers.rescan_vms
-        backup/missing_disk_handlers.recover replication/receiver.answer
+        backup/missing_disk_handlers.recover
     """,
     "failover, which no user requests": """
-        availability/actions.perform replication/receiver.release replication/receiver.take_over
+        availability/actions.perform replication/takeover.release replication/takeover.take_over
     """,
 }
 # The other way to write a config is to build its path.

@@ -20,6 +20,7 @@ class JobStatus(TypedDict, total=False):
     rate: float
     comment: str
     disable: int
+    skip_verify: int
     remove_job: str
     digest: str
     node: str  # where the guest is

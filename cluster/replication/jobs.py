@@ -17,7 +17,7 @@ from cluster.message import Message
 
 PATH, TYPE = "replication.cfg", "local"
 USUAL_SCHEDULE = "*/15"
-OPTIONS = ("comment", "disable", "rate", "remove_job", "schedule", "source")
+OPTIONS = ("comment", "disable", "rate", "remove_job", "schedule", "skip_verify", "source")
 COMMENT_LENGTH_MAX = 4096
 _ID = re.compile(r"([1-9][0-9]{0,8})-([0-9]{1,9})")
 _RATE = re.compile(r"[0-9]{1,12}(\.[0-9]{1,12})?")
@@ -55,6 +55,11 @@ class Job:
     @property
     def is_disabled(self) -> bool:
         return sections.is_true(self.properties.get("disable", "0"))
+
+    @property
+    def skips_verification(self) -> bool:
+        """Whether a migration uses the replica without reading it first."""
+        return sections.is_true(self.properties.get("skip_verify", "0"))
 
     @property
     def removal(self) -> str:
@@ -112,7 +117,7 @@ def changed(job: Job, values: Mapping[str, str], delete: Iterable[str] = ()) -> 
             properties[key] = value  # a stored value blocks no other change, even if it is invalid
             continue
         properties.pop(key, None)
-        if key == "disable":
+        if key in ("disable", "skip_verify"):
             properties |= {key: ""} if value and sections.is_true(value) else {}
         elif value.strip():
             properties[key] = _checked(key, value.strip())
@@ -139,8 +144,10 @@ def api_settings(job: Job) -> dict[str, Any]:
     """The job's settings as the API reports them."""
     row: dict[str, Any] = {key: job.properties[key] for key in ("target", *OPTIONS) if job.properties.get(key)}
     row |= {"id": job.name, "type": TYPE, "guest": job.guest_id, "jobnum": job.number}
-    row.pop("disable", None)
-    row.pop("rate", None)
+    for key in ("disable", "rate", "skip_verify"):
+        row.pop(key, None)
+    if job.skips_verification:
+        row["skip_verify"] = 1
     if job.rate:
         row["rate"] = int(job.rate) if job.rate.is_integer() else job.rate
     if "comment" in row:

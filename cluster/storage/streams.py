@@ -60,6 +60,16 @@ async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:
     await _run(command, snapshot, SYSTEM_ENVIRONMENT, sink=sink)
 
 
+async def verify_dataset(snapshot: str) -> None:
+    """Makes ZFS compare each block with its checksum. Raises TaskFailed if one is damaged beyond repair."""
+    sink, stream = socket.socketpair()
+    with sink:
+        with stream:  # ZFS 2.1 cannot send to /dev/null
+            discarding = await aio.start("cat", stdin=stream, stdout=DEVNULL, env=SYSTEM_ENVIRONMENT)
+        await _run(("zfs", "send", "--raw", snapshot), snapshot, SYSTEM_ENVIRONMENT, sink=sink)
+    await discarding.wait()
+
+
 async def receive_dataset(dataset: str, stream: socket.socket, *, force: bool) -> None:
     """`force` is for incremental streams: it discards the changes and snapshots that are newer than their base."""
     command = ("zfs", "receive", "-u", *(("-F",) if force else ()), dataset)

@@ -39,7 +39,8 @@ def _row(job: Values, is_online: bool) -> dict[str, Any]:
     return {
         "id": job["id"], "guest": job["guest"], "node": job.get("node", ""), "target": job["target"],
         "schedule": job.get("schedule", USUAL), "rate": job.get("rate", ""), "comment": job.get("comment", ""),
-        "disable": job.get("disable", 0), "is_online": is_online, "state": state,
+        "disable": job.get("disable", 0), "skip_verify": job.get("skip_verify", 0),
+        "is_online": is_online, "state": state,
         "label": f"{job['guest']} {job.get('name', '')} → {job['target']}",
         "who": {"template": "replication/_guest.html", **{key: job.get(key, "") for key in ("guest", "name", "node")}},
         "copy": {
@@ -103,11 +104,19 @@ _SCHEDULE = Field(
 )  # fmt: skip
 _RATE = Field("rate", _("Rate limit (MB/s)"), placeholder=_("unlimited"), layout=ADVANCED)
 _COMMENT = Field("comment", _("Comment"), layout=ADVANCED)
+_SKIP_VERIFY = Field(
+    "skip_verify",
+    _("Migrate without verifying the replica"),
+    "check",
+    hint=_("Faster for large disks, but undetected damage in the replica becomes part of the guest's disk."),
+    layout=ADVANCED,
+)
 _NEW = (
     Field("target", _("Target node"), "choice", choices="nodes"),
     _SCHEDULE,
     replace(_RATE, optional=True),
     _COMMENT,
+    _SKIP_VERIFY,
 )
 ADD = Action(
     "add",
@@ -136,7 +145,8 @@ _OF_ROW = (
     LOG,
     Action(
         "edit", _("Edit"), ApiCall("PUT", JOB, convert=_emptied),
-        (_SCHEDULE, *(replace(each, layout=replace(each.layout, advanced=False)) for each in (_RATE, _COMMENT)),
+        (_SCHEDULE,
+         *(replace(each, layout=replace(each.layout, advanced=False)) for each in (_RATE, _COMMENT, _SKIP_VERIFY)),
          Field("disable", _("Disabled"), "check")),
         ("id",), title=_("Edit replication job"), guard=GUARD,
     ),

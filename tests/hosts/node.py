@@ -44,13 +44,13 @@ class Node(Host):
     def wait_for_api(self):
         wait_for(f"the API of {self.name} answers", lambda: self.api.get("/cluster/status"))
 
-    def finish(self, upid):
-        """Wait for a task, which must end with OK, and return its log."""
+    def finish(self, upid, status="OK"):
+        """Wait for a task, which must end with `status`, and return its log."""
         node = upid.split(":")[1]
         path = f"/nodes/{node}/tasks/{urllib.parse.quote(upid, safe='')}"
         ended = wait_for(f"the end of {upid}", lambda: self.api.get(f"{path}/status").get("exitstatus"))
         log = "\n".join(line["t"] for line in self.api.get(f"{path}/log", limit=500))
-        assert ended == "OK", f"{upid} ended with {ended}:\n{log}"
+        assert ended == status, f"{upid} ended with {ended}:\n{log}"
         return log
 
     def task(self, path, **parameters):

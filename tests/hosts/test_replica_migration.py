@@ -102,11 +102,11 @@ def test_a_container_migrates_there_and_back_incrementally(nodes):
     assert "128M" in alpha.run("zfs", "get", "refquota", "tank/subvol-101-disk-0")
 
 
-def replicated_vm(node, vmid, start=""):
-    """Creates a stopped VM with a replica on beta, and returns the name of its volume, which begins with `start`."""
+def replicated_vm(node, vmid, mark=""):
+    """Creates a stopped VM with a replica on beta, and returns its volume. `mark` is in a block that udev ignores."""
     node.task("/qemu", vmid=vmid, virtio0="tank:0.0078125", **SMALL_VM)
     overwrite(node, f"tank/vm-{vmid}-disk-0", 8)
-    node.shell(f"printf '{start}' | dd of=/dev/zvol/tank/vm-{vmid}-disk-0 conv=fsync,nocreat")
+    node.shell(f"printf '{mark}' | dd bs=1M seek=5 of=/dev/zvol/tank/vm-{vmid}-disk-0 conv=fsync,nocreat")
     node.api.post("/cluster/replication", id=f"{vmid}-0", type="local", target="beta", schedule="2099-01-01")
     synced(node, vmid)
     return f"vm-{vmid}-disk-0"
@@ -130,22 +130,43 @@ def test_a_disabled_job_keeps_the_failed_nodes_volume_through_a_failback(nodes):
     assert checksum(alpha, f"{name}-stale-0") == unsynced
 
 
-def test_a_replica_that_a_scrub_found_damaged_is_sent_in_full(nodes):
+@pytest.mark.parametrize(("vmid", "found_by"), [(103, "migration"), (105, "scrub")])
+def test_a_damaged_replica_is_sent_in_full(nodes, vmid, found_by):
     alpha, beta = nodes
-    name = replicated_vm(alpha, 103, start="damage-this-block")
+    name = replicated_vm(alpha, vmid, mark=f"damage-block-{vmid}")
     model = checksum(alpha, name)
-    beta.shell("""
+    beta.shell(f"""
         zpool sync tank
         for device in $(zpool list -HPv tank | grep -o '/dev/[^[:space:]]*'); do
             blockdev --flushbufs $device
-            for at in $(tr '\\0' '\\n' <$device | LC_ALL=C grep -Fabo -m1 damage-this-block | cut -d: -f1); do
+            for at in $(tr '\\0' '\\n' <$device | LC_ALL=C grep -Fabo -m1 damage-block-{vmid} | cut -d: -f1); do
                 printf rotten | dd of=$device bs=1 seek=$at conv=fsync,nocreat
             done
         done
-        zpool scrub -w tank
     """)
-    assert f"replica_{name}" in beta.run("zpool", "status", "-v", "tank")
-    assert sent(alpha, begin(alpha, beta, "qemu/103")) >= 8 * MIB and checksum(beta, name) == model
+    if found_by == "scrub":
+        beta.run("zpool", "scrub", "-w", "tank")
+        alpha.run("pvesr", "update", f"{vmid}-0", "--skip_verify", "1")
+    assert (f"replica_{name}" in beta.run("zpool", "status", "-v", "tank")) == (found_by == "scrub")
+    log = alpha.finish(begin(alpha, beta, f"qemu/{vmid}"), "OK" if found_by == "scrub" else "WARNINGS: 1")
+    assert "full transfer" in log and ("Input/output error" in log) == (found_by == "migration"), log
+    assert checksum(beta, name) == model
+
+
+def test_the_former_volume_can_be_attached_if_the_reversed_job_never_synced(nodes):
+    alpha, beta = nodes
+    model = checksum(alpha, name := replicated_vm(alpha, 106))
+    alpha.api.put("/cluster/options", replication="network=192.0.2.0/24")  # fails the job: no node has an address there
+    sent(alpha, begin(alpha, beta, "qemu/106"))
+    wait_for("the volume is demoted", lambda: f"replica_{name}" in alpha.run("zfs", "list"))
+    alpha.run("mv", "/etc/pve/nodes/beta/qemu-server/106.conf", "/etc/pve/nodes/alpha/qemu-server/")
+    wait_for("the volume is set aside", lambda: f"{name}-stale-0" in alpha.run("pvesm", "list", "tank"))
+    alpha.run("pvesr", "delete", "106-0")
+    alpha.api.put("/cluster/options", delete="replication")
+    alpha.run("qm", "set", "106", "--virtio0", f"tank:{name}-stale-0")
+    alpha.task("/qemu/106/status/start")
+    alpha.task("/qemu/106/status/stop")
+    assert checksum(alpha, f"{name}-stale-0") == model
 
 
 def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(nodes):

@@ -30,14 +30,14 @@ from cluster.storage.replicas import chunks, process
 
 @dataclass(frozen=True, slots=True)
 class Sync:
-    """A migration's request to run the job for its target. With `verify`, image files are compared by checksum.
+    """A migration's request to run the job for its target. The first sync also verifies the replica.
 
     In the directory `digests`, that sync leaves the replica's new digests for the next one."""
 
     guest_id: int
     outbound: Outbound
     log: Callable[[str], None]
-    verify: bool
+    is_first: bool
     digests: str = ""
 
 
@@ -72,7 +72,7 @@ class ReplicaTransfer:
             await self._tracker.start([each.image.path for each in self.mirrored], chunks.BLOCK_BYTES)
         before = self._record()
         async with self._connection() as outbound:
-            request = Sync(self._found.guest_id, outbound, self._log, verify=not self._generation, digests=digests)
+            request = Sync(self._found.guest_id, outbound, self._log, is_first=not self._generation, digests=digests)
             await self._syncing.emit(request)
         after = self._record()
         if after is None or after == before or after.disks.keys() != set(self._plan.replicated):

@@ -1,6 +1,7 @@
 """The replication service: wires up its parts and runs the jobs.
 
-A guest's node sends replicas (`runs.py`, `run.py`, `snapshots.py`), and a job's target stores them (`receiver.py`).
+A guest's node sends replicas (`runs.py`, `run.py`, `snapshots.py`). A job's target stores them (`receiver.py`),
+activates them (`takeover.py`) and deletes unused ones (`sweeper.py`).
 """
 
 from __future__ import annotations
@@ -22,11 +23,14 @@ from cluster.node.migration.calls import Answer
 from cluster.node.options import Options
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
+from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.messages import CopyCall
 from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
 from cluster.node.replication.snapshots import Snapshots
+from cluster.node.replication.sweeper import Sweeper
+from cluster.node.replication.takeover import Takeover
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
@@ -52,21 +56,21 @@ class Replication(NodeService):
         folder, is_simulated = options.state_dir / "replication", options.engine == "simulated"
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
         transfers, leftovers = guests.migration.transfers, guests.migration.leftovers
-        self._receiver = Receiver(
-            files, api, storages, disks, transfers, leftovers, self._run_of, is_simulated=is_simulated
-        )
-        self.forget_lost = self._receiver.forget_lost
+        local = LocalReplicas(files, api, storages, disks, self._run_of, is_simulated)
+        self._takeover, self._sweeper = Takeover(local), Sweeper(local)
+        self._receiver = Receiver(local, self._takeover, transfers, leftovers)
+        self.forget_lost = self._sweeper.forget_lost
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)
         source = Source(files, api, disks, self._snapshots, transfers, is_simulated=is_simulated)
         self.runs = Runs(source, guests.operations, folder, guests.tasks.holders, self.look_soon)
         guests.migration.departure.syncing.connect(self.runs.sync)
-        leftovers.releasing.connect(self._receiver.release)
+        leftovers.releasing.connect(self._takeover.release)
         self.edits = Edits(files, api, lambda: self._nodes(online=False))
 
     async def take_over(self, guest_id: int, log: Callable[[str], None]) -> None:
         """Turns this node's replica into the disks of a guest that has failed over. Does nothing if there is no replica
         or the guest has its disks. Raises QuireError if the replica is unusable."""
-        await self._receiver.take_over(guest_id, log)
+        await self._takeover.take_over(guest_id, log)
 
     def line_for(self, asked: CopyCall) -> Line:
         """For an authenticated member."""
@@ -97,7 +101,7 @@ class Replication(NodeService):
                     if store.is_open and store.replica.writable and store.tree.find(jobs.PATH) is not None:
                         await self._look()
                         if sweeping is None or sweeping.done():  # a storage that hangs holds up no job
-                            sweeping = group.create_task(self._receiver.sweep(self.runs.is_busy))
+                            sweeping = group.create_task(self._sweeper.sweep(self.runs.is_busy))
                     await wait_for_event(self._wake, LOOK_EVERY_S)
         finally:
             await self.runs.close()

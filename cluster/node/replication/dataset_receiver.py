@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import logging
-from collections.abc import Callable, Mapping
 from functools import partial
 
 from cluster.errors import TaskFailed
@@ -12,9 +11,9 @@ from cluster.message import listed
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.migration.transfers import Transfers
-from cluster.node.replication.messages import ReceiveDataset
+from cluster.node.replication.messages import ReceiveDataset, VerifyDataset
 from cluster.storage import streams
-from cluster.storage.pools.zfs_names import INCOMING, REPLICA
+from cluster.storage.pools.zfs_names import INCOMING, REPLICA, snapshot_of
 
 log = logging.getLogger(__name__)
 
@@ -67,15 +66,13 @@ class DatasetReceiver:
             )
         return lines
 
-    async def activate(self, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]) -> list[str]:
-        """Returns the new names of the volumes that were in the way."""
-        renamed = []
-        for volume, size in sizes.items():
-            moved, warnings = await self._disks.act(volume, "activate_replica", generation=generation, size=size)
-            renamed += [moved] if moved else []
-            for warning in warnings:
-                report(f"WARN: {warning}")
-        return renamed
+    async def verify(self, request: VerifyDataset) -> str:
+        replica = dataset_of(self._disks, request.volume, REPLICA)
+        try:
+            await streams.verify_dataset(f"{replica}@{snapshot_of(request.generation)}")
+        except TaskFailed as error:
+            return error.message
+        return ""
 
 
 def _log_deletion(volume: str, snapshots: list[str]) -> None:

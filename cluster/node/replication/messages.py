@@ -50,6 +50,13 @@ class PrepareDatasets(OfCopy, frozen=True, tag="prepare-datasets"):
     guids: dict[str, str] | None = None
 
 
+class VerifyDataset(OfCopy, frozen=True, tag="verify-dataset"):
+    """Reads this generation of a volume's replica. Returns ZFS's error message, which is empty if it is intact."""
+
+    volume: str
+    generation: str
+
+
 class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
     """Returns when the `zfs send` stream of `ticket` is on the target's disks, with lines for the job's log.
 
@@ -89,4 +96,4 @@ class ActivateCopy(msgspec.Struct, frozen=True, tag="activate-copy"):
 
 
 _Sync = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy
-CopyCall = _Sync | LendCopy | ReceiveWrites | ActivateCopy
+CopyCall = _Sync | VerifyDataset | LendCopy | ReceiveWrites | ActivateCopy

@@ -64,6 +64,7 @@ class Run:
     def __init__(self, source: Source, job: Job, log: Callable[[str], None], migration: Sync | None = None) -> None:
         self._source, self._job, self._log = source, job, log
         self._migration = migration
+        self._verify = migration is not None and migration.is_first and not job.skips_verification
         self._found = source.files.here(job.guest_id)
         self._before = records.copy_on(source.store.tree, job.target, job.guest_id)
         self._current = self._before.generation if self._before else ""
@@ -105,7 +106,7 @@ class Run:
             outbound = await self._outbound()
             await Datasets(
                 source.disks, outbound, self._call, self._header, job.name, self._generation, self._log
-            ).send([*disks], source.snapshots.held(self._found, self._log))
+            ).send([*disks], source.snapshots.held(self._found, self._log), verify=self._verify)
         elif not source.is_simulated:
             stamps = await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}
@@ -113,7 +114,7 @@ class Run:
         await propose(source.store, lambda: self._committing(copy, outcome()))
         if not source.is_simulated:
             await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
-            if not is_zfs and self._migration and self._migration.verify:
+            if not is_zfs and self._migration and self._migration.is_first:
                 await self._prefetch_digests(disks)
 
     async def _prefetch_digests(self, disks: dict[str, SourceDisk]) -> None:
@@ -150,9 +151,8 @@ class Run:
         tracked = await snapshots.open_disks(found.guest_id, paths, self._current)
         is_running = found.kind is Kind.CONTAINER and await snapshots.flush(found)
         stamps = await process.ask("stamps", paths=[disk.path for disk in disks.values()])
-        trusted = self._before
-        if self._migration and self._migration.verify:
-            trusted = None
+        trusted = None if self._verify else self._before
+        if self._migration and self._migration.is_first:
             bases |= {volume: "" for volume in bases if not is_verifiable(volume)}
         async with contextlib.AsyncExitStack() as afterwards:
             folder = afterwards.enter_context(tempfile.TemporaryDirectory(prefix="quire-copy-"))

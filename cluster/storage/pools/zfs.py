@@ -114,6 +114,9 @@ class ZfsPool:
     def snapshots(self, name: str) -> Sequence[str]:
         return [full.partition("@")[2] for (full,) in self._of_snapshots(name, "name")]
 
+    def has_snapshot_with(self, name: str, user_property: str) -> bool:
+        return any(value != "-" for (value,) in self._of_snapshots(name, user_property))
+
     def all_snapshots(self) -> Sequence[tuple[str, str]]:
         """The volume and the name of each."""
         rows = _table("zfs", "list", "-H", "-t", "snapshot", "-d", "2", "-o", "name", self._parent)

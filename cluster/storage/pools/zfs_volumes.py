@@ -20,6 +20,7 @@ from cluster.storage.pools.volumes import PoolVolumes, flush_device, is_internal
 from cluster.storage.pools.zfs import FILE_SYSTEM, ZfsPool, is_file_system
 from cluster.storage.pools.zfs_names import (
     BOOKMARKS,
+    FORMER,
     INCOMING,
     ORIGIN,
     REPLICA,
@@ -172,6 +173,9 @@ class ZfsVolumes(PoolVolumes):
                 run("zfs", "inherit", "-S", each, dataset)
         run("zfs", "set", *limits, dataset)
         self._zfs.delete_bookmarks(own, BOOKMARKS)
+        if after != "lending":
+            generations = (each for each in self._zfs.snapshots(own) if each.startswith(SNAPSHOTS))
+            run("zfs", "set", f"{FORMER}=1", *(f"{dataset}@{each}" for each in generations))
         self._zfs.rename(own, REPLICA + own)
         return ""
 
@@ -188,15 +192,24 @@ class ZfsVolumes(PoolVolumes):
     def set_aside(self, name: str) -> str:
         """Rename an outdated volume, if it exists, and return its new name."""
         own = self._own(name)
-        if self._zfs.entry(own) is None:
-            return ""
+        return self._set_aside(own, own) if self._zfs.entry(own) else ""
+
+    def set_aside_former(self, guest: int) -> Sequence[str]:
+        """Rename the guest's demoted volumes that no sync has replaced, and return their new names."""
+        return [
+            self._set_aside(dataset, name)
+            for owner, dataset, name in self._replicas()
+            if owner == guest and self._zfs.has_snapshot_with(dataset, FORMER)
+        ]
+
+    def _set_aside(self, dataset: str, volume: str) -> str:
         taken = {each.name for each in self._zfs.entries()}
-        new = next(each for number in range(len(taken) + 1) if (each := f"{own}-stale-{number}") not in taken)
+        new = next(each for number in range(len(taken) + 1) if (each := f"{volume}-stale-{number}") not in taken)
         # Its successor needs the space and the mount point.
-        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(own))
-        if "mountpoint" in self.properties(own).get("", ()):
-            run("zfs", "inherit", "mountpoint", self._zfs.dataset(own))
-        self._zfs.rename(own, new)
+        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(dataset))
+        if "mountpoint" in zfs_properties.read(self._zfs.dataset(dataset)).get("", ()):
+            run("zfs", "inherit", "mountpoint", self._zfs.dataset(dataset))
+        self._zfs.rename(dataset, new)
         return self._id(new)
 
     def replica_guests(self) -> Sequence[int]:

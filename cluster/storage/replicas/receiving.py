@@ -26,7 +26,8 @@ from cluster.storage.replicas import chunks
 from cluster.storage.replicas.chunks import CHUNK_BYTES, Frame
 from cluster.storage.replicas.disks import Disk, check_room, open_image
 
-FOLDER, STALE = "copies", "stale"
+FOLDER = "copies"
+STALE = "stale"  # in place of a generation: the guest's former disk, unchanged until the first sync is committed
 IMAGE_MODE = 0o640
 FLUSH_BYTES = 256 << 20  # so that the last flush is no longer than any other
 _SNAPSHOTS = struct.Struct(">60xI")  # how many a qcow2 has
@@ -79,13 +80,14 @@ def mark_of(images_folder: str, guest: int, file: str, generation: str) -> Path:
 
 
 def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
-    """The current generation, else a partial first transfer or the guest's former disk. Deletes the other files."""
+    """The current generation, else a partial first transfer or the guest's former disk. Deletes unneeded files."""
     others = [each for each in disk.folder.iterdir() if each.name.partition(".")[0] != counting]
+    others.sort(key=lambda each: each.name == STALE)
     is_counted = is_whole or len(others) != len(list(disk.folder.iterdir()))
     usable = [disk.folder / counting] if is_whole else [] if is_counted else others
     base = next((each for each in usable if "." not in each.name and 0 <= _size_of(each, disk) <= disk.size), None)
     for each in others:
-        if each != base:
+        if each != base and each.name != STALE:
             each.unlink()
     return base.name if base else ""
 
@@ -163,7 +165,7 @@ class _Patch:
 
 def _sink(disk: ReplicaDisk, counting: str, generation: str) -> Disk | _Patch:
     path = disk.folder / generation
-    if disk.base and disk.base == counting:
+    if disk.base and disk.base in (counting, STALE):
         return _Patch(_patch(disk, generation))
     if disk.base:
         (disk.folder / disk.base).rename(path)
@@ -226,7 +228,7 @@ def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     with locked(disks):
         for disk in disks:
             if disk.place.exists() and not disk.place.samefile(disk.folder / generation):
-                moved.append(_set_aside(disk))
+                moved.append(_set_aside(disk.place, disk.place))
             if not disk.place.exists():
                 disk.place.parent.mkdir(mode=0o755, exist_ok=True)
                 disk.place.hardlink_to(disk.folder / generation)
@@ -250,7 +252,7 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
                 disk.place.replace(disk.folder / STALE)
                 durable.flush(disk.folder, disk.place.parent)
             else:
-                moved.append(_set_aside(disk))
+                moved.append(_set_aside(disk.place, disk.place))
             with contextlib.suppress(OSError):  # the guest has other images there
                 disk.place.parent.rmdir()
     return moved
@@ -262,17 +264,24 @@ def guests(images_folder: str) -> list[int]:
     return [int(each.name) for each in folder.iterdir() if each.name.isdecimal()] if folder.is_dir() else []
 
 
-def remove(images_folder: str, guest: int) -> None:
+def remove(images_folder: str, guest: int, *, keep_former: bool = False) -> list[str]:
+    """Deletes the guest's replicas. Returns the new paths of the former disks that were kept."""
     disk = ReplicaDisk(images_folder, guest, "any")
     with locked([disk]):
+        former = sorted(disk.folder.parent.glob(f"*/{STALE}")) if keep_former else []
+        if former:
+            disk.place.parent.mkdir(mode=0o755, exist_ok=True)
+            durable.flush(Path(images_folder))
+        kept = [_set_aside(each, disk.place.with_name(each.parent.name)) for each in former]
         shutil.rmtree(disk.folder.parent)
+    return kept
 
 
-def _set_aside(disk: ReplicaDisk) -> str:
-    """Renames the volume to a name that no guest uses."""
-    others = (disk.place.with_stem(f"{disk.place.stem}-stale-{number}") for number in itertools.count())
+def _set_aside(image: Path, volume: Path) -> str:
+    """Moves the image beside the volume, under a name that no guest uses."""
+    others = (volume.with_stem(f"{volume.stem}-stale-{number}") for number in itertools.count())
     aside = next(each for each in others if not os.path.lexists(each))
-    durable.rename(disk.place, aside)
+    durable.rename(image, aside)
     return str(aside)
 
 

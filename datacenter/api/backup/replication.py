@@ -23,7 +23,7 @@ JOB, JOB_AT_NODE = f"{JOBS}/{{id}}", f"{AT_NODE}/{{id}}"
 SEEN = Within("Only jobs of guests on which the caller has VM.Audit are listed.")
 AUDIT, REPLICATE = Within("VM.Audit on the job's guest."), Within("VM.Replicate on the job's guest.")
 READ_LOG = Within("VM.Audit on the job's guest, or Sys.Audit on the node.")
-SETTINGS = ("comment", "disable", "rate", "remove_job", "schedule", "source")
+SETTINGS = ("comment", "disable", "rate", "remove_job", "schedule", "skip_verify", "source")
 OF_SECTION = ("id", "type", "guest", "jobnum", "target", "digest", *SETTINGS)
 LOG_LINES = 50
 
@@ -37,12 +37,13 @@ class OfJob(Parameters, kw_only=True):
 
 
 class Settings(OfJob, kw_only=True):
-    """`rate` is in MB/s."""
+    """`rate` is in MB/s. With `skip_verify`, a Quire extension, migrations do not read the replica before using it."""
 
     schedule: Annotated[str, Meta(max_length=128, description="a calendar event, like */15")] | None = None
     rate: Annotated[float, Meta(ge=1, le=1e9, description="a number of at least 1")] | None = None
     comment: Annotated[str, Meta(max_length=4096, description="text of at most 4096 characters")] | None = None
     disable: bool | None = None
+    skip_verify: bool | None = None
     remove_job: Literal["local", "full"] | None = None
     source: NodeName | None = None
 

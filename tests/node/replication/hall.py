@@ -13,11 +13,14 @@ from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration.calls import Answer
 from cluster.node.replication import status
 from cluster.node.replication.edits import Edits
+from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.messages import CopyCall
 from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.run import Source
 from cluster.node.replication.runs import Runs
 from cluster.node.replication.snapshots import Snapshots
+from cluster.node.replication.sweeper import Sweeper
+from cluster.node.replication.takeover import Takeover
 from cluster.replica.operations import Mkdir
 from cluster.replication import records
 from cluster.storage.definition import Storage, storages
@@ -33,8 +36,10 @@ class Copier:
         self.transfers = node.migration.transfers
         self.transfers.open_line = self.open_line
         leftovers = node.migration.leftovers
-        self.receiver = Receiver(node.files, own, self, self.disks, self.transfers, leftovers, self.run_of)
-        leftovers.releasing.connect(self.receiver.release)
+        local = LocalReplicas(node.files, own, self, self.disks, self.run_of)
+        self.takeover, self.sweeper = Takeover(local), Sweeper(local)
+        self.receiver = Receiver(local, self.takeover, self.transfers, leftovers)
+        leftovers.releasing.connect(self.takeover.release)
         node.migration.departure.syncing.connect(lambda request: self.runs.sync(request))
         self.edits = Edits(node.files, own, hall.nodes.keys)
         self.start()
@@ -74,7 +79,7 @@ class Copier:
         await self.snapshots.release_left(lambda guest_id: False)
         await self.runs.look([name for name, node in self.hall.nodes.items() if not node.is_dead])
         await self.runs.rest()
-        await self.receiver.sweep(lambda guest_id: False)
+        await self.sweeper.sweep(lambda guest_id: False)
 
 
 class CopyHall(Hall):
@@ -101,7 +106,7 @@ class CopyHall(Hall):
         """As high availability does. → what is told."""
         told: list[str] = []
         await self.store.propose(written(self.alpha.files.find(100), name), ROOT)
-        await self.copiers[name].receiver.take_over(100, told.append)
+        await self.copiers[name].takeover.take_over(100, told.append)
         return told
 
     def disk(self, name: str, file: str = "vm-100-disk-0.raw") -> Path:

@@ -5,8 +5,10 @@ from unittest.mock import AsyncMock, Mock, create_autospec
 import pytest
 
 from cluster.errors import TaskFailed
+from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.messages import PrepareDatasets, ReceiveDataset
 from cluster.node.replication.receiver import Receiver
+from cluster.node.replication.takeover import Takeover
 from cluster.replication import records
 from cluster.storage.pools import zfs_properties, zfs_volumes
 from cluster.storage.pools.zfs import ZfsPool
@@ -27,15 +29,20 @@ def disks():
 
 
 @pytest.fixture
-async def receiver(hall, disks):
+async def local(hall, disks):
     await hall.alpha.make(runs=False)
     await hall.add()
     await hall.store.propose(records.writing(records.copy_path("beta", 100), records.Copy("a", 0, "alpha", {})), ROOT)
     beta, copier = hall.beta, hall.copiers["beta"]
-    return Receiver(beta.files, beta, copier, disks, copier.transfers, beta.migration.leftovers, copier.run_of)
+    return LocalReplicas(beta.files, beta, copier, disks, copier.run_of)
 
 
-async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(receiver, disks, monkeypatch):
+@pytest.fixture
+def receiver(hall, local):
+    return Receiver(local, Takeover(local), hall.beta.migration.transfers, hall.beta.migration.leftovers)
+
+
+async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(local, disks, monkeypatch):
     pool = create_autospec(ZfsPool, instance=True)
     pool.entry.side_effect = {NAME: Mock()}.get
     pool.snapshots.return_value = ["recovery-test", "__replica_a__"]
@@ -44,7 +51,7 @@ async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(r
     monkeypatch.setattr(zfs_volumes, "run", Mock())
     monkeypatch.setattr(zfs_properties, "read", Mock(return_value={}))
     disks.act.side_effect = lambda volume, act, **given: getattr(zfs_volumes.ZfsVolumes(STORAGE), act)(NAME, **given)
-    await receiver.release(100, [VOLUME])
+    await Takeover(local).release(100, [VOLUME])
     pool.rename.assert_called_once_with(NAME, f"replica_{NAME}")
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import os
 import random
 from pathlib import Path
-from unittest.mock import AsyncMock
+from unittest.mock import AsyncMock, patch
 
 import pytest
 
@@ -14,6 +14,8 @@ from cluster.hypervisor.base import Run
 from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
+from cluster.node.replication.run import Run as SyncRun
+from cluster.replica.operations import Remove
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
 from tests.node.replication import test_runs
@@ -81,18 +83,48 @@ async def test_a_truncated_vmdk_replica_is_not_patched(hall: CopyHall, tmp_path:
     qemu("qemu-img", "compare", model, hall.disk("beta", "b.vmdk"))
 
 
-async def test_a_failover_before_the_reversed_job_has_run_keeps_the_former_disk(copied: CopyHall) -> None:
+@pytest.mark.parametrize("then", ["failover", "failover to a new disk", "job removal"])
+@pytest.mark.parametrize("sync_began", [False, True])
+async def test_the_former_disk_is_kept_until_the_reversed_job_has_synced(
+    copied: CopyHall, then: str, sync_began: bool
+) -> None:
     content = write(copied.disk("alpha"), 0, b"the last copy")
     assert await copied.alpha.migrate("beta") == "OK"
-    await copied.recover_on("alpha")
-    for _ in range(2):
-        await copied.later()
-    (former,) = copied.kept("alpha")
-    assert former.read_bytes() == content
-    copied.disk("alpha").parent.mkdir(exist_ok=True)
-    copied.disk("alpha").write_bytes(content)
+    if sync_began:
+        write(copied.disk("beta"), 0, b"never committed")
+        with patch.object(SyncRun, "_committing", side_effect=TaskFailed("no quorum")):
+            assert (await copied.later())["error"] == "no quorum"
+    copied.beta.die()
+    if then == "job removal":
+        await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=False)
+    else:
+        await copied.recover_on("alpha")
+    if then == "failover to a new disk":
+        await copied.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name="vm-100-disk-0.raw")
     await copied.later()
+    assert copied.disk("alpha", "vm-100-disk-0-stale-0.raw").read_bytes() == content
     assert copied.kept("alpha") == []
+
+
+@pytest.mark.parametrize("then", ["sync and job removal", "guest deletion"])
+async def test_the_former_disk_is_deleted_after(copied: CopyHall, then: str) -> None:
+    assert await copied.alpha.migrate("beta") == "OK"
+    if then == "guest deletion":
+        await copied.store.propose([Remove(copied.beta.files.find(100).path)], ROOT)
+    else:
+        await copied.later()
+    await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=False)
+    await copied.later()
+    assert copied.kept("alpha") == [] and not copied.disk("alpha").parent.exists()
+
+
+@pytest.mark.parametrize("skip", ["0", "1"])
+async def test_a_job_can_skip_the_verification(copied: CopyHall, skip: str) -> None:
+    await copied.copiers["alpha"].edits.change("100-0", {"skip_verify": skip}, [], "", ROOT)
+    content, steps = copied.disk("alpha").read_bytes(), list[str]()
+    copied.at_step = steps.append
+    assert await copied.alpha.migrate("beta") == "OK" and copied.disk("beta").read_bytes() == content
+    assert ("alpha asks CopyDigests" in steps) == (skip == "0")
 
 
 async def test_a_container_arrives_with_what_it_wrote_after_the_first_sync(hall: CopyHall) -> None:

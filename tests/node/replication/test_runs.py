@@ -119,7 +119,7 @@ async def test_after_a_recovery_the_job_turns_round_and_the_stale_disk_is_its_ba
     await copied.recover_on("beta")
     assert replica_times(copied.store.tree, 100) == {} and copied.disk("beta").read_bytes() == CONTENT
     content = write(copied.disk("beta"), 9, b"on beta")
-    await copied.copiers["beta"].receiver.take_over(100, print)
+    await copied.copiers["beta"].takeover.take_over(100, print)
     told = await copied.later()
     assert (told["source"], told["target"], told["error"]) == ("beta", "alpha", "alpha is offline.")
     copied.alpha.is_dead = False
@@ -151,7 +151,7 @@ async def test_a_copy_without_a_new_disk_does_not_count(copied: CopyHall) -> Non
 async def test_a_migration_to_the_copy_drops_it_and_turns_the_job_round(copied: CopyHall) -> None:
     content = write(copied.disk("alpha"), 0, b"newer")
     assert await copied.alpha.migrate("beta") == "OK"
-    await copied.copiers["beta"].receiver.take_over(100, print)
+    await copied.copiers["beta"].takeover.take_over(100, print)
     assert copied.disk("beta").read_bytes() == content
     assert (await copied.later(1))["target"] == "alpha" and copied.kept("beta") == []
     assert await copied.beta.migrate("gamma") == "OK"

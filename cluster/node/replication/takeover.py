@@ -1,0 +1,127 @@
+"""Turns a replica into the guest's volumes for a failover or migration, and back when a migration has ended."""
+
+from __future__ import annotations
+
+import contextlib
+import logging
+from collections.abc import Callable, Mapping, Sequence
+
+from cluster.errors import Changed, Conflict, QuireError, TaskFailed
+from cluster.guests.volume_ids import on_pool, storage_of, without_base
+from cluster.hypervisor.base import Run
+from cluster.message import Message
+from cluster.node.guests.config.files import written
+from cluster.node.proposals import propose
+from cluster.node.replication.local import LocalReplicas
+from cluster.node.replication.replicas import present_disks, shared
+from cluster.replica.operations import AnyOperation, Remove
+from cluster.replication import moves, records, volumes
+from cluster.replication.records import Copy
+from cluster.storage.replicas import process
+
+log = logging.getLogger(__name__)
+
+
+class Takeover:
+    def __init__(self, local: LocalReplicas) -> None:
+        self._local, self._files, self._store, self._disks = local, local.files, local.store, local.disks
+
+    async def take_over(self, guest_id: int, log_line: Callable[[str], None]) -> None:
+        """The replica's record is removed by the change that completes this, or by a migration to this node. While it
+        exists, the guest has not used disks here."""
+        if self._files.find(guest_id).node != self._files.node or self._local.record(guest_id) is None:
+            return
+        self._local.cancel_transfer(guest_id)
+        async with self._local.lock(guest_id):
+            if (copy := self._local.record(guest_id)) is None:
+                return
+            needed = {disk.volume for disk in present_disks(self._store.tree, guest_id)}
+            if (run := await self._local.run_of(guest_id)) is Run.PAUSED:  # possibly by an interrupted migration
+                raise Conflict(
+                    Message(
+                        "Guest {guest_id} is paused on {node}. Stop it first.", guest_id=guest_id, node=self._files.node
+                    )
+                )
+            if not needed or run is not None:
+                await propose(self._store, lambda: moves.moved(self._store.tree, guest_id, "", self._files.node))
+                return
+            if lacking := sorted(needed - copy.disks.keys()):
+                raise Conflict(
+                    Message(
+                        "The replica on {node} does not include {names}.",
+                        node=self._files.node,
+                        names=", ".join(lacking),
+                    )
+                )
+            await self.activate(guest_id, copy, needed, log_line)
+            losses: list[str] = []
+            await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
+            log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
+            for line in losses:
+                log_line(line)
+            for storage in {storage_of(volume) for volume in copy.disks}:
+                self._local.track(storage, guest_id)
+
+    async def release(self, guest_id: int, replicated: Sequence[str]) -> None:
+        """Cleans up after a migration over a replica. On the source, the volumes become the base of the reversed job.
+        On the target of a failed migration, they become its replica again."""
+        if self._files.is_here(guest_id):  # it has failed over, and must not see the migration's partial writes
+            await self.take_over(guest_id, log.info)
+            return
+        self._local.cancel_transfer(guest_id)
+        async with self._local.lock(guest_id):
+            unused = [each for each in replicated if not self._disks.ownership.obstacle(guest_id, each)]
+            is_lent = self._local.record(guest_id) is not None
+            if self._local.is_simulated or not (is_lent or self._local.is_target(guest_id)):
+                await self._disks.free(guest_id, unused, log.info)
+            elif is_lent and not any(map(on_pool, unused)):  # the files are hard links to the replica
+                await self._disks.free(guest_id, unused, log.debug)
+            else:
+                await self._local.demote(guest_id, unused, reuse=True, after="lending" if is_lent else "migration")
+
+    async def activate(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> None:
+        for moved in await self._place(guest_id, copy, needed, log_line):
+            log_line(f"An older image of the same name was renamed to {moved}.")
+
+    async def _place(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> list[str]:
+        sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
+        if self._local.is_simulated:
+            for volume, size in sizes.items():
+                with contextlib.suppress(Conflict):  # it exists
+                    await self._disks.empty(guest_id, without_base(volume), size)
+            return []
+        try:
+            if any(map(on_pool, sizes)):
+                return await self._place_datasets(sizes, copy.generation, log_line)
+            moved: list[str] = await process.ask(
+                "place", disks=self._local.images(guest_id, sizes), generation=copy.generation
+            )
+        except QuireError as error:
+            raise TaskFailed(
+                Message("The replica on {node} cannot be used. {message}", node=self._files.node, message=error.message)
+            ) from None
+        return moved
+
+    async def _place_datasets(
+        self, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]
+    ) -> list[str]:
+        """Returns the new names of the volumes that were in the way."""
+        renamed = []
+        for volume, size in sizes.items():
+            moved, warnings = await self._disks.act(volume, "activate_replica", generation=generation, size=size)
+            renamed += [moved] if moved else []
+            for warning in warnings:
+                report(f"WARN: {warning}")
+        return renamed
+
+    def _recovering(self, guest_id: int, copy: Copy, losses: list[str]) -> list[AnyOperation]:
+        tree, node, found = self._store.tree, self._files.node, self._files.here(guest_id)
+        if self._local.record(guest_id) != copy:
+            raise Changed("The guest's replica was changed in the meantime. Try again.")
+        stale = records.Stale(tuple(disk.volume for disk in present_disks(tree, guest_id)))
+        sources = (job.source for job in records.jobs_of(tree, guest_id) if job.source not in ("", node))
+        source = next(sources, copy.source)
+        losses[:] = volumes.recover(found.config, shared(tree))
+        noted = records.writing(records.stale_path(source, guest_id), stale) if tree.find(f"nodes/{source}") else []
+        forgotten = Remove(records.stale_path(node, guest_id), missing_ok=True)
+        return [*written(found, node), *moves.moved(tree, guest_id, source, node), *noted, forgotten]
