@@ -5,11 +5,11 @@ The daemon does nothing unless the host is shutting down, so stopping or restart
 
 from __future__ import annotations
 
-import os
 import sys
 import time
 from typing import TYPE_CHECKING
 
+from cluster.cli.service_client import service_client
 from cluster.control.blocking import BlockingClient
 from cluster.errors import QuireError
 
@@ -21,8 +21,7 @@ REQUEST_S, POLL_S = 120.0, 0.5
 
 
 def main() -> int:
-    state = os.environ.get("QUIRE_STATE") or "/var/lib/quire"
-    client = BlockingClient(os.environ.get("QUIRE_SOCKET") or os.path.join(state, "control.sock"))
+    client = service_client()
     try:
         started: TaskStarted = client.call({"method": "host.shutdown"}, REQUEST_S)
         if upid := started["upid"]:

@@ -9,13 +9,13 @@ from typing import Any, get_origin
 
 from cluster.control.conversation import Handler
 from cluster.control.line import Line
+from cluster.control.protocol import REQUESTS
 from cluster.control.request import Request
 from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
-from cluster.node import dispatch
 from cluster.node.api_handlers import ApiHandlers, LocalApi
 from cluster.node.options import Options
-from cluster.node.wiring.handlers import build_handlers
+from cluster.node.wiring.router import Router
 from cluster.node.wiring.services import Services
 
 __all__ = ["Daemon", "Options"]
@@ -34,8 +34,8 @@ class Daemon(Services):
         """Raises QuireError if, for example, the store is damaged."""
         await self.background.start(self.in_start_order())
         self.cluster_log.write("this node has started")
-        subjects = [*build_handlers(self), self._api]
-        self.handlers = dispatch.table(subjects, self.access.rights, self.availability.interceptor.wrap)
+        self.router = router = Router(self, self._api)
+        self.handlers: dict[type[Request], Handler] = {kind: partial(router.handle, kind) for kind in REQUESTS.values()}
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():
             if response_type(kind) is Line:

@@ -18,7 +18,7 @@ from tests.node.alone import alone
 
 ROOT = Path(__file__).resolve().parents[2]
 NODE = ROOT / "cluster/node"
-COMPOSITION = [*NODE.glob("wiring/*.py"), *NODE.rglob("assembly.py")]
+COMPOSITION = [*NODE.glob("wiring/**/*.py"), *NODE.rglob("assembly.py")]
 KINDS = {kind for kind in REQUESTS.values() if kind.__module__.startswith("cluster.control.")}
 
 
@@ -142,7 +142,6 @@ def example(hint):
 async def test_the_daemon_serves_every_request_behind_its_check(tmp_path):
     async with alone(tmp_path / "node") as node:
         daemon = node.daemon
-        assert set(daemon.handlers) == KINDS
         services = {id(each) for each in vars(daemon).values() if isinstance(each, NodeService)}
         assert services <= set(map(id, daemon.in_start_order()))
         for _, route in handler_methods():
@@ -150,3 +149,4 @@ async def test_the_daemon_serves_every_request_behind_its_check(tmp_path):
                 with pytest.raises((Forbidden, Unauthenticated)):
                     await daemon.handlers[route.kind](AnyRequest(route.kind, "stranger@pve"))
                     pytest.fail(f"{route.kind.__name__} was served to an unknown user")
+        assert set(daemon.router.loaded) == KINDS

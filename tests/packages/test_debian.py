@@ -180,6 +180,20 @@ def test_an_upgrade_under_load_loses_no_acknowledged_write(
     assert {f"load-{number}" for number in acknowledged} <= kept
 
 
+def test_the_daemon_imports_nothing_from_a_version_that_is_only_unpacked(host: DebianHost) -> None:
+    app = "/usr/lib/quire/app"
+    host.run("systemctl", "restart", "quire-node.service")
+    host.run("/var/lib/dpkg/info/quire.prerm", "upgrade", "99")
+    folders = (f"{app}/cluster/node", f"{app}/datacenter/api")
+    for each in folders:
+        host.run("mv", each, f"{each}.hidden")
+    try:
+        assert "root@pam" in host.run("pveum", "user", "list")
+    finally:
+        for each in folders:
+            host.run("mv", f"{each}.hidden", each)
+
+
 def test_a_stop_is_asked_of_the_daemon_alone_which_needs_other_programs_to_finish(host: DebianHost) -> None:
     assert host.run("sh", "-c", AMONG_THE_NODE_S_PROCESSES).strip() == "KILL"  # what is left after it, and no sooner
     assert " /etc/pve " not in host.run("cat", "/proc/mounts")

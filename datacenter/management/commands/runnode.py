@@ -11,15 +11,18 @@ import asyncio
 import contextlib
 import os
 import sys
+from importlib import import_module
+from pathlib import Path
 from typing import Any
 
 from channels.layers import get_channel_layer
 from django.core.management.base import BaseCommand, CommandError
 
+from cluster.control.command_requests import ApiResult, CallApi
 from cluster.errors import QuireError
+from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from cluster.node.options import WebUser
-from datacenter.api.local_call import local_call
 from datacenter.management import options as opt
 from datacenter.web import site
 from datacenter.web.address import wait_for_address
@@ -116,7 +119,7 @@ async def run(node: Options, web: bool, redis_url: str) -> None:
     if web:
         site.load()
     freeze_heap()
-    daemon = Daemon(node, local_call)
+    daemon = Daemon(node, _LazyApi())
     try:
         started = await race(daemon.start(), stop.wait()) == 0
     except QuireError:
@@ -133,6 +136,17 @@ async def run(node: Options, web: bool, redis_url: str) -> None:
         begin_anew()
     if not stop.is_set():
         raise CommandError("The daemon stopped unexpectedly. See the preceding log messages.")
+
+
+class _LazyApi:
+    """Without --web, only commands such as `qm` need the API's endpoints."""
+
+    _call: LocalApi | None = None
+
+    async def __call__(self, socket: Path, request: CallApi) -> ApiResult:
+        if self._call is None:
+            self._call = (await asyncio.to_thread(import_module, "datacenter.api.local_call")).local_call
+        return await self._call(socket, request)
 
 
 def begin_anew() -> None:

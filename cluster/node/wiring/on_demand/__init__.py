@@ -1,0 +1,11 @@
+"""The handlers that are imported for their first request. Their constructors must not subscribe to anything."""
+
+# The `cluster/control/*_requests.py` that each module serves. Any other request loads them in turn.
+SUBSYSTEMS = {
+    "guests": ("guest", "container", "migration", "device", "agent", "hibernation"),
+    "storage": ("storage", "scan", "disk", "backup", "job", "replication", "availability"),
+    "network": ("network", "network_test", "rollout", "sdn", "vnet", "firewall"),
+    "peer_lines": (),
+    "administration": ("host", "apt", "update", "acme", "what_if"),
+    "accounts": ("access", "realm", "session"),
+}

@@ -1,0 +1,83 @@
+"""Constructs the handlers of VMs and containers."""
+
+from __future__ import annotations
+
+from cluster.node.containers.file_system_handlers import FileSystemHandlers
+from cluster.node.containers.handlers import ContainerHandlers
+from cluster.node.devices.handlers import DeviceHandlers
+from cluster.node.guests.handlers.agent_handlers import AgentHandlers
+from cluster.node.guests.handlers.config_handlers import ConfigHandlers
+from cluster.node.guests.handlers.console_handlers import ConsoleHandlers
+from cluster.node.guests.handlers.disk_handlers import DiskHandlers, SnapshotHandlers
+from cluster.node.guests.handlers.hibernation_handlers import BulkHibernation
+from cluster.node.guests.handlers.inspection_handlers import InspectionHandlers
+from cluster.node.guests.handlers.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
+from cluster.node.guests.handlers.power_handlers import PowerHandlers
+from cluster.node.guests.handlers.status_handlers import GuestStatusHandlers
+from cluster.node.guests.status.inventory import Inventory
+from cluster.node.migration.handlers import MigrationHandlers
+from cluster.node.migration.sharing import SharedAccess
+from cluster.node.storage.catalog_handlers import TemplateCatalog
+from cluster.node.store.api_store import ApiStore
+from cluster.node.wiring.services import Services
+
+
+def build_handlers(node: Services) -> list[object]:
+    guests, rights, ha = node.guests, node.access.rights, node.availability.report
+    files, containers, migration = guests.files, guests.containers, guests.migration
+    catalog = TemplateCatalog(
+        node.options.state_dir / "templates.json", files.read, node.downloads, node.storages, node.tasks
+    )
+    inventory = Inventory(files, node.jobs.files, ha.of_guest)
+    return [
+        GuestStatusHandlers(
+            files,
+            inventory,
+            guests.usage,
+            node.publisher,
+            node.board,
+            ha,
+            node.access.directory,
+            rights,
+            guests.start_rule,
+        ),
+        ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings),
+        ProvisioningHandlers(
+            files=files,
+            ids=node.guest_ids,
+            foreign_ids=guests.admission.foreign_ids,
+            vms=guests.provisioning,
+            containers=containers.provisioning,
+            storages=node.storages,
+            forwarding=node.forwarding,
+            shared_access=SharedAccess(
+                node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
+            ),
+        ),
+        DeviceHandlers(guests.power.devices, files, ApiStore(node.local_store), rights),
+        TrashHandlers(guests.deleted, node.cluster_log),
+        AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
+        PowerHandlers(
+            files,
+            guests.power,
+            containers.power,
+            guests.together,
+            guests.boot,
+            guests.agent,
+            guests.strays,
+            node.tasks,
+            rights,
+        ),
+        BulkHibernation(files, guests.power, node.ha_files.manages, node.tasks, rights),
+        DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
+        SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
+        ContainerHandlers(files, containers.host, containers.provisioning, catalog),
+        FileSystemHandlers(files, guests.operations, containers.power, containers.volumes, guests.disks),
+        catalog,
+        AgentHandlers(guests.agent),
+        InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),
+        ConsoleHandlers(guests.consoles, node.keys, node.served),
+        MigrationHandlers(
+            files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
+        ),
+    ]
