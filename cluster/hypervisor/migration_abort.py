@@ -10,9 +10,11 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
+from collections.abc import Callable, Coroutine
+from typing import Any
 
 from cluster.control.line import Line
-from cluster.deadline import time_limit
+from cluster.deadline import time_limit, within
 from cluster.errors import NotFound, QuireError
 from cluster.hypervisor.block_exports import Monitor
 from cluster.hypervisor.libvirt_connection import Connection
@@ -23,18 +25,28 @@ from cluster.hypervisor.outgoing_control import OutgoingControl
 CANCEL_S = 5.0
 CLEANUP_S = 15.0  # libvirt closes a connection that is silent for 20 s
 POLL_S = 0.05
+GRACE_S = 0.25  # for QEMU to notice that its channel broke together with the control connection
 
 log = logging.getLogger(__name__)
+
+
+class _DelayedClose:
+    def __init__(self, line: Line, close: Callable[[], None]) -> None:
+        self.read, self.write, self.close = line.read, line.write, close
 
 
 class MigrationAbort:
     def __init__(self, libvirt: Connection, monitor: Monitor, guest_id: int) -> None:
         self._libvirt, self._monitor, self._guest_id = libvirt, monitor, guest_id
-        self._waiting: asyncio.Task[None] | None = None
+        self._delays: list[asyncio.Task[None]] = []
+        self._is_closed = False
 
     def guard(self, control: Line) -> Line:
-        """libvirt reports a failure to the target before it resets QEMU, so delaying that call delays the reset."""
-        return OutgoingControl(control, self._proceed_after_cleanup, canceled=True)
+        """libvirt reports a failure to the target before it resets QEMU, so delaying that call delays the reset.
+
+        A lost connection would end the call, so libvirt learns of that late too."""
+        line = _DelayedClose(control, lambda: self._after(self._wait_if_failed, control.close))
+        return OutgoingControl(line, self._proceed_after_cleanup, canceled=True)
 
     async def cancel(self, qemu: MigratingQemu, direct: Direct) -> None:
         """Call this before the control connection is closed."""
@@ -48,12 +60,26 @@ class MigrationAbort:
         await self._wait_for_cleanup()
 
     def close(self) -> None:
-        if self._waiting is not None:
-            self._waiting.cancel()
+        self._is_closed = True
+        for each in self._delays:
+            each.cancel()
 
     def _proceed_after_cleanup(self, control: OutgoingControl) -> None:
-        self._waiting = asyncio.create_task(self._wait_for_cleanup())
-        self._waiting.add_done_callback(lambda _task: control.proceed())
+        self._after(self._wait_for_cleanup, control.proceed)
+
+    def _after(self, wait: Callable[[], Coroutine[Any, Any, None]], action: Callable[[], None]) -> None:
+        if self._is_closed:
+            action()
+        else:
+            self._delays.append(task := asyncio.create_task(wait()))
+            task.add_done_callback(lambda _task: action())
+
+    async def _wait_if_failed(self) -> None:
+        await asyncio.sleep(GRACE_S)
+        with contextlib.suppress(QuireError, TimeoutError):  # QEMU has exited, or is blocked in the final pause
+            migration = await within(self._monitor(self._guest_id, "query-migrate", None), CANCEL_S)
+            if migration.get("status") == "failed":
+                await self._wait_for_cleanup()
 
     async def _wait_for_cleanup(self) -> None:
         """QEMU's last step is to unregister the migration from `yank`. It sends no event for that."""

@@ -188,7 +188,7 @@ def test_canceling_a_migration_that_is_stuck_in_its_final_pause_resumes_the_vm(
     has_lost_nothing(hosts, web, before)
 
 
-@pytest.mark.parametrize("victim", ["alpha task", "beta qemu"])
+@pytest.mark.parametrize("victim", ["alpha task", "beta qemu", *(["beta qemu daemon"] if EXHAUSTIVE else [])])
 def test_the_vm_survives_an_abort_that_qemu_is_slow_to_notice(hosts: Visit, web: Machine, victim: str) -> None:
     """QEMU 7.2 crashes if libvirt turns multifd off before the migration thread has ended."""
     before, _ = start_filled(hosts, web, "shared", with_disk=False)
@@ -204,8 +204,11 @@ def test_the_vm_survives_an_abort_that_qemu_is_slow_to_notice(hosts: Visit, web:
         return "cancelling" in status or ("failed" in status and is_gone)
 
     with threads.stopped(source, "live_migration", "mig/src/main"):
-        strike(hosts, web, upid, *victim.split())
+        node, first, *others = victim.split()
+        strike(hosts, web, upid, node, first)
         eventually("libvirt has reacted", has_reacted, SOON_S, pause_s=0.2)
+        for each in others:
+            strike(hosts, web, upid, node, each)
     processes.send(target, signal.SIGCONT)
     assert web.node.task_end(upid, SOON_S) != "OK"
     assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == {"alpha": source}
