@@ -21,9 +21,22 @@ def moved(tree: Tree, guest_id: int, source: str, target: str) -> list[AnyOperat
     return [*rewriting(tree, edited), *_removing(tree, forgotten)]
 
 
+def swapped(tree: Tree, guest_id: int, source: str, target: str) -> list[AnyOperation]:
+    """As `moved`, for a migration over the replica. The source's disks are a valid replica from the same change on."""
+    operations = moved(tree, guest_id, source, target)
+    if copy := records.copy_on(tree, target, guest_id):
+        disks = {volume: records.Copied(disk.size) for volume, disk in copy.disks.items()}
+        former = records.Copy(copy.generation, copy.time_s, target, disks)
+        operations += records.writing(records.copy_path(source, guest_id), former)
+    return operations
+
+
 def removed(tree: Tree, gone: list[Job], *, keep: bool) -> list[AnyOperation]:
-    """Of jobs. A target deletes the files of a copy when it finds its record gone."""
-    copies = [] if keep else [records.copy_path(job.target, job.guest_id) for job in gone]
+    """Of jobs. A target deletes the files of a copy when it finds its record gone.
+
+    The replica of a guest that has failed over and not activated it yet is kept: it is the guest's only data."""
+    unused = (job for job in gone if job.guest_id not in tree.guests or tree.guests[job.guest_id].node != job.target)
+    copies = [] if keep else [records.copy_path(job.target, job.guest_id) for job in unused]
     return [*rewriting(tree, [], gone), *_removing(tree, [*map(records.outcome_path, gone), *copies])]
 
 

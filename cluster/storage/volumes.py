@@ -178,7 +178,7 @@ POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",
     "settle_replicas", "activate_replica", "replica_guests", "set_aside", "foreign_data", "properties",
     "defer_properties", "rewind_replica", "replica_snapshots", "replication_base", "matching_replicas",
-    "prune_generations", "demote", "set_aside_former",
+    "prune_generations", "demote", "restore_former",
 )  # fmt: skip
 
 

@@ -153,20 +153,25 @@ def test_a_damaged_replica_is_sent_in_full(nodes, vmid, found_by):
     assert checksum(beta, name) == model
 
 
-def test_the_former_volume_can_be_attached_if_the_reversed_job_never_synced(nodes):
+def test_a_container_fails_over_twice_although_the_reversed_job_never_synced(nodes):
     alpha, beta = nodes
-    model = checksum(alpha, name := replicated_vm(alpha, 106))
+    name = "subvol-106-disk-0"
+    alpha.task("/lxc", vmid=106, ostemplate=TEMPLATE, rootfs="tank:0.125")
+    alpha.shell(f"zfs set sync=always tank/{name}; echo kept >/tank/{name}/root/note")
+    alpha.api.post("/cluster/replication", id="106-0", type="local", target="beta", schedule="2099-01-01")
+    synced(alpha, 106)
     alpha.api.put("/cluster/options", replication="network=192.0.2.0/24")  # fails the job: no node has an address there
-    sent(alpha, begin(alpha, beta, "qemu/106"))
-    wait_for("the volume is demoted", lambda: f"replica_{name}" in alpha.run("zfs", "list"))
-    alpha.run("mv", "/etc/pve/nodes/beta/qemu-server/106.conf", "/etc/pve/nodes/alpha/qemu-server/")
-    wait_for("the volume is set aside", lambda: f"{name}-stale-0" in alpha.run("pvesm", "list", "tank"))
-    alpha.run("pvesr", "delete", "106-0")
+    sent(alpha, begin(alpha, beta, "lxc/106"))
+    for lost, node in ((beta, alpha), (alpha, beta)):
+        wait_for("the volume is demoted", lambda node=node: f"replica_{name}" in node.run("zfs", "list"))
+        node.run("mv", f"/etc/pve/nodes/{lost.name}/lxc/106.conf", f"/etc/pve/nodes/{node.name}/lxc/")
+        if node is beta:
+            wait_for("the volume is restored", lambda: "former disk" in beta.run("journalctl", "-u", "quire-node"))
+        node.task("/lxc/106/status/start")
+        assert node.run("pct", "exec", "106", "--", "cat", "/root/note").strip() == "kept"
+        assert node.run("zfs", "list", "-Ho", "refquota,sync", f"tank/{name}").split() == ["128M", "always"]
+        node.task("/lxc/106/status/stop")
     alpha.api.put("/cluster/options", delete="replication")
-    alpha.run("qm", "set", "106", "--virtio0", f"tank:{name}-stale-0")
-    alpha.task("/qemu/106/status/start")
-    alpha.task("/qemu/106/status/stop")
-    assert checksum(alpha, f"{name}-stale-0") == model
 
 
 def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(nodes):
@@ -195,4 +200,4 @@ def test_the_reversed_job_recovers_from_a_large_block_mismatch(nodes):
     job = "/nodes/beta/replication/104-0"
     wait_for("the first run has ended", lambda: beta.api.get(f"{job}/status")["last_try"])
     beta.api.post(f"{job}/schedule_now")
-    wait_for("the guest has a replica", lambda: beta.api.get(f"{job}/status")["last_sync"])
+    wait_for("the job has synced", lambda: not beta.api.get(f"{job}/status")["fail_count"])

@@ -258,8 +258,7 @@ class Departure:
         ]
 
         def reversing() -> list[AnyOperation]:
-            """The job reverses in the same change, because this node keeps the volumes only as a job's target."""
-            return [*handover, *moves.moved(self._store.tree, guest_id, found.node, target)]
+            return [*handover, *moves.swapped(self._store.tree, guest_id, found.node, target)]
 
         if replicated:
             await propose(self._store, reversing, task.user, RESERVE_TRIES)

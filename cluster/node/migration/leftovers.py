@@ -33,13 +33,15 @@ class Left(msgspec.Struct, frozen=True):
     """`marked`: the VM has left, and its mark remains if libvirt was interrupted.
 
     The `replicated` volumes are not among `volumes`, because they become a replica instead of being deleted. With
-    `lacks_writes`, the target has not confirmed that they have the running VM's last writes."""
+    `lacks_writes`, the target has not confirmed that they have the running VM's last writes. With `has_left`,
+    this node was the source."""
 
     task: str
     volumes: tuple[str, ...]
     marked: bool = False
     replicated: tuple[str, ...] = ()
     lacks_writes: bool = False
+    has_left: bool = False
 
 
 def noting(
@@ -52,9 +54,9 @@ def noting(
     marked: bool = False,
     replicated: tuple[str, ...] = (),
 ) -> list[AnyOperation]:
-    """With `first`, the change fails if that node still has leftovers of this guest."""
+    """`first` is the record for the target. Its change fails if that node still has leftovers of this guest."""
     deleted = tuple(each for each in volumes if each not in replicated)
-    data = codec.to_json(Left(task, deleted, marked, replicated)) + b"\n"
+    data = codec.to_json(Left(task, deleted, marked, replicated, has_left=not first)) + b"\n"
     return [Mkdir(_folder(node), parents=True), Write(f"{_folder(node)}/{guest_id}", data, create=first)]
 
 

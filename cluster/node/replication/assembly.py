@@ -57,7 +57,7 @@ class Replication(NodeService):
         self._wake, self._conditions = asyncio.Event(), tuple[Condition, ...]()
         transfers, leftovers = guests.migration.transfers, guests.migration.leftovers
         local = LocalReplicas(files, api, storages, disks, self._run_of, is_simulated)
-        self._takeover, self._sweeper = Takeover(local), Sweeper(local)
+        self._takeover, self._sweeper = Takeover(local, leftovers), Sweeper(local)
         self._receiver = Receiver(local, self._takeover, transfers, leftovers)
         self.forget_lost = self._sweeper.forget_lost
         self._snapshots = Snapshots(api, guests.hypervisor, guests.containers.host, disks, folder)

@@ -14,7 +14,7 @@ from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.replication.messages import CopyCall, PrepareDatasets, ReceiveDataset, VerifyDataset
 from cluster.storage import streams
 from cluster.storage.pools import zfs_properties
-from cluster.storage.pools.zfs_names import ORIGIN, bookmark_of, snapshot_of
+from cluster.storage.pools.zfs_names import snapshot_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -35,8 +35,8 @@ class Datasets:
         """All are on one storage. `frozen` holds the guest still during their snapshot."""
         storage, current = storage_of(volumes[0]), self.header[2]
         names = {"volumes": [*map(file_of, volumes)], "job": self.job, "current": current}
-        base, guids = await self.disks.on_storage(storage, "replication_base", **names)
-        origin, bookmark = ("", bookmark_of(self.job, base)) if current else (base, bookmark_of(ORIGIN, base))
+        base, bookmark, guids = await self.disks.on_storage(storage, "replication_base", **names)
+        origin = "" if current else base
         there = await self.call(PrepareDatasets(*self.header, storage, origin, guids))
         incremental = [volume for volume in volumes if file_of(volume) in there and file_of(volume) in guids]
         if verify:

@@ -60,14 +60,7 @@ class Edits:
         await propose(self._store, changing, user)
 
     async def remove(self, name: str, user: str, *, keep: bool) -> None:
-        """Keeps the replica of a guest that has failed over and not activated it yet: it is the guest's only data."""
-
-        def removing() -> list[AnyOperation]:
-            job, guests = self.find(name), self._store.tree.guests
-            is_needed = job.guest_id in guests and guests[job.guest_id].node == job.target
-            return moves.removed(self._store.tree, [job], keep=keep or is_needed)
-
-        await propose(self._store, removing, user)
+        await propose(self._store, lambda: moves.removed(self._store.tree, [self.find(name)], keep=keep), user)
 
     def _check_target(self, found: Found, target: str) -> None:
         tree = self._store.tree

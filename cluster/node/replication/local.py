@@ -58,9 +58,6 @@ class LocalReplicas:
     def record(self, guest_id: int) -> Copy | None:
         return records.copy_on(self.store.tree, self.files.node, guest_id)
 
-    def is_target(self, guest_id: int) -> bool:
-        return any(job.target == self.files.node for job in records.jobs_of(self.store.tree, guest_id))
-
     def images(
         self, guest_id: int, sizes: Mapping[str, int], bases: Mapping[str, str] | None = None
     ) -> list[dict[str, Any]]:
@@ -100,12 +97,17 @@ class LocalReplicas:
             # Disabling the job is how an administrator keeps the changes that were not replicated.
             will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
             reuse = will_sync and self.record(guest_id) is None
-            await self.demote(guest_id, left, reuse=reuse, after="failover")
+            await self.demote(guest_id, left, "failover", reuse=reuse)
         await self.store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
-    async def demote(self, guest_id: int, unused: Sequence[str], *, reuse: bool, after: Demotion) -> None:
-        """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name."""
-        kept = await process.ask("retire", disks=self.images(guest_id, dict.fromkeys(unused, 0)), reuse=reuse)
+    async def demote(
+        self, guest_id: int, unused: Sequence[str], after: Demotion, *, reuse: bool = True, generation: str = ""
+    ) -> None:
+        """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name.
+
+        `generation` is that of their record, if they have one."""
+        images = self.images(guest_id, dict.fromkeys(unused, 0))
+        kept = await process.ask("retire", disks=images, reuse=reuse, generation=generation)
         for volume in filter(on_pool, unused):
             if reuse:
                 kept.append(await self.disks.act(volume, "demote", after=after))

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable
 
 from cluster.access.names import ROOT
-from cluster.errors import QuireError
+from cluster.errors import NotFound, QuireError
 from cluster.guests.volume_ids import storage_of
 from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.replicas import present_disks
@@ -55,21 +55,37 @@ class Sweeper:
             await self._prune(storage)
 
     async def _remove(self, storage: str, guest_id: int) -> None:
-        """Keeps the guest's former disks if no sync has replaced them: its new node may have failed for good."""
-        exists = guest_id in self._store.tree.guests
+        """A guest that was moved back before the first sync after its failover gets its former disks again."""
+        missing = await self._missing_volumes(storage, guest_id)
         if self._storages.one(storage).can.is_pool:
-            kept = await self._disks.on_storage(storage, "set_aside_former", guest=guest_id) if exists else []
+            restored = [each for each in missing if await self._restore_dataset(each)]
             await self._local.settle_datasets(storage, guest_id, "")
         else:
-            kept = await process.ask(
-                "remove", images_folder=self._local.folder(storage), guest=guest_id, keep_former=exists
-            )
-        for name in kept:
-            log.warning("A former disk of guest %d is kept as %s.", guest_id, name)
+            restored = await process.ask("restore", disks=self._local.images(guest_id, dict.fromkeys(missing, 0)))
+            await process.ask("remove", images_folder=self._local.folder(storage), guest=guest_id)
+        for name in restored:
+            log.warning("Guest %d has no replica on this node, and now uses its former disk %s.", guest_id, name)
+
+    async def _restore_dataset(self, volume: str) -> bool:
+        warnings = await self._disks.act(volume, "restore_former")
+        for warning in warnings or ():
+            log.warning("%s", warning)
+        return warnings is not None
+
+    async def _missing_volumes(self, storage: str, guest_id: int) -> list[str]:
+        disks = present_disks(self._store.tree, guest_id) if self._files.is_here(guest_id) else ()
+        missing = []
+        for volume in (each.volume for each in disks if storage_of(each.volume) == storage):
+            try:
+                await self._disks.size(volume)
+            except NotFound:
+                missing.append(volume)
+        return missing
 
     def _is_wanted(self, guest_id: int, storage: str) -> bool:
         copy, tree = self._local.record(guest_id), self._store.tree
-        coming = [disk.volume for disk in present_disks(tree, guest_id)] if self._local.is_target(guest_id) else []
+        is_target = any(job.target == self._files.node for job in records.jobs_of(tree, guest_id))
+        coming = [disk.volume for disk in present_disks(tree, guest_id)] if is_target else []
         return any(storage_of(volume) == storage for volume in (*(copy.disks if copy else ()), *coming))
 
     async def _prune(self, storage: str) -> None:

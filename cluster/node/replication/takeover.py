@@ -11,6 +11,7 @@ from cluster.guests.volume_ids import on_pool, storage_of, without_base
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.config.files import written
+from cluster.node.migration.leftovers import Leftovers
 from cluster.node.proposals import propose
 from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.replicas import present_disks, shared
@@ -23,7 +24,8 @@ log = logging.getLogger(__name__)
 
 
 class Takeover:
-    def __init__(self, local: LocalReplicas) -> None:
+    def __init__(self, local: LocalReplicas, leftovers: Leftovers) -> None:
+        self._leftovers = leftovers
         self._local, self._files, self._store, self._disks = local, local.files, local.store, local.disks
 
     async def take_over(self, guest_id: int, log_line: Callable[[str], None]) -> None:
@@ -53,6 +55,8 @@ class Takeover:
                         names=", ".join(lacking),
                     )
                 )
+            if self._has_left(guest_id) and not self._local.is_simulated:  # `release` has not finished
+                await self._local.demote(guest_id, sorted(needed), "migration", generation=copy.generation)
             await self.activate(guest_id, copy, needed, log_line)
             losses: list[str] = []
             await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
@@ -63,7 +67,7 @@ class Takeover:
                 self._local.track(storage, guest_id)
 
     async def release(self, guest_id: int, replicated: Sequence[str]) -> None:
-        """Cleans up after a migration over a replica. On the source, the volumes become the base of the reversed job.
+        """Cleans up after a migration over a replica. On the source, the volumes become the reversed job's replica.
         On the target of a failed migration, they become its replica again."""
         if self._files.is_here(guest_id):  # it has failed over, and must not see the migration's partial writes
             await self.take_over(guest_id, log.info)
@@ -71,13 +75,19 @@ class Takeover:
         self._local.cancel_transfer(guest_id)
         async with self._local.lock(guest_id):
             unused = [each for each in replicated if not self._disks.ownership.obstacle(guest_id, each)]
-            is_lent = self._local.record(guest_id) is not None
-            if self._local.is_simulated or not (is_lent or self._local.is_target(guest_id)):
+            copy = self._local.record(guest_id)
+            if self._local.is_simulated or copy is None:
                 await self._disks.free(guest_id, unused, log.info)
-            elif is_lent and not any(map(on_pool, unused)):  # the files are hard links to the replica
+            elif self._has_left(guest_id):
+                await self._local.demote(guest_id, unused, "migration", generation=copy.generation)
+            elif any(map(on_pool, unused)):
+                await self._local.demote(guest_id, unused, "lending")
+            else:  # the files are hard links to the replica
                 await self._disks.free(guest_id, unused, log.debug)
-            else:
-                await self._local.demote(guest_id, unused, reuse=True, after="lending" if is_lent else "migration")
+
+    def _has_left(self, guest_id: int) -> bool:
+        left = self._leftovers.of(guest_id)
+        return left is not None and left.has_left and bool(left.replicated)
 
     async def activate(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> None:
         for moved in await self._place(guest_id, copy, needed, log_line):

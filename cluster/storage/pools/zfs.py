@@ -114,8 +114,9 @@ class ZfsPool:
     def snapshots(self, name: str) -> Sequence[str]:
         return [full.partition("@")[2] for (full,) in self._of_snapshots(name, "name")]
 
-    def has_snapshot_with(self, name: str, user_property: str) -> bool:
-        return any(value != "-" for (value,) in self._of_snapshots(name, user_property))
+    def snapshots_with(self, name: str, user_property: str) -> Sequence[str]:
+        rows = self._of_snapshots(name, f"name,{user_property}")
+        return [full.partition("@")[2] for full, value in rows if value != "-"]
 
     def all_snapshots(self) -> Sequence[tuple[str, str]]:
         """The volume and the name of each."""

@@ -8,7 +8,7 @@ REPLICA, INCOMING = "replica_", "incoming_"  # before a volume's name; a full co
 SNAPSHOTS = "__replica_"
 BOOKMARKS = "replica_"
 ORIGIN = "origin"  # in place of a job, for the bookmark of the generation at which a replica became the volume
-FORMER = "quire:former"  # a property of a demoted volume's snapshots, which its first complete sync deletes
+FORMER = "quire:former"  # marks the snapshots of a demoted volume, which the next complete sync deletes
 
 Demotion = Literal["failover", "migration", "lending"]  # the event after which a volume becomes a replica
 

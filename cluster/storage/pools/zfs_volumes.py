@@ -84,15 +84,15 @@ class ZfsVolumes(PoolVolumes):
         run("zfs", "rollback", "-r", self._zfs.dataset(f"{replica}@{snapshot}"))
         return (), newer
 
-    def replication_base(self, volumes: Sequence[str], job: str, current: str) -> tuple[str, Mapping[str, str]]:
-        """The generation that the next one can build on, and its GUID for each volume that has it.
+    def replication_base(self, volumes: Sequence[str], job: str, current: str) -> tuple[str, str, Mapping[str, str]]:
+        """The generation that the next one can build on, its bookmark, and its GUID for each volume that has it.
 
-        Without a `current` one, it is the generation at which the guest moved here."""
+        Until the job has run on this node, that is the generation at which the guest moved here."""
         bookmarks = {name: self._zfs.bookmarks(self._existing(name).name) for name in volumes}
-        prefix = bookmark_of(job if current else ORIGIN, "")
-        known = (each.removeprefix(prefix) for own in bookmarks.values() for each in own if each.startswith(prefix))
-        base = current or next(known, "")
-        return base, {name: own[prefix + base] for name, own in bookmarks.items() if prefix + base in own}
+        known, prefix = [each for own in bookmarks.values() for each in own], bookmark_of(ORIGIN, "")
+        base = current or next((each.removeprefix(prefix) for each in known if each.startswith(prefix)), "")
+        bookmark = bookmark_of(job if bookmark_of(job, base) in known else ORIGIN, base)
+        return base, bookmark, {name: own[bookmark] for name, own in bookmarks.items() if bookmark in own}
 
     def matching_replicas(self, guids: Mapping[str, str], generation: str) -> Sequence[str]:
         """The volumes whose replica has no known damage, and the source's snapshot rather than one of its name."""
@@ -163,6 +163,8 @@ class ZfsVolumes(PoolVolumes):
             return ""
         if not self._can_demote(own, after):
             return self.set_aside(own)
+        if after != "lending":
+            self._save_settings(own)
         dataset, limits = self._zfs.dataset(own), ["refreservation=none"]
         if is_file_system(own):
             limits.append("refquota=none")
@@ -173,11 +175,27 @@ class ZfsVolumes(PoolVolumes):
                 run("zfs", "inherit", "-S", each, dataset)
         run("zfs", "set", *limits, dataset)
         self._zfs.delete_bookmarks(own, BOOKMARKS)
-        if after != "lending":
-            generations = (each for each in self._zfs.snapshots(own) if each.startswith(SNAPSHOTS))
-            run("zfs", "set", f"{FORMER}=1", *(f"{dataset}@{each}" for each in generations))
         self._zfs.rename(own, REPLICA + own)
         return ""
+
+    def _save_settings(self, name: str) -> None:
+        """For an activation before the next sync. The mark keeps a repeated demotion from saving the reset values."""
+        generations = [each for each in self._zfs.snapshots(name) if each.startswith(SNAPSHOTS)]
+        if generations[-1] not in self._zfs.snapshots_with(name, FORMER):
+            (batch,), _ = zfs_properties.batched(name, self.properties(name))  # each sync has warned about long ones
+            quota = self._zfs.value(name, "refquota") if is_file_system(name) else "0"
+            self.defer_properties(name, "", batch.get("", {}) | ({} if quota == "0" else {"refquota": quota}))
+            run("zfs", "set", f"{FORMER}=1", *(self._zfs.dataset(f"{name}@{each}") for each in generations))
+
+    def restore_former(self, name: str) -> Sequence[str] | None:
+        """Undo `demote`, as of the last sync before it. Returns warnings, or None if a later sync has completed."""
+        own = self._own(name)
+        marked = self._zfs.snapshots_with(REPLICA + own, FORMER) if self._zfs.entry(REPLICA + own) else ()
+        if not marked:
+            return None
+        self._rewind(REPLICA + own, marked[-1])  # an interrupted sync may have updated only some of the volumes
+        self._zfs.rename(REPLICA + own, own)
+        return self.finish_receiving(own, 0, {"": self._deferred(own)})
 
     def _can_demote(self, name: str, after: Demotion) -> bool:
         snapshots = self._zfs.snapshots(name)
@@ -192,24 +210,15 @@ class ZfsVolumes(PoolVolumes):
     def set_aside(self, name: str) -> str:
         """Rename an outdated volume, if it exists, and return its new name."""
         own = self._own(name)
-        return self._set_aside(own, own) if self._zfs.entry(own) else ""
-
-    def set_aside_former(self, guest: int) -> Sequence[str]:
-        """Rename the guest's demoted volumes that no sync has replaced, and return their new names."""
-        return [
-            self._set_aside(dataset, name)
-            for owner, dataset, name in self._replicas()
-            if owner == guest and self._zfs.has_snapshot_with(dataset, FORMER)
-        ]
-
-    def _set_aside(self, dataset: str, volume: str) -> str:
+        if self._zfs.entry(own) is None:
+            return ""
         taken = {each.name for each in self._zfs.entries()}
-        new = next(each for number in range(len(taken) + 1) if (each := f"{volume}-stale-{number}") not in taken)
+        new = next(each for number in range(len(taken) + 1) if (each := f"{own}-stale-{number}") not in taken)
         # Its successor needs the space and the mount point.
-        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(dataset))
-        if "mountpoint" in zfs_properties.read(self._zfs.dataset(dataset)).get("", ()):
-            run("zfs", "inherit", "mountpoint", self._zfs.dataset(dataset))
-        self._zfs.rename(dataset, new)
+        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(own))
+        if "mountpoint" in self.properties(own).get("", ()):
+            run("zfs", "inherit", "mountpoint", self._zfs.dataset(own))
+        self._zfs.rename(own, new)
         return self._id(new)
 
     def replica_guests(self) -> Sequence[int]:

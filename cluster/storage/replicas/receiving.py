@@ -27,7 +27,7 @@ from cluster.storage.replicas.chunks import CHUNK_BYTES, Frame
 from cluster.storage.replicas.disks import Disk, check_room, open_image
 
 FOLDER = "copies"
-STALE = "stale"  # in place of a generation: the guest's former disk, unchanged until the first sync is committed
+STALE = "stale"  # in place of a generation: the disk from before a failover, unchanged until a sync is committed
 IMAGE_MODE = 0o640
 FLUSH_BYTES = 256 << 20  # so that the last flush is no longer than any other
 _SNAPSHOTS = struct.Struct(">60xI")  # how many a qcow2 has
@@ -80,14 +80,13 @@ def mark_of(images_folder: str, guest: int, file: str, generation: str) -> Path:
 
 
 def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
-    """The current generation, else a partial first transfer or the guest's former disk. Deletes unneeded files."""
+    """The current generation, else a partial first transfer or the guest's former disk. Deletes the other files."""
     others = [each for each in disk.folder.iterdir() if each.name.partition(".")[0] != counting]
-    others.sort(key=lambda each: each.name == STALE)
     is_counted = is_whole or len(others) != len(list(disk.folder.iterdir()))
     usable = [disk.folder / counting] if is_whole else [] if is_counted else others
     base = next((each for each in usable if "." not in each.name and 0 <= _size_of(each, disk) <= disk.size), None)
     for each in others:
-        if each != base and each.name != STALE:
+        if each != base:
             each.unlink()
     return base.name if base else ""
 
@@ -228,7 +227,7 @@ def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     with locked(disks):
         for disk in disks:
             if disk.place.exists() and not disk.place.samefile(disk.folder / generation):
-                moved.append(_set_aside(disk.place, disk.place))
+                moved.append(_set_aside(disk))
             if not disk.place.exists():
                 disk.place.parent.mkdir(mode=0o755, exist_ok=True)
                 disk.place.hardlink_to(disk.folder / generation)
@@ -237,8 +236,8 @@ def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     return moved
 
 
-def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
-    """Removes the volumes of a guest that has failed over. With `reuse` they become the base of its next replica,
+def retire(disks: Sequence[ReplicaDisk], *, reuse: bool, generation: str = "") -> list[str]:
+    """Removes the volumes of a guest that has left this node. With `reuse` they become the base of its next replica,
     unless they have snapshots or a backing file. Returns the new paths of the others."""
     moved = []
     with locked(disks):
@@ -249,13 +248,24 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool) -> list[str]:
                 durable.flush(disk.folder)
             if reuse and _stands_alone(disk):
                 disk.folder.mkdir(exist_ok=True)
-                disk.place.replace(disk.folder / STALE)
-                durable.flush(disk.folder, disk.place.parent)
+                disk.place.replace(disk.folder / (generation or STALE))
+                durable.flush(disk.folder, *disk.folder.parents[:3], disk.place.parent)
             else:
-                moved.append(_set_aside(disk.place, disk.place))
+                moved.append(_set_aside(disk))
             with contextlib.suppress(OSError):  # the guest has other images there
                 disk.place.parent.rmdir()
     return moved
+
+
+def restore(disks: Sequence[ReplicaDisk]) -> list[str]:
+    """Undoes `retire` for the disks that no sync has replaced, and returns their paths."""
+    with locked(disks):
+        former = [disk for disk in disks if (disk.folder / STALE).exists()]
+        for disk in former:
+            disk.place.parent.mkdir(mode=0o755, exist_ok=True)
+            durable.flush(Path(disk.images))
+            durable.rename(disk.folder / STALE, disk.place)
+    return [str(disk.place) for disk in former]
 
 
 def guests(images_folder: str) -> list[int]:
@@ -264,24 +274,17 @@ def guests(images_folder: str) -> list[int]:
     return [int(each.name) for each in folder.iterdir() if each.name.isdecimal()] if folder.is_dir() else []
 
 
-def remove(images_folder: str, guest: int, *, keep_former: bool = False) -> list[str]:
-    """Deletes the guest's replicas. Returns the new paths of the former disks that were kept."""
+def remove(images_folder: str, guest: int) -> None:
     disk = ReplicaDisk(images_folder, guest, "any")
     with locked([disk]):
-        former = sorted(disk.folder.parent.glob(f"*/{STALE}")) if keep_former else []
-        if former:
-            disk.place.parent.mkdir(mode=0o755, exist_ok=True)
-            durable.flush(Path(images_folder))
-        kept = [_set_aside(each, disk.place.with_name(each.parent.name)) for each in former]
         shutil.rmtree(disk.folder.parent)
-    return kept
 
 
-def _set_aside(image: Path, volume: Path) -> str:
-    """Moves the image beside the volume, under a name that no guest uses."""
-    others = (volume.with_stem(f"{volume.stem}-stale-{number}") for number in itertools.count())
+def _set_aside(disk: ReplicaDisk) -> str:
+    """Renames the volume to a name that no guest uses."""
+    others = (disk.place.with_stem(f"{disk.place.stem}-stale-{number}") for number in itertools.count())
     aside = next(each for each in others if not os.path.lexists(each))
-    durable.rename(image, aside)
+    durable.rename(disk.place, aside)
     return str(aside)
 
 

@@ -22,7 +22,7 @@ from cluster.storage.replicas.disks import stamp_of
 
 ACTS: dict[str, Callable[..., Any]] = {
     "prepare": receiving.prepare, "digests": receiving.digests, "settle": receiving.settle, "place": receiving.place,
-    "retire": receiving.retire, "guests": receiving.guests, "remove": receiving.remove,
+    "retire": receiving.retire, "restore": receiving.restore, "guests": receiving.guests, "remove": receiving.remove,
     "make_buffer": sending.make_buffer, "remove_buffer": sending.remove_buffer,
     "stamps": lambda paths: [stamp_of(path) for path in paths],
 }  # fmt: skip

@@ -37,7 +37,7 @@ class Copier:
         self.transfers.open_line = self.open_line
         leftovers = node.migration.leftovers
         local = LocalReplicas(node.files, own, self, self.disks, self.run_of)
-        self.takeover, self.sweeper = Takeover(local), Sweeper(local)
+        self.takeover, self.sweeper = Takeover(local, leftovers), Sweeper(local)
         self.receiver = Receiver(local, self.takeover, self.transfers, leftovers)
         leftovers.releasing.connect(self.takeover.release)
         node.migration.departure.syncing.connect(lambda request: self.runs.sync(request))

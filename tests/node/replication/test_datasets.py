@@ -38,11 +38,16 @@ async def local(hall, disks):
 
 
 @pytest.fixture
-def receiver(hall, local):
-    return Receiver(local, Takeover(local), hall.beta.migration.transfers, hall.beta.migration.leftovers)
+def takeover(hall, local):
+    return Takeover(local, hall.beta.migration.leftovers)
 
 
-async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(local, disks, monkeypatch):
+@pytest.fixture
+def receiver(hall, local, takeover):
+    return Receiver(local, takeover, hall.beta.migration.transfers, hall.beta.migration.leftovers)
+
+
+async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(takeover, disks, monkeypatch):
     pool = create_autospec(ZfsPool, instance=True)
     pool.entry.side_effect = {NAME: Mock()}.get
     pool.snapshots.return_value = ["recovery-test", "__replica_a__"]
@@ -51,7 +56,7 @@ async def test_a_lent_volume_becomes_the_replica_again_although_it_has_a_clone(l
     monkeypatch.setattr(zfs_volumes, "run", Mock())
     monkeypatch.setattr(zfs_properties, "read", Mock(return_value={}))
     disks.act.side_effect = lambda volume, act, **given: getattr(zfs_volumes.ZfsVolumes(STORAGE), act)(NAME, **given)
-    await Takeover(local).release(100, [VOLUME])
+    await takeover.release(100, [VOLUME])
     pool.rename.assert_called_once_with(NAME, f"replica_{NAME}")
 
 

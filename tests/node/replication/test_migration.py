@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import random
+from contextlib import nullcontext
 from pathlib import Path
 from unittest.mock import AsyncMock, patch
 
@@ -11,11 +12,12 @@ import pytest
 
 from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run
+from cluster.node.guests.config.files import written
 from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
+from cluster.node.replication.replicas import replica_times
 from cluster.node.replication.run import Run as SyncRun
-from cluster.replica.operations import Remove
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
 from tests.node.replication import test_runs
@@ -83,39 +85,58 @@ async def test_a_truncated_vmdk_replica_is_not_patched(hall: CopyHall, tmp_path:
     qemu("qemu-img", "compare", model, hall.disk("beta", "b.vmdk"))
 
 
-@pytest.mark.parametrize("then", ["failover", "failover to a new disk", "job removal"])
-@pytest.mark.parametrize("sync_began", [False, True])
-async def test_the_former_disk_is_kept_until_the_reversed_job_has_synced(
-    copied: CopyHall, then: str, sync_began: bool
-) -> None:
+async def fail_before_commit(hall: CopyHall) -> None:
+    write(hall.disk("beta"), 0, b"never committed")
+    with patch.object(SyncRun, "_committing", side_effect=TaskFailed("no quorum")):
+        assert (await hall.later())["error"] == "no quorum"
+
+
+@pytest.mark.parametrize("moment", ["before the cleanup", "before the sync", "during the sync"])
+async def test_a_guest_can_fail_over_as_soon_as_it_has_migrated(copied: CopyHall, moment: str) -> None:
     content = write(copied.disk("alpha"), 0, b"the last copy")
-    assert await copied.alpha.migrate("beta") == "OK"
-    if sync_began:
-        write(copied.disk("beta"), 0, b"never committed")
-        with patch.object(SyncRun, "_committing", side_effect=TaskFailed("no quorum")):
-            assert (await copied.later())["error"] == "no quorum"
+    no_cleanup = patch.object(copied.alpha.migration.leftovers, "clear")
+    with no_cleanup if moment == "before the cleanup" else nullcontext():
+        assert await copied.alpha.migrate("beta") == "OK"
+    if moment == "during the sync":
+        await fail_before_commit(copied)
+    assert list(replica_times(copied.store.tree, 100)) == ["alpha"]
+    await copied.recover_on("alpha")
+    assert copied.disk("alpha").read_bytes() == content
+    await copied.recover()
+    await copied.later()
+    assert [each.read_bytes() for each in (copied.disk("alpha"), *copied.kept("beta"))] == [content, content]
+    assert copied.kept("alpha") == [] and not copied.disk("beta").exists()
+
+
+async def test_a_second_failover_before_the_first_sync_restores_the_former_disk(copied: CopyHall) -> None:
+    content = write(copied.disk("alpha"), 0, b"the last copy")
+    await copied.recover_on("beta")
+    await fail_before_commit(copied)
+    assert not copied.disk("alpha").exists()
     copied.beta.die()
-    if then == "job removal":
-        await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=False)
-    else:
-        await copied.recover_on("alpha")
-    if then == "failover to a new disk":
-        await copied.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name="vm-100-disk-0.raw")
+    await copied.recover_on("alpha")
     await copied.later()
-    assert copied.disk("alpha", "vm-100-disk-0-stale-0.raw").read_bytes() == content
-    assert copied.kept("alpha") == []
+    assert copied.disk("alpha").read_bytes() == content and copied.kept("alpha") == []
 
 
-@pytest.mark.parametrize("then", ["sync and job removal", "guest deletion"])
-async def test_the_former_disk_is_deleted_after(copied: CopyHall, then: str) -> None:
+async def test_marking_the_job_for_removal_keeps_the_replica_of_a_failed_over_guest(copied: CopyHall) -> None:
+    content = copied.disk("alpha").read_bytes()
+    copied.alpha.die()
+    await copied.copiers["gamma"].edits.change("100-0", {"remove_job": "full"}, [], "", ROOT)
+    await copied.store.propose(written(copied.beta.files.find(100), "beta"), ROOT)
+    await copied.later()
+    await copied.recover_on("beta")
+    assert copied.disk("beta").read_bytes() == content
+
+
+@pytest.mark.parametrize("keep", [False, True])
+async def test_removing_the_job_after_a_migration_treats_the_former_disk_as_its_replica(
+    copied: CopyHall, keep: bool
+) -> None:
     assert await copied.alpha.migrate("beta") == "OK"
-    if then == "guest deletion":
-        await copied.store.propose([Remove(copied.beta.files.find(100).path)], ROOT)
-    else:
-        await copied.later()
-    await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=False)
+    await copied.copiers["gamma"].edits.remove("100-0", ROOT, keep=keep)
     await copied.later()
-    assert copied.kept("alpha") == [] and not copied.disk("alpha").parent.exists()
+    assert bool(copied.kept("alpha")) == keep and not copied.disk("alpha").parent.exists()
 
 
 @pytest.mark.parametrize("skip", ["0", "1"])
