@@ -56,7 +56,6 @@ KNOW_THE_PATH = {
     "cluster/node/guests/lifecycle/deleted.py": "the trash",
     "cluster/node/guests/config/files.py": "see WRITES",
     "cluster/node/store/default_layout.py": "only creates the directories",
-    "cluster/replication/moves.py": "only reads the guest's node",
     "cluster/store_files/guest_lifecycle.py": "see WRITES",
 }
 

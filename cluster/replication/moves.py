@@ -35,9 +35,16 @@ def removed(tree: Tree, gone: list[Job], *, keep: bool) -> list[AnyOperation]:
     """Of jobs. A target deletes the files of a copy when it finds its record gone.
 
     The replica of a guest that has failed over and not activated it yet is kept: it is the guest's only data."""
-    unused = (job for job in gone if job.guest_id not in tree.guests or tree.guests[job.guest_id].node != job.target)
-    copies = [] if keep else [records.copy_path(job.target, job.guest_id) for job in unused]
-    return [*rewriting(tree, [], gone), *_removing(tree, [*map(records.outcome_path, gone), *copies])]
+    operations = [*rewriting(tree, [], gone), *_removing(tree, map(records.outcome_path, gone))]
+    for job in gone:
+        path, guest = records.copy_path(job.target, job.guest_id), tree.guests.get(job.guest_id)
+        if guest is not None and guest.node == job.target:
+            continue
+        if not keep:
+            operations += _removing(tree, [path])
+        elif tree.find(f"nodes/{job.target}") and not tree.find(path):
+            operations += [records.unchanged(tree, path), *records.writing(path, records.UNSYNCED)]
+    return operations
 
 
 def rewriting(tree: Tree, edited: Iterable[Job], gone: Iterable[Job] = ()) -> list[AnyOperation]:

@@ -34,6 +34,10 @@ class Copy(msgspec.Struct, frozen=True):
     disks: dict[str, Copied]
 
 
+# The record of a job that was removed with `keep` before its first sync. Its node keeps the guest's former disks.
+UNSYNCED = Copy("", 0, "", {})
+
+
 class Outcome(msgspec.Struct, frozen=True):
     """Of a job's last run; `failures` are those in a row, `sent` is in bytes. `running_s` is when the next one
     began, while that is a long one under way. `was_offline`: it failed while the target was offline."""
@@ -75,6 +79,12 @@ def jobs_of(tree: Tree, guest_id: int) -> list[Job]:
 
 def copy_on(tree: Tree, node: str, guest_id: int) -> Copy | None:
     return _read(tree, copy_path(node, guest_id), Copy)
+
+
+def copy_paths(tree: Tree) -> dict[int, str]:
+    """For each guest ID that has replicas, the record of one of them."""
+    nodes = (entry.name for entry in tree.listing("nodes") or ())
+    return {each: copy_path(node, each) for node in nodes for each in _numbers(tree, f"nodes/{node}/copies")}
 
 
 def generations_of(tree: Tree, guest_id: int) -> list[str]:

@@ -86,11 +86,13 @@ def zfs_storage(disks: Sequence[LocalDisk], storage: Callable[[str], Storage]) -
     return next((name for name, each in storages.items() if each.can.is_pool), "")
 
 
-def recover(config: GuestConfig, shared: Collection[str]) -> list[str]:
-    """Makes the file fit its copy, which has no snapshots, memory or unused disks. → a sentence for each loss."""
+def recover(config: GuestConfig, shared: Collection[str], surviving: Collection[str] = ()) -> list[str]:
+    """Makes the file fit its copy, which has no snapshots, memory or unused disks. → a sentence for each loss.
+
+    The `surviving` volumes exist on this node although they may not be replicated."""
 
     def is_lost(value: str) -> bool:
-        named = volumes_of(GuestConfig(main={"unused0": value}))
+        named = (each for each in volumes_of(GuestConfig(main={"unused0": value})) if each not in surviving)
         return any(is_image(each) and storage_of(each) not in shared and each not in copied for each in named)
 
     copied, losses = {disk.volume for disk in local_disks(config, shared)}, []

@@ -17,6 +17,7 @@ from cluster.access.user_cfg import UserConfig
 from cluster.message import Message
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
 from cluster.replica.tree import Tree
+from cluster.replication import orphans
 from cluster.replication.records import unchanged
 from cluster.store_files import advance_grants, guest_rights
 from cluster.store_files.catalog import ARCHIVED_GUESTS, ARCHIVED_TRASH, FILES, GUEST_FIREWALL, TRASH_RIGHTS
@@ -37,6 +38,7 @@ class Change:
 
 def created(tree: Tree, guest_id: int, path: str, data: bytes, *, user: str, pool: str = "") -> Change:
     """The ACL entries on the ID stay, and are reported. Raises NotFound for an unknown pool."""
+    orphans.check_unreserved(tree, guest_id)
     stored = tree.read(user_cfg.PATH) or b""
     users = user_cfg.parse(stored) if pool else guest_rights.users_naming(stored, guest_id)
     if pool:
@@ -124,6 +126,7 @@ def deleted(tree: Tree, guest_id: int, *, trash: str = "", purge: bool = False) 
 
 def restored(tree: Tree, guest_id: int, trash: str, path: str, user: str) -> Change:
     """Moves the config from `trash` to `path`. ACL entries that the ID has now stay, and win over the recorded ones."""
+    orphans.check_unreserved(tree, guest_id)
     change = Change([_parent_of(path), Expect(path, ""), Rename(trash, path)])
     for suffix, pattern in _TRASHED.items():
         if tree.find(trash + suffix):

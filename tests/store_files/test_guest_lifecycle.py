@@ -9,6 +9,8 @@ from cluster.errors import Conflict, NotFound, StoreRefusal
 from cluster.node.store.operations import writes
 from cluster.replica.operations import Command, Remove, Rename
 from cluster.replica.tree import Tree
+from cluster.replication import moves
+from cluster.replication.records import jobs_of
 from cluster.store_files import advance_grants, guest_lifecycle, guest_rights
 from cluster.store_files.guest_rights import Entry, GuestRights
 
@@ -89,7 +91,7 @@ def test_a_restore_skips_what_no_longer_exists_and_reports_newer_entries(tree):
 
 @pytest.mark.parametrize("has_record", [True, False])
 def test_a_guest_in_the_trash_belongs_to_its_former_administrators(tree, has_record):
-    as_in_0_3_0 = [*writes({TRASH: b""}), Rename(CONFIG, TRASH)]
+    as_in_0_3_0 = [*writes({TRASH: b""}), Rename(CONFIG, TRASH), *moves.removed(tree, jobs_of(tree, 400), keep=False)]
     commit(tree, guest_lifecycle.deleted(tree, 400, trash=TRASH) if has_record else as_in_0_3_0)
     grant(tree, "eve@pve")
     assert administrators_in_trash(tree) == {"bob@pve", "pat@pve"}

@@ -4,12 +4,14 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass, field
+from fnmatch import fnmatchcase
 
 from cluster.access import user_cfg
 from cluster.devices import mappings
 from cluster.membership import references
 from cluster.network.sdn import files as sdn
 from cluster.replica.operations import digest_of
+from cluster.replication import jobs
 from cluster.storage import definition
 from cluster.store_files import guest_rights
 from cluster.store_files.catalog import guest_of
@@ -39,7 +41,7 @@ def taken(files: Mapping[str, bytes]) -> Taken:
     return Taken(
         files={path: digest_of(data) for path, data in files.items()},
         storages={head: digest_of(b"".join(lines)) for head, lines in storage_sections(storage_cfg)},
-        guests=guests,
+        guests=guests | _replicated_ids(files),
         mounts={each.path.rstrip("/"): source_of(each) for each in definition.storages(storage_cfg) if each.path},
         mappings={
             f"{kind}/{name}": digest_of(mappings.render({name: each}))
@@ -49,6 +51,12 @@ def taken(files: Mapping[str, bytes]) -> Taken:
         vnets={name: _network_of(networks, name) for name in networks.vnets},
         granted=frozenset(guest_rights.ids_in(user_cfg.parse(files.get(user_cfg.PATH, b""))) - guests),
     )
+
+
+def _replicated_ids(files: Mapping[str, bytes]) -> set[int]:
+    """A job or replica reserves its guest's ID, even if the config is gone."""
+    replicas = (guest_of(path) for path in files if fnmatchcase(path, "nodes/*/copies/*"))
+    return {*filter(None, replicas), *(job.guest_id for job in jobs.read_jobs(files.get(jobs.PATH, b"")))}
 
 
 def source_of(storage: definition.Storage) -> str:

@@ -10,7 +10,7 @@ from typing import Any
 from weakref import WeakValueDictionary
 
 from cluster.access.names import ROOT
-from cluster.errors import Conflict
+from cluster.errors import Conflict, NotFound
 from cluster.guests.volume_ids import on_pool, storage_of
 from cluster.hypervisor.base import Run
 from cluster.message import Message
@@ -76,6 +76,13 @@ class LocalReplicas:
     def folder(self, storage: str) -> str:
         return names.folder_of(self.storages.here(storage), "images")
 
+    async def has_volume(self, volume: str) -> bool:
+        try:
+            await self.disks.size(volume)
+        except NotFound:
+            return False
+        return True
+
     async def settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
         """Without a generation, the guest's replicas are deleted."""
         kept, warnings = await self.disks.on_storage(storage, "settle_replicas", guest=guest_id, generation=generation)
@@ -102,10 +109,10 @@ class LocalReplicas:
 
     async def demote(
         self, guest_id: int, unused: Sequence[str], after: Demotion, *, reuse: bool = True, generation: str = ""
-    ) -> None:
+    ) -> bool:
         """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name.
 
-        `generation` is that of their record, if they have one."""
+        `generation` is that of their record, if they have one. Returns whether all were suitable."""
         images = self.images(guest_id, dict.fromkeys(unused, 0))
         kept = await process.ask("retire", disks=images, reuse=reuse, generation=generation)
         for volume in filter(on_pool, unused):
@@ -117,3 +124,4 @@ class LocalReplicas:
             log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
         for volume in unused:
             self.track(storage_of(volume), guest_id)
+        return not any(kept)

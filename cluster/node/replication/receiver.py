@@ -8,7 +8,7 @@ import socket
 from collections.abc import AsyncIterator
 from typing import Any
 
-from cluster.errors import Conflict, NotFound
+from cluster.errors import Changed, Conflict, NotFound
 from cluster.guests.volume_ids import on_pool, storage_of
 from cluster.message import Message
 from cluster.node.migration.leftovers import Leftovers
@@ -40,7 +40,7 @@ class Receiver:
             await self._takeover.take_over(request.guest_id, lines.append)
             return lines
         if (left := self._leftovers.of(request.guest_id)) and left.replicated:
-            await self._leftovers.clear(request.guest_id)  # the volumes of a finished migration are the next base
+            await self._leftovers.clear(request.guest_id)  # the volumes of a finished migration become the replica
         async with self._validated(request) as copy:
             if isinstance(request, messages.LendCopy):
                 return await self._lend(request)
@@ -132,6 +132,8 @@ class Receiver:
                 break
             await asyncio.sleep(POLL_S)
         async with self._local.lock(request.guest_id):
+            if request.counting and self._local.record(request.guest_id) is None:
+                raise Changed("The replica was removed in the meantime.")
             if not is_agreed():
                 raise Conflict(
                     Message(

@@ -6,7 +6,7 @@ import logging
 from collections.abc import Callable
 
 from cluster.access.names import ROOT
-from cluster.errors import NotFound, QuireError
+from cluster.errors import QuireError
 from cluster.guests.volume_ids import storage_of
 from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.replicas import present_disks
@@ -74,17 +74,14 @@ class Sweeper:
 
     async def _missing_volumes(self, storage: str, guest_id: int) -> list[str]:
         disks = present_disks(self._store.tree, guest_id) if self._files.is_here(guest_id) else ()
-        missing = []
-        for volume in (each.volume for each in disks if storage_of(each.volume) == storage):
-            try:
-                await self._disks.size(volume)
-            except NotFound:
-                missing.append(volume)
-        return missing
+        volumes = (each.volume for each in disks if storage_of(each.volume) == storage)
+        return [volume for volume in volumes if not await self._local.has_volume(volume)]
 
     def _is_wanted(self, guest_id: int, storage: str) -> bool:
         copy, tree = self._local.record(guest_id), self._store.tree
         is_target = any(job.target == self._files.node for job in records.jobs_of(tree, guest_id))
+        if copy == records.UNSYNCED or (is_target and guest_id not in tree.guests):  # it may yet be recovered
+            return not self._files.is_here(guest_id)
         coming = [disk.volume for disk in present_disks(tree, guest_id)] if is_target else []
         return any(storage_of(volume) == storage for volume in (*(copy.disks if copy else ()), *coming))
 

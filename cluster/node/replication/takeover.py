@@ -44,10 +44,11 @@ class Takeover:
                         "Guest {guest_id} is paused on {node}. Stop it first.", guest_id=guest_id, node=self._files.node
                     )
                 )
-            if not needed or run is not None:
+            if not needed or run is not None or copy == records.UNSYNCED:
                 await propose(self._store, lambda: moves.moved(self._store.tree, guest_id, "", self._files.node))
                 return
-            if lacking := sorted(needed - copy.disks.keys()):
+            surviving = await self._surviving(guest_id)
+            if lacking := sorted(needed - copy.disks.keys() - surviving):
                 raise Conflict(
                     Message(
                         "The replica on {node} does not include {names}.",
@@ -55,11 +56,13 @@ class Takeover:
                         names=", ".join(lacking),
                     )
                 )
-            if self._has_left(guest_id) and not self._local.is_simulated:  # `release` has not finished
-                await self._local.demote(guest_id, sorted(needed), "migration", generation=copy.generation)
-            await self.activate(guest_id, copy, needed, log_line)
+            if not needed <= surviving:
+                replicated = needed & copy.disks.keys()
+                if rest := sorted(replicated & surviving):  # `release` was interrupted
+                    await self._local.demote(guest_id, rest, "migration", generation=copy.generation)
+                await self.activate(guest_id, copy, replicated, log_line)
             losses: list[str] = []
-            await propose(self._store, lambda: self._recovering(guest_id, copy, losses))
+            await propose(self._store, lambda: self._recovering(guest_id, copy, surviving, losses))
             log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
             for line in losses:
                 log_line(line)
@@ -78,16 +81,21 @@ class Takeover:
             copy = self._local.record(guest_id)
             if self._local.is_simulated or copy is None:
                 await self._disks.free(guest_id, unused, log.info)
-            elif self._has_left(guest_id):
-                await self._local.demote(guest_id, unused, "migration", generation=copy.generation)
+            elif self._left_behind(guest_id):
+                if not await self._local.demote(guest_id, unused, "migration", generation=copy.generation):
+                    await propose(self._store, lambda: moves.copy_dropped(self._store.tree, self._files.node, guest_id))
             elif any(map(on_pool, unused)):
                 await self._local.demote(guest_id, unused, "lending")
             else:  # the files are hard links to the replica
                 await self._disks.free(guest_id, unused, log.debug)
 
-    def _has_left(self, guest_id: int) -> bool:
+    def _left_behind(self, guest_id: int) -> Sequence[str]:
+        """The volumes of a guest that has migrated away over its replica, until they are cleaned up."""
         left = self._leftovers.of(guest_id)
-        return left is not None and left.has_left and bool(left.replicated)
+        return (*left.replicated, *left.volumes) if left and left.has_left and left.replicated else ()
+
+    async def _surviving(self, guest_id: int) -> set[str]:
+        return {volume for volume in self._left_behind(guest_id) if await self._local.has_volume(volume)}
 
     async def activate(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> None:
         for moved in await self._place(guest_id, copy, needed, log_line):
@@ -124,14 +132,14 @@ class Takeover:
                 report(f"WARN: {warning}")
         return renamed
 
-    def _recovering(self, guest_id: int, copy: Copy, losses: list[str]) -> list[AnyOperation]:
+    def _recovering(self, guest_id: int, copy: Copy, surviving: set[str], losses: list[str]) -> list[AnyOperation]:
         tree, node, found = self._store.tree, self._files.node, self._files.here(guest_id)
         if self._local.record(guest_id) != copy:
             raise Changed("The guest's replica was changed in the meantime. Try again.")
         stale = records.Stale(tuple(disk.volume for disk in present_disks(tree, guest_id)))
         sources = (job.source for job in records.jobs_of(tree, guest_id) if job.source not in ("", node))
         source = next(sources, copy.source)
-        losses[:] = volumes.recover(found.config, shared(tree))
+        losses[:] = volumes.recover(found.config, shared(tree), surviving)
         noted = records.writing(records.stale_path(source, guest_id), stale) if tree.find(f"nodes/{source}") else []
         forgotten = Remove(records.stale_path(node, guest_id), missing_ok=True)
         return [*written(found, node), *moves.moved(tree, guest_id, source, node), *noted, forgotten]

@@ -83,7 +83,8 @@ def _base_of(disk: ReplicaDisk, counting: str, *, is_whole: bool) -> str:
     """The current generation, else a partial first transfer or the guest's former disk. Deletes the other files."""
     others = [each for each in disk.folder.iterdir() if each.name.partition(".")[0] != counting]
     is_counted = is_whole or len(others) != len(list(disk.folder.iterdir()))
-    usable = [disk.folder / counting] if is_whole else [] if is_counted else others
+    own = [each for each in others if not (disk.place.exists() and each.samefile(disk.place))]  # see `place`
+    usable = [disk.folder / counting] if is_whole else [] if is_counted else own
     base = next((each for each in usable if "." not in each.name and 0 <= _size_of(each, disk) <= disk.size), None)
     for each in others:
         if each != base:

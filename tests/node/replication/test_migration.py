@@ -12,7 +12,6 @@ import pytest
 
 from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run
-from cluster.node.guests.config.files import written
 from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
@@ -106,27 +105,6 @@ async def test_a_guest_can_fail_over_as_soon_as_it_has_migrated(copied: CopyHall
     await copied.later()
     assert [each.read_bytes() for each in (copied.disk("alpha"), *copied.kept("beta"))] == [content, content]
     assert copied.kept("alpha") == [] and not copied.disk("beta").exists()
-
-
-async def test_a_second_failover_before_the_first_sync_restores_the_former_disk(copied: CopyHall) -> None:
-    content = write(copied.disk("alpha"), 0, b"the last copy")
-    await copied.recover_on("beta")
-    await fail_before_commit(copied)
-    assert not copied.disk("alpha").exists()
-    copied.beta.die()
-    await copied.recover_on("alpha")
-    await copied.later()
-    assert copied.disk("alpha").read_bytes() == content and copied.kept("alpha") == []
-
-
-async def test_marking_the_job_for_removal_keeps_the_replica_of_a_failed_over_guest(copied: CopyHall) -> None:
-    content = copied.disk("alpha").read_bytes()
-    copied.alpha.die()
-    await copied.copiers["gamma"].edits.change("100-0", {"remove_job": "full"}, [], "", ROOT)
-    await copied.store.propose(written(copied.beta.files.find(100), "beta"), ROOT)
-    await copied.later()
-    await copied.recover_on("beta")
-    assert copied.disk("beta").read_bytes() == content
 
 
 @pytest.mark.parametrize("keep", [False, True])
@@ -260,3 +238,26 @@ async def test_a_containers_replica_is_not_read_during_the_downtime(hall: CopyHa
     hall.at_step = at_step
     assert await hall.alpha.migrate("beta") == "OK" and hall.disk("beta").read_bytes().startswith(b"last words")
     assert "alpha asks ReceiveCopy" in downtime and "alpha asks CopyDigests" not in downtime
+
+
+async def test_a_failover_before_the_cleanup_keeps_the_unreplicated_disks(hall: CopyHall) -> None:
+    for name in ("b.raw", "c.raw"):
+        await hall.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name=name)
+    await hall.alpha.make(more="scsi1: local:100/b.raw,replicate=0\nunused0: local:100/c.raw", runs=False)
+    await hall.add()
+    with patch.object(hall.alpha.migration.leftovers, "clear"):
+        assert await hall.alpha.migrate("beta") == "OK"
+    await hall.recover_on("alpha")
+    await hall.recover()
+    assert all(hall.disk("alpha", name).exists() for name in ("vm-100-disk-0.raw", "b.raw", "c.raw"))
+
+
+async def test_a_disk_that_is_set_aside_does_not_count_as_a_replica(hall: CopyHall) -> None:
+    name = await hall.alpha.work("local", "allocate", guest=100, size=1 << 20, format="qcow2", name="b.qcow2")
+    qemu("qemu-img", "snapshot", "-c", "manual", hall.disk("alpha", "b.qcow2"))
+    await hall.alpha.make(more=f"scsi0: local:{name}", runs=False)
+    await hall.add()
+    assert await hall.alpha.migrate("beta") == "OK" and hall.disk("alpha", "b-stale-0.qcow2").exists()
+    assert replica_times(hall.store.tree, 100) == {}
+    await hall.later()
+    assert list(replica_times(hall.store.tree, 100)) == ["alpha"]

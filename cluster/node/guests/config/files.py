@@ -20,6 +20,7 @@ from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, Addre
 from cluster.node.guests.config.address_changes import Store as Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
+from cluster.replication import orphans
 from cluster.store_files import guest_lifecycle
 from cluster.store_files.guest_lifecycle import Change
 
@@ -75,6 +76,10 @@ class GuestFiles:
             for guest_id, guest in sorted(self._store.tree.guests.items())
             if guest.kind in KINDS
         }
+
+    def taken_ids(self) -> set[int]:
+        """The IDs that a new guest cannot have."""
+        return self.ids().keys() | orphans.reserved_ids(self._store.tree)
 
     def own_ids(self) -> list[int]:
         return list(self._own_ids())

@@ -45,7 +45,7 @@ class ProvisioningHandlers:
             with contextlib.suppress(Unavailable):  # reported when the guest is created
                 foreign = await self.foreign_ids.of(request.user)
             return {"vmid": await self.ids.next_free(foreign)}
-        if request.vmid in self.files.ids():
+        if request.vmid in self.files.taken_ids():
             raise InvalidInput(
                 "Parameter verification failed.",
                 fields={"vmid": Message("VM {vmid} already exists", vmid=request.vmid)},

@@ -178,7 +178,7 @@ class Provisioning:
         if guest_id is not None:
             return await create(guest_id)
         for _ in range(TRIES):
-            free = self._ids.next_free(self._files.ids().keys() | foreign, self._now_s(), self._files.allowed_ids())
+            free = self._ids.next_free(self._files.taken_ids() | foreign, self._now_s(), self._files.allowed_ids())
             try:
                 return await create(free)
             except Conflict:
