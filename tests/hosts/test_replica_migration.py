@@ -160,7 +160,7 @@ def test_a_container_fails_over_twice_although_the_reversed_job_never_synced(nod
     alpha.shell(f"zfs set sync=always tank/{name}; echo kept >/tank/{name}/root/note")
     alpha.api.post("/cluster/replication", id="106-0", type="local", target="beta", schedule="2099-01-01")
     synced(alpha, 106)
-    alpha.api.put("/cluster/options", replication="network=192.0.2.0/24")  # fails the job: no node has an address there
+    alpha.api.put("/cluster/options", replication="network=10.99.0.0/24")  # fails the job: no node has an address there
     sent(alpha, begin(alpha, beta, "lxc/106"))
     for lost, node in ((beta, alpha), (alpha, beta)):
         wait_for("the volume is demoted", lambda node=node: f"replica_{name}" in node.run("zfs", "list"))

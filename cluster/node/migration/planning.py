@@ -21,7 +21,7 @@ from cluster.guests.container import mounted
 from cluster.guests.cpu import custom_models
 from cluster.guests.forecast import Forecast, forecast, restart_forecast, wanted_pause_s
 from cluster.guests.keys import Kind
-from cluster.guests.migration import LOCAL, Constraints, Host, Migrant, Plan
+from cluster.guests.migration import LOCAL, Constraints, Host, Migrant, Plan, Replica
 from cluster.guests.migration_checks import declared_shared
 from cluster.guests.migration_planner import plan
 from cluster.guests.required_cpu import RequiredCpu, at_next_start
@@ -138,7 +138,7 @@ class Planning:
         if as_stopped:
             migrants = [replace(each, running=False) for each in migrants]
         migrants = [replace(each, transport=transport, cpu=await self._cpu(each)) for each in migrants]
-        migrants = [replace(each, replicas=for_migration(self._store.tree, each.guest_id)) for each in migrants]
+        migrants = [replace(each, replicas=await self._replicas(each.guest_id)) for each in migrants]
         volumes = {volume for each in migrants for volume in each.images}
         request = Survey(tuple(sorted(each for each in volumes if not is_image(each) and not is_of_host(each))))
         shared = [] if storages is None else declared_shared(machines[0].config, source)
@@ -153,6 +153,11 @@ class Planning:
         reservations = self.reservations(purpose)
         migrants = [replace(each, constraints=_constraints(reservations, each.guest_id, others)) for each in migrants]
         return Situation(source, migrants, others, running)
+
+    async def _replicas(self, guest_id: int) -> dict[str, Replica]:
+        replicas = for_migration(self._store.tree, guest_id)
+        volumes = {volume for each in replicas.values() for volume in each.volumes}
+        return replicas if await self.surveyor.stands_alone(volumes) else {}
 
     async def forecast(self, migrant: Migrant, planned: Plan) -> Forecast | None:
         """Takes a second or two. None if a measurement fails."""

@@ -16,7 +16,7 @@ from cluster.guests.drives import base_of
 from cluster.guests.keys import Kind
 from cluster.guests.migration import LOCAL, Host, Image, Migrant, Space
 from cluster.guests.processors import read_processor
-from cluster.guests.volume_ids import is_image, is_of_host, without_base
+from cluster.guests.volume_ids import format_of, is_image, is_of_host, without_base
 from cluster.hypervisor.base import Hypervisor
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message, joined
@@ -143,6 +143,18 @@ class Surveyor:
             memory = used if found.kind is Kind.CONTAINER else memory  # its setting is a limit, and reserves nothing
             migrants.append(Migrant(found.guest_id, found.config, images, runs, memory, used))
         return migrants
+
+    async def stands_alone(self, volumes: Iterable[str]) -> bool:
+        """Whether none is a qcow2 image with snapshots or a backing file, which a replica cannot have."""
+        for volume in (each for each in volumes if format_of(each) == "qcow2"):
+            storage, _, name = volume.partition(":")
+            try:
+                image = await self._volumes.look(storage, "look", name=name)
+                if image["parent"] or await self._volumes.look(storage, "snapshot_names", name=name):
+                    return False
+            except (InvalidInput, NotFound, Unavailable):
+                return False
+        return True
 
     def _users(self) -> dict[str, set[int]]:
         """The guests that use each image on this node. A linked clone's name begins with that of its base."""

@@ -16,6 +16,7 @@ from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.guests.volumes.disks import Disks
+from cluster.node.replication.replicas import present_disks
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import Remove
 from cluster.replication import records
@@ -104,15 +105,17 @@ class LocalReplicas:
             # Disabling the job is how an administrator keeps the changes that were not replicated.
             will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
             reuse = will_sync and self.record(guest_id) is None
-            await self.demote(guest_id, left, "failover", reuse=reuse)
+            bases = {disk.volume for disk in present_disks(tree, guest_id) if reuse and disk.is_wanted}
+            for volume in left:
+                await self.demote(guest_id, [volume], "failover", reuse=volume in bases)
         await self.store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
     async def demote(
         self, guest_id: int, unused: Sequence[str], after: Demotion, *, reuse: bool = True, generation: str = ""
-    ) -> bool:
+    ) -> None:
         """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name.
 
-        `generation` is that of their record, if they have one. Returns whether all were suitable."""
+        `generation` is that of their record, if they have one."""
         images = self.images(guest_id, dict.fromkeys(unused, 0))
         kept = await process.ask("retire", disks=images, reuse=reuse, generation=generation)
         for volume in filter(on_pool, unused):
@@ -124,4 +127,3 @@ class LocalReplicas:
             log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
         for volume in unused:
             self.track(storage_of(volume), guest_id)
-        return not any(kept)

@@ -8,7 +8,7 @@ import socket
 from collections.abc import AsyncIterator
 from typing import Any
 
-from cluster.errors import Changed, Conflict, NotFound
+from cluster.errors import Conflict, NotFound
 from cluster.guests.volume_ids import on_pool, storage_of
 from cluster.message import Message
 from cluster.node.migration.leftovers import Leftovers
@@ -132,8 +132,6 @@ class Receiver:
                 break
             await asyncio.sleep(POLL_S)
         async with self._local.lock(request.guest_id):
-            if request.counting and self._local.record(request.guest_id) is None:
-                raise Changed("The replica was removed in the meantime.")
             if not is_agreed():
                 raise Conflict(
                     Message(

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 import logging
 from collections.abc import Callable
+from typing import Any
 
 from cluster.access.names import ROOT
 from cluster.errors import QuireError
-from cluster.guests.volume_ids import storage_of
+from cluster.guests.config_volumes import volumes_of
+from cluster.guests.volume_ids import is_image, storage_of
 from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.replicas import present_disks
 from cluster.node.storage.volumes import LOOK_S
@@ -56,29 +58,28 @@ class Sweeper:
 
     async def _remove(self, storage: str, guest_id: int) -> None:
         """A guest that was moved back before the first sync after its failover gets its former disks again."""
-        missing = await self._missing_volumes(storage, guest_id)
+        restore = await self._lacks_volumes(storage, guest_id)
         if self._storages.one(storage).can.is_pool:
-            restored = [each for each in missing if await self._restore_dataset(each)]
+            report = await self._disks.on_storage(storage, "restore_former", guest=guest_id) if restore else []
             await self._local.settle_datasets(storage, guest_id, "")
         else:
-            restored = await process.ask("restore", disks=self._local.images(guest_id, dict.fromkeys(missing, 0)))
-            await process.ask("remove", images_folder=self._local.folder(storage), guest=guest_id)
-        for name in restored:
-            log.warning("Guest %d has no replica on this node, and now uses its former disk %s.", guest_id, name)
+            where: dict[str, Any] = {"images_folder": self._local.folder(storage), "guest": guest_id}
+            report = await process.ask("restore", **where) if restore else []
+            await process.ask("remove", **where)
+        for line in report:
+            log.warning("%s", line)
 
-    async def _restore_dataset(self, volume: str) -> bool:
-        warnings = await self._disks.act(volume, "restore_former")
-        for warning in warnings or ():
-            log.warning("%s", warning)
-        return warnings is not None
-
-    async def _missing_volumes(self, storage: str, guest_id: int) -> list[str]:
-        disks = present_disks(self._store.tree, guest_id) if self._files.is_here(guest_id) else ()
-        volumes = (each.volume for each in disks if storage_of(each.volume) == storage)
-        return [volume for volume in volumes if not await self._local.has_volume(volume)]
+    async def _lacks_volumes(self, storage: str, guest_id: int) -> bool:
+        named = volumes_of(self._files.here(guest_id).config) if self._files.is_here(guest_id) else ()
+        for volume in filter(is_image, named):
+            if storage_of(volume) == storage and not await self._local.has_volume(volume):
+                return True
+        return False
 
     def _is_wanted(self, guest_id: int, storage: str) -> bool:
         copy, tree = self._local.record(guest_id), self._store.tree
+        if self._files.is_here(guest_id) and not self._files.settings(guest_id):  # `cp` creates an empty config first
+            return True
         is_target = any(job.target == self._files.node for job in records.jobs_of(tree, guest_id))
         if copy == records.UNSYNCED or (is_target and guest_id not in tree.guests):  # it may yet be recovered
             return not self._files.is_here(guest_id)

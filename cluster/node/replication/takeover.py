@@ -56,11 +56,12 @@ class Takeover:
                         names=", ".join(lacking),
                     )
                 )
-            if not needed <= surviving:
-                replicated = needed & copy.disks.keys()
-                if rest := sorted(replicated & surviving):  # `release` was interrupted
-                    await self._local.demote(guest_id, rest, "migration", generation=copy.generation)
-                await self.activate(guest_id, copy, replicated, log_line)
+            replicated = needed & copy.disks.keys()
+            if (rest := sorted(replicated & surviving)) and not self._local.is_simulated:  # `release` has not finished
+                await self._local.demote(guest_id, rest, "migration", generation=copy.generation)
+            await self.activate(guest_id, copy, replicated, log_line)
+            for volume in sorted(needed - replicated):
+                log_line(f"{volume} is not replicated. It is as it was when the guest left this node.")
             losses: list[str] = []
             await propose(self._store, lambda: self._recovering(guest_id, copy, surviving, losses))
             log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
@@ -82,8 +83,7 @@ class Takeover:
             if self._local.is_simulated or copy is None:
                 await self._disks.free(guest_id, unused, log.info)
             elif self._left_behind(guest_id):
-                if not await self._local.demote(guest_id, unused, "migration", generation=copy.generation):
-                    await propose(self._store, lambda: moves.copy_dropped(self._store.tree, self._files.node, guest_id))
+                await self._local.demote(guest_id, unused, "migration", generation=copy.generation)
             elif any(map(on_pool, unused)):
                 await self._local.demote(guest_id, unused, "lending")
             else:  # the files are hard links to the replica

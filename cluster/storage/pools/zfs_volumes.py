@@ -187,22 +187,24 @@ class ZfsVolumes(PoolVolumes):
             self.defer_properties(name, "", batch.get("", {}) | ({} if quota == "0" else {"refquota": quota}))
             run("zfs", "set", f"{FORMER}=1", *(self._zfs.dataset(f"{name}@{each}") for each in generations))
 
-    def restore_former(self, name: str) -> Sequence[str] | None:
-        """Undo `demote`, as of the last sync before it. Returns warnings, or None if a later sync has completed."""
-        own = self._own(name)
-        marked = self._zfs.snapshots_with(REPLICA + own, FORMER) if self._zfs.entry(REPLICA + own) else ()
-        if not marked:
-            return None
-        self._rewind(REPLICA + own, marked[-1])  # an interrupted sync may have updated only some of the volumes
-        self._zfs.rename(REPLICA + own, own)
-        return self.finish_receiving(own, 0, {"": self._deferred(own)})
+    def restore_former(self, guest: int) -> Sequence[str]:
+        """Undo `demote` for the volumes that no sync has replaced. Returns lines for the log."""
+        report: list[str] = []
+        for owner, dataset, name in self._replicas():
+            if owner == guest and (marked := self._zfs.snapshots_with(dataset, FORMER)):
+                self._rewind(dataset, marked[-1])  # an interrupted sync may have updated only some of the volumes
+                self._zfs.rename(dataset, new := self._stale_name(name) if self._zfs.entry(name) else name)
+                report.append(f"A former disk of guest {guest} was restored as {self._id(new)}.")
+                if new == name:
+                    report += self.finish_receiving(name, 0, {"": self._deferred(name)})
+        return report
 
     def _can_demote(self, name: str, after: Demotion) -> bool:
         snapshots = self._zfs.snapshots(name)
         generations = [each for each in snapshots if each.startswith(SNAPSHOTS)]
         if not generations or (generations != snapshots and after == "failover") or self._zfs.entry(REPLICA + name):
             return False
-        if after == "lending":  # it was the replica before, and its record is still valid
+        if after != "failover":  # the store already records it as a replica
             return True
         has_children = is_file_system(name) and self._zfs.children(name)
         return not (has_children or self._zfs.clones(name) or self._zfs.value(name, "origin") != "-")
@@ -212,14 +214,17 @@ class ZfsVolumes(PoolVolumes):
         own = self._own(name)
         if self._zfs.entry(own) is None:
             return ""
-        taken = {each.name for each in self._zfs.entries()}
-        new = next(each for number in range(len(taken) + 1) if (each := f"{own}-stale-{number}") not in taken)
+        new = self._stale_name(own)
         # Its successor needs the space and the mount point.
         run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(own))
         if "mountpoint" in self.properties(own).get("", ()):
             run("zfs", "inherit", "mountpoint", self._zfs.dataset(own))
         self._zfs.rename(own, new)
         return self._id(new)
+
+    def _stale_name(self, name: str) -> str:
+        taken = {each.name for each in self._zfs.entries()}
+        return next(each for number in range(len(taken) + 1) if (each := f"{name}-stale-{number}") not in taken)
 
     def replica_guests(self) -> Sequence[int]:
         return sorted({guest for guest, _, _ in self._replicas()})

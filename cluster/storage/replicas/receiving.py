@@ -258,15 +258,17 @@ def retire(disks: Sequence[ReplicaDisk], *, reuse: bool, generation: str = "") -
     return moved
 
 
-def restore(disks: Sequence[ReplicaDisk]) -> list[str]:
-    """Undoes `retire` for the disks that no sync has replaced, and returns their paths."""
-    with locked(disks):
-        former = [disk for disk in disks if (disk.folder / STALE).exists()]
-        for disk in former:
-            disk.place.parent.mkdir(mode=0o755, exist_ok=True)
-            durable.flush(Path(disk.images))
-            durable.rename(disk.folder / STALE, disk.place)
-    return [str(disk.place) for disk in former]
+def restore(images_folder: str, guest: int) -> list[str]:
+    """Undoes `retire` for the disks that no sync has replaced. Returns lines for the log."""
+    any_disk, report = ReplicaDisk(images_folder, guest, "any"), []
+    with locked([any_disk]):
+        for former in sorted(any_disk.folder.parent.glob(f"*/{STALE}")):
+            volume = ReplicaDisk(images_folder, guest, former.parent.name).place
+            volume.parent.mkdir(mode=0o755, exist_ok=True)
+            durable.flush(Path(images_folder))
+            durable.rename(former, path := _stale_name(volume) if volume.exists() else volume)
+            report.append(f"A former disk of guest {guest} was restored as {path}.")
+    return report
 
 
 def guests(images_folder: str) -> list[int]:
@@ -283,10 +285,13 @@ def remove(images_folder: str, guest: int) -> None:
 
 def _set_aside(disk: ReplicaDisk) -> str:
     """Renames the volume to a name that no guest uses."""
-    others = (disk.place.with_stem(f"{disk.place.stem}-stale-{number}") for number in itertools.count())
-    aside = next(each for each in others if not os.path.lexists(each))
-    durable.rename(disk.place, aside)
+    durable.rename(disk.place, aside := _stale_name(disk.place))
     return str(aside)
+
+
+def _stale_name(volume: Path) -> Path:
+    others = (volume.with_stem(f"{volume.stem}-stale-{number}") for number in itertools.count())
+    return next(each for each in others if not os.path.lexists(each))
 
 
 def _stands_alone(disk: ReplicaDisk) -> bool:

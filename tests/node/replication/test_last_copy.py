@@ -6,7 +6,7 @@ from cluster.errors import Conflict
 from cluster.guests.config import GuestConfig
 from cluster.membership.join import in_use
 from cluster.node.guests.config.files import written
-from cluster.replica.operations import Rename
+from cluster.replica.operations import Rename, Write
 from tests.node.migration.hall import ROOT
 from tests.node.replication import test_runs
 from tests.node.replication.test_migration import fail_before_commit
@@ -37,6 +37,23 @@ async def test_a_second_failover_before_the_first_sync_restores_the_former_disk(
     await copied.later()
     await copied.recover_on("alpha")
     assert copied.disk("alpha").read_bytes() == content and copied.kept("alpha") == []
+
+
+@pytest.mark.parametrize("key", ["scsi1", "unused0"])
+async def test_an_empty_or_partial_config_loses_no_former_disk(hall, key):
+    await hall.alpha.work("local", "allocate", guest=100, size=4096, format="raw", name="b.raw")
+    await hall.alpha.make(more="scsi1: local:100/b.raw", runs=False)
+    path = hall.alpha.files.find(100).path
+    await hall.add()
+    await hall.later()
+    await hall.recover_on("beta")
+    await fail_before_commit(hall)
+    hall.beta.die()
+    await archive(hall)
+    for config in ("", f"{key}: local:100/b.raw\n"):
+        await hall.store.propose([Write(path, config.encode())], ROOT)
+        await hall.later()
+    assert hall.disk("alpha").exists() and hall.disk("alpha", "b.raw").exists()
 
 
 async def test_a_sync_does_not_write_through_a_link_to_the_lost_nodes_disk(copied):

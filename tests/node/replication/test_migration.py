@@ -17,6 +17,7 @@ from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
 from cluster.node.replication.replicas import replica_times
 from cluster.node.replication.run import Run as SyncRun
+from cluster.storage import images
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
 from tests.node.replication import test_runs
@@ -247,17 +248,19 @@ async def test_a_failover_before_the_cleanup_keeps_the_unreplicated_disks(hall: 
     await hall.add()
     with patch.object(hall.alpha.migration.leftovers, "clear"):
         assert await hall.alpha.migrate("beta") == "OK"
+    newer = write(hall.disk("beta", "b.raw"), 0, b"never replicated")
     await hall.recover_on("alpha")
     await hall.recover()
+    await hall.later()
+    assert hall.disk("beta", "b-stale-0.raw").read_bytes() == newer
     assert all(hall.disk("alpha", name).exists() for name in ("vm-100-disk-0.raw", "b.raw", "c.raw"))
 
 
-async def test_a_disk_that_is_set_aside_does_not_count_as_a_replica(hall: CopyHall) -> None:
+async def test_an_image_with_a_manual_snapshot_is_copied_with_it(hall: CopyHall) -> None:
     name = await hall.alpha.work("local", "allocate", guest=100, size=1 << 20, format="qcow2", name="b.qcow2")
     qemu("qemu-img", "snapshot", "-c", "manual", hall.disk("alpha", "b.qcow2"))
     await hall.alpha.make(more=f"scsi0: local:{name}", runs=False)
     await hall.add()
-    assert await hall.alpha.migrate("beta") == "OK" and hall.disk("alpha", "b-stale-0.qcow2").exists()
+    assert await hall.alpha.migrate("beta") == "OK"
+    assert images.snapshot_names(hall.disk("beta", "b.qcow2")) == ["manual"]
     assert replica_times(hall.store.tree, 100) == {}
-    await hall.later()
-    assert list(replica_times(hall.store.tree, 100)) == ["alpha"]
