@@ -196,7 +196,14 @@ def test_the_vm_survives_an_abort_that_qemu_is_slow_to_notice(hosts: Visit, web:
     eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
     source, target = qemus(hosts, web.vmid).values()
     processes.send(target, signal.SIGSTOP)
-    eventually("the channel is full", lambda: threads.waits_to_send(source), SOON_S, pause_s=0.2)
+    samples = []
+
+    def stays_full() -> bool:
+        """A write may also block briefly, and QEMU does not notice that an idle channel breaks."""
+        samples.append(threads.waits_to_send(source))
+        return samples[-5:] == [True] * 5
+
+    eventually("the channel is full", stays_full, SOON_S, pause_s=0.2)
 
     def has_reacted() -> bool:
         is_gone = not lab_of(hosts).path("beta", f"/run/libvirt/qemu/quire-{web.vmid}.xml").exists()
