@@ -74,7 +74,7 @@ async def test_replication_freezes_for_the_storages_snapshot(office: Office, mon
     async def on_storage(_storage, action, **_arguments):
         if action == "begin_replication":
             calls.append((action, (await office.hypervisor.running())[100]))
-        return "", {}
+        return "", "", {}
 
     calls, (_, tank) = await start(office), storages(b"zfspool: tank\n\tpool tank\n")
     await office.files.change(100, lambda config: config.main.update(scsi0="tank:vm-100-disk-0"), ROOT)
