@@ -31,9 +31,11 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         send(opened(page, "Sync now"))
         dialog = opened(page, "Edit")
         dialog.get_by_label("Rate limit (MB/s)").fill("2.5")
+        dialog.get_by_label("Migrate without verifying the replica").check()
         send(dialog)
         assert alpha.get("/cluster/replication/100-0")["schedule"] == "*/5"
         assert visit["beta"].get("/cluster/replication/100-0")["rate"] == 2.5
+        assert visit["beta"].get("/cluster/replication/100-0")["skip_verify"] == 1
         send(opened(page, "Remove"))
         expect(page.locator("#shown")).to_contain_text("No replication jobs")
         page.close()  # before its node ends
