@@ -84,9 +84,11 @@ class LocalReplicas:
             return False
         return True
 
-    async def settle_datasets(self, storage: str, guest_id: int, generation: str) -> Any:
-        """Without a generation, the guest's replicas are deleted."""
-        kept, warnings = await self.disks.on_storage(storage, "settle_replicas", guest=guest_id, generation=generation)
+    async def settle_datasets(self, storage: str, guest_id: int, generation: str, *, keep_former: bool = False) -> Any:
+        """Without a generation, the guest's replicas are deleted. `keep_former` spares its demoted volumes."""
+        kept, warnings = await self.disks.on_storage(
+            storage, "settle_replicas", guest=guest_id, generation=generation, keep_former=keep_former
+        )
         for warning in warnings:
             log.warning("%s", warning)
         return kept

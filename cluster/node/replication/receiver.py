@@ -107,7 +107,7 @@ class Receiver:
         storage, base = request.storage, request.counting or request.origin
         await self._local.retire(request.guest_id)
         self._local.track(storage, request.guest_id)
-        kept = await self._local.settle_datasets(storage, request.guest_id, base)
+        kept = await self._local.settle_datasets(storage, request.guest_id, base, keep_former=not request.counting)
         kept = [name for name in kept if not self._datasets.needs_full_stream(f"{storage}:{name}")]
         if request.guids is None:
             return kept

@@ -118,13 +118,15 @@ class ZfsVolumes(PoolVolumes):
             if found and found.guest in guests and snapshot.startswith(SNAPSHOTS) and snapshot not in wanted:
                 self._zfs.delete_snapshot(name, snapshot)
 
-    def settle_replicas(self, guest: int, generation: str) -> tuple[Sequence[str], Sequence[str]]:
+    def settle_replicas(
+        self, guest: int, generation: str, keep_former: bool = False
+    ) -> tuple[Sequence[str], Sequence[str]]:
         """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings."""
         wanted, kept, warnings = snapshot_of(generation), {}, []
         for owner, dataset, name in self._replicas():
             if owner == guest and generation and wanted in self._zfs.snapshots(dataset):
                 kept[name] = dataset
-            elif owner == guest:
+            elif owner == guest and not (keep_former and self._zfs.snapshots_with(dataset, FORMER)):
                 parts = self._delete(dataset)
                 warnings += [f"{self._id(dataset)} is deleted, including {', '.join(parts)}"] if parts else []
         for name, dataset in kept.items():

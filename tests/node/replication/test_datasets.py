@@ -1,5 +1,6 @@
 """The receiver on a simulated ZFS pool. Real ZFS is in `tests/hosts/test_replica_migration.py`."""
 
+from types import SimpleNamespace
 from unittest.mock import AsyncMock, Mock, create_autospec
 
 import pytest
@@ -9,7 +10,7 @@ from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.messages import PrepareDatasets, ReceiveDataset
 from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.takeover import Takeover
-from cluster.replication import records
+from cluster.replication import moves, records
 from cluster.storage.pools import zfs_properties, zfs_volumes
 from cluster.storage.pools.zfs import ZfsPool
 from tests.node.migration.hall import ROOT
@@ -76,3 +77,15 @@ async def test_only_a_large_block_mismatch_makes_the_next_transfer_a_full_one(ha
     assert await receiver.answer(prepare) == bases
     await receiver.answer(ReceiveDataset(100, "alpha", "a", VOLUME, bool(bases), "ticket"))
     assert await receiver.answer(prepare) == [NAME]
+
+
+async def test_a_former_volume_outlives_the_start_of_a_full_transfer(hall, receiver, disks, monkeypatch):
+    await hall.store.propose(moves.copy_dropped(hall.store.tree, "beta", 100), ROOT)
+    pool = create_autospec(ZfsPool, instance=True)
+    pool.entries.return_value = [SimpleNamespace(name=f"{each}_{NAME}") for each in ("replica", "incoming")]
+    pool.snapshots_with.side_effect = lambda name, _: ["__replica_a__"] if name.startswith("replica") else []
+    monkeypatch.setattr(zfs_volumes, "ZfsPool", lambda storage: pool)
+    monkeypatch.setattr(zfs_volumes.ZfsVolumes, "_delete", delete := Mock(return_value=[]))
+    disks.on_storage.side_effect = lambda _, act, **given: getattr(zfs_volumes.ZfsVolumes(STORAGE), act)(**given)
+    assert await receiver.answer(PrepareDatasets(100, "alpha", "", "tank")) == []
+    delete.assert_called_once_with(f"incoming_{NAME}")
