@@ -108,8 +108,10 @@ class LocalReplicas:
             will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
             reuse = will_sync and self.record(guest_id) is None
             bases = {disk.volume for disk in present_disks(tree, guest_id) if reuse and disk.is_wanted}
-            for volume in left:
-                await self.demote(guest_id, [volume], "failover", reuse=volume in bases)
+            if reused := [volume for volume in left if volume in bases]:
+                await self.demote(guest_id, reused, "failover")
+            if others := [volume for volume in left if volume not in bases]:
+                await self.demote(guest_id, others, "failover", reuse=False)
         await self.store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
     async def demote(
