@@ -1,0 +1,113 @@
+"""The planner's inputs: the answers and the hardware. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass, field
+
+from cluster.first_boot.section import ClusterSection
+from cluster.secret import Secret
+
+Filter = Mapping[str, tuple[str, ...]]  # udev property → alternative patterns
+VOLUME_GROUP = "pve"
+
+
+@dataclass(frozen=True)
+class Addressing:
+    cidr: str
+    gateway: str = ""
+    dns: tuple[str, ...] = ()
+
+
+@dataclass(frozen=True)
+class Network:
+    static: Addressing | None = None  # None for DHCP
+    filter: Filter = field(default_factory=dict)
+    search: str = ""
+    pinning: Mapping[str, str] | None = None  # MAC address → name; None if disabled
+
+
+@dataclass(frozen=True)
+class DiskSetup:
+    filesystem: str
+    names: tuple[str, ...] = ()
+    filter: Filter = field(default_factory=dict)
+    match_all: bool = False
+    mirror: bool = False
+    overwrite: str = ""
+    sizes_mib: Mapping[str, int] = field(default_factory=dict)  # the `lvm` keys
+
+
+@dataclass(frozen=True)
+class Answer:
+    fqdn: str  # empty to take it from DHCP
+    password: Secret
+    network: Network
+    disks: DiskSetup
+    password_is_hashed: bool = False
+    default_domain: str = ""
+    keyboard: str = "en-us"
+    timezone: str = "UTC"
+    country: str = ""
+    mailto: str = ""
+    ssh_keys: tuple[str, ...] = ()
+    power_off: bool = False
+    reboot_on_error: bool = False
+    hook_ordering: str = ""  # empty without a [first-boot] section
+    cluster: ClusterSection = field(default_factory=ClusterSection)
+
+
+@dataclass(frozen=True)
+class Region:
+    """A partition, or the disk itself. `signatures` are libblkid's types, and `name` is the GPT partition name."""
+
+    signatures: tuple[str, ...] = ()
+    label: str = ""
+    group: str = ""
+    partition_type: str = ""
+    name: str = ""
+
+
+@dataclass(frozen=True)
+class Disk:
+    name: str
+    size_mib: int
+    udev: Mapping[str, str] = field(default_factory=dict)
+    regions: tuple[Region, ...] = ()
+    sector_bytes: int = 512
+    remote: bool = False
+    obstacle: str = ""
+
+    @property
+    def path(self) -> str:
+        return f"/dev/{self.name}"
+
+    def partition(self, number: int) -> str:
+        return f"{self.path}{'p' if self.name[-1].isdigit() else ''}{number}"
+
+
+@dataclass(frozen=True)
+class Lease:
+    addressing: Addressing
+    hostname: str = ""
+    domain: str = ""
+    url: Secret = field(default_factory=Secret)
+    fingerprint: str = ""
+
+
+@dataclass(frozen=True)
+class Nic:
+    name: str
+    mac: str
+    carrier: bool = False
+    udev: Mapping[str, str] = field(default_factory=dict)
+    lease: Lease | None = None
+
+
+@dataclass(frozen=True)
+class Machine:
+    disks: tuple[Disk, ...]
+    nics: tuple[Nic, ...]
+    memory_mib: int
+    uefi: bool
+    kernel_options: tuple[str, ...] = ()
