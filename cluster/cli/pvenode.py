@@ -6,7 +6,7 @@ import re
 import sys
 from collections.abc import Iterator
 
-from cluster.cli import pvenode_acme
+from cluster.cli import pvenode_acme, pvenode_release
 from cluster.cli.arguments import FORMAT, Values
 from cluster.cli.dispatch import dispatch
 from cluster.cli.endpoints import NODE, ApiCommands, Invocation, as_lines, as_table
@@ -70,6 +70,7 @@ COMMANDS.derive(
     "task log <upid>", f"GET {TASK}/log", as_lines(lambda rows: (row["t"] for row in rows)), fixed={"limit": 0}
 )
 COMMANDS.update(pvenode_acme.COMMANDS)
+COMMANDS.update(pvenode_release.COMMANDS)
 
 
 def main() -> int:

@@ -15,7 +15,8 @@ Step = Literal["waiting", "refresh", "evacuate", "upgrade", "reboot", "health", 
 
 
 class NodeUpdates(TypedDict):
-    """The numbers of pending packages. `warning` is about apt's lock. `error` is set if the node did not respond."""
+    """The numbers of pending packages. `warning` is about apt's lock. `error` is set if the node did not respond.
+    `release` is the version of an uploaded release that is not installed yet."""
 
     node: str
     packages: int
@@ -24,6 +25,7 @@ class NodeUpdates(TypedDict):
     reboot_expected: bool
     warning: str
     error: str
+    release: str
 
 
 class NodePlan(NodeUpdates):
@@ -114,4 +116,24 @@ class UpdateStatus(Request[RollingUpdate | None], tag="updates.status"):
 
 class ControlUpdate(Request[None], tag="updates.control"):
     command: Literal["pause", "resume", "cancel"]
+    user: str = "root@pam"
+
+
+class PlaceRelease(Request[str], tag="updates.release-place"):
+    """Returns the path of an empty file for the caller to fill. `size` is the archive's, if it is known."""
+
+    size: int = 0
+    user: str = "root@pam"
+
+
+class UploadRelease(Request[str], tag="updates.release-upload"):
+    """Returns a UPID. The archive is `size` bytes from `start` on in `file`, the name from `PlaceRelease`."""
+
+    file: str
+    start: int
+    size: int
+    user: str = "root@pam"
+
+
+class DeleteRelease(Request[None], tag="updates.release-delete"):
     user: str = "root@pam"

@@ -32,7 +32,7 @@ from cluster.node.replication.messages import CopyCall
 from cluster.node.shell.sessions import Shells
 from cluster.node.storage.peer_images import PeerImages
 from cluster.node.updates.local import LocalUpdates
-from cluster.node.updates.messages import DescribeUpdates
+from cluster.node.updates.messages import DescribeUpdates, ReleaseCall, ReleaseWanted
 from cluster.node.volume_copies.messages import ReceiveVolume
 from cluster.node.volume_copies.target import CopyTarget
 
@@ -65,6 +65,8 @@ class PeerLineHandlers:
             demand_read(self.rights, wanted.user, wanted.volume)
         if isinstance(wanted, peer_lines.ImageWanted):
             return await self.images.give(wanted.volume)
+        if isinstance(wanted, ReleaseWanted):
+            return await self.updates.release.send(wanted)
         if isinstance(wanted, peer_lines.ShellWanted):
             return await self.shells.open(wanted.user)
         if not isinstance(wanted, peer_lines.ConsoleWanted):
@@ -81,6 +83,8 @@ class PeerLineHandlers:
             return Answer(self.rollout.respond(call))
         if isinstance(call, DescribeUpdates):
             return Answer(self.updates.describe(call))
+        if isinstance(call, ReleaseCall):
+            return Answer(self.updates.release.respond(call))
         if isinstance(call, EvacuationCall):
             return Answer(self.evacuation.respond(call))
         if isinstance(call, ReceiveVolume):

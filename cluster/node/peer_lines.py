@@ -22,7 +22,7 @@ from cluster.node.network_rollout.messages import RolloutCall
 from cluster.node.network_test.messages import ProbeCall
 from cluster.node.replication.messages import CopyCall
 from cluster.node.status.messages import Announcement
-from cluster.node.updates.messages import DescribeUpdates
+from cluster.node.updates.messages import ReleaseWanted, UpdateCall
 from cluster.node.volume_copies.messages import ReceiveVolume
 
 ASKED_HEADER = "Quire-Asked"
@@ -53,8 +53,8 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
-Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | DescribeUpdates | EvacuationCall | ReceiveVolume
-Wanted = ConsoleWanted | ShellWanted | ImageWanted | Call
+Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | UpdateCall | EvacuationCall | ReceiveVolume
+Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 
 

@@ -1,1 +1,1 @@
-"""Rolling updates: the record in the store and its transitions. Pure."""
+"""The record of a rolling update with its transitions, and the rules for uploaded releases. Pure."""

@@ -44,6 +44,11 @@ def failed(run: RollingUpdate, reason: str) -> RollingUpdate:
     return replace(run, state="failed", message=message)
 
 
+def is_under_way(run: RollingUpdate | None, now_s: float) -> bool:
+    """Unlike `is_working`, also between two nodes."""
+    return run is not None and (run.is_working or (run.state == "running" and run.start <= now_s))
+
+
 def is_late(run: RollingUpdate, now_s: float) -> bool:
     return now_s > max(run.start, run.changed) + LATE_S
 

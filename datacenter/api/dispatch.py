@@ -21,6 +21,7 @@ from datacenter.api import attachments, envelope, forward, not_implemented, para
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, Pieces, WithChanges
 from datacenter.api.error_status import status_for, wants_detailed
+from datacenter.api.hosts import releases
 from datacenter.api.permission import PUBLIC, require
 from datacenter.api.storage import uploads
 from datacenter.api.table import ENDPOINTS
@@ -85,9 +86,11 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         elsewhere = await forward.resolve(in_path) if endpoint.path.startswith("/nodes/{node}") else False
         await require(call, endpoint.permission.at(in_path))
         if UPLOAD in request.scope:
-            return envelope.success(
-                form, await uploads.answer(request, call, in_path, elsewhere), None, endpoint.secret
+            is_release = endpoint.path == releases.UPLOAD_RELEASE
+            upload = (
+                releases.receive(request, call) if is_release else uploads.answer(request, call, in_path, elsewhere)
             )
+            return envelope.success(form, await upload, None, endpoint.secret)
         if elsewhere and endpoint.on_node:
             return await forward.to_node(request, form, endpoint, in_path)
         wanted = parameters.read(endpoint.parameters, parameters.given(request, in_path))

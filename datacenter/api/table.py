@@ -38,7 +38,7 @@ from datacenter.api.guests import (
     suspend_all,
     vms,
 )
-from datacenter.api.hosts import acme, apt_repositories, hardware, host, host_actions, report, updates
+from datacenter.api.hosts import acme, apt_repositories, hardware, host, host_actions, releases, report, updates
 from datacenter.api.membership import (
     checks,
     expected,
@@ -142,6 +142,7 @@ _ANSWERING = (
     *host.ENDPOINTS,
     *host_actions.ENDPOINTS,
     *updates.ENDPOINTS,
+    *releases.ENDPOINTS,
     *apt_repositories.ENDPOINTS,
     *acme.ENDPOINTS,
     *history.ENDPOINTS,

@@ -23,6 +23,7 @@ DESCRIPTIONS = {
     "replicarecover": _("Recover from Replica"),
     "aptupdate": _("Refresh Package Lists"),
     "aptupgrade": _("Install Updates"),
+    "releaseupload": _("Upload Release"),
     "vncshell": _("Node Shell"),
     "acmeregister": _("Register ACME Account"),
     "acmeupdate": _("Update ACME Account"),

@@ -13,17 +13,17 @@ from datacenter.api import internal_call
 from datacenter.api.hosts.updates import ROLLING
 from datacenter.sheets.context import bind_action
 from datacenter.sheets.privileges import Privileges
-from datacenter.updates.tables import CANCEL, PAUSE, REFRESH_ALL, RESUME, START
+from datacenter.updates.tables import CANCEL, PAUSE, REFRESH_ALL, RESUME, START, UPLOAD
 
 # The level, the label and the actions.
 STATES = {
-    "scheduled": ("info", _("Scheduled"), (CANCEL,)),
+    "scheduled": ("info", _("Scheduled"), (UPLOAD, CANCEL)),
     "running": ("running", _("Running"), (PAUSE,)),
     "pausing": ("running", _("Pausing"), (RESUME,)),
-    "paused": ("warning", _("Paused"), (RESUME, CANCEL)),
-    "failed": ("bad", _("Failed"), (RESUME, CANCEL)),
-    "done": ("good", _("Completed"), (REFRESH_ALL, START)),
-    "canceled": ("plain", _("Canceled"), (REFRESH_ALL, START)),
+    "paused": ("warning", _("Paused"), (UPLOAD, RESUME, CANCEL)),
+    "failed": ("bad", _("Failed"), (UPLOAD, RESUME, CANCEL)),
+    "done": ("good", _("Completed"), (REFRESH_ALL, UPLOAD, START)),
+    "canceled": ("plain", _("Canceled"), (REFRESH_ALL, UPLOAD, START)),
 }
 STEPS = {
     "waiting": _("Not started"),

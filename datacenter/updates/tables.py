@@ -9,6 +9,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import QuireError
 from datacenter.api import internal_call
+from datacenter.api.hosts.releases import RELEASE, UPLOAD_RELEASE
 from datacenter.api.hosts.updates import REFRESH, ROLLING, UPDATES
 from datacenter.cells import status_cell
 from datacenter.pages import load_snapshot
@@ -27,6 +28,7 @@ def _may_update(privs: Privileges, _row: Values) -> bool:
 
 
 _PERMISSION = Guard(_may_update, _("Requires Sys.Modify and Sys.PowerMgmt on /nodes, and VM.Migrate on /vms."))
+_ROOT_ONLY = Guard(lambda privs, row: privs.is_root, _("Requires root@pam."))
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -41,7 +43,7 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
             else _("After the update")
             if row["reboot_expected"]
             else "",
-            "version": versions.get(row["node"], ""),
+            "version": {"template": "updates/_version.html", "version": versions.get(row["node"], ""), **row},
         }
         for row in await internal_call.ask(request, "GET", UPDATES)
     ]
@@ -54,7 +56,8 @@ def _status(row: Values) -> dict[str, Any]:
         return status_cell(
             "warning", _("Security updates") if row["security"] else _("Reboot required"), row["warning"]
         )
-    level, text = ("info", _("Updates available")) if row["packages"] else ("good", _("Up to date"))
+    has_updates = row["packages"] or row["release"]
+    level, text = ("info", _("Updates available")) if has_updates else ("good", _("Up to date"))
     return status_cell(level, text, row["warning"])
 
 
@@ -124,7 +127,24 @@ START = Action(
 PAUSE = _control("pause", _("Pause update"), _("The current step finishes first."))
 RESUME = _control("resume", _("Resume update"), _("The update continues with the step at which it stopped."))
 CANCEL = _control("cancel", _("Cancel update"), _("A node that is in maintenance mode stays in it until you exit it."))
-ACTIONS = {each.name: each for each in (REFRESH_ALL, START, PAUSE, RESUME, CANCEL)}
+UPLOAD = Action(
+    "upload",
+    _("Upload release"),
+    ApiCall("POST", UPLOAD_RELEASE),
+    dialog=Dialog(template="updates/_upload.html"),
+    button=Button("upload"),
+    guard=_ROOT_ONLY,
+)
+DELETE = Action(
+    "delete-release",
+    _("Delete release"),
+    ApiCall("DELETE", RELEASE),
+    dialog=Dialog(intro=_("Deletes the uploaded release from all nodes. Installed packages are not affected.")),
+    button=Button("trash", visible=lambda rows: any(row["version"]["release"] for row in rows)),
+    dangerous=True,
+    guard=_ROOT_ONLY,
+)
+ACTIONS = {each.name: each for each in (REFRESH_ALL, START, PAUSE, RESUME, CANCEL, UPLOAD, DELETE)}
 NODES = TableView(
     "nodes",
     _("Nodes"),
@@ -133,7 +153,8 @@ NODES = TableView(
         Column("status", _("Status"), "template"),
         Column("packages", _("Packages"), "template"),
         Column("reboot", _("Reboot"), "label"),
-        Column("version", _("Quire version")),
+        Column("version", _("Quire version"), "template"),
     ),
     _rows,
+    actions=(DELETE,),
 )

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Any
 
 from django.http import HttpResponse
+from django.urls import reverse
 from django.utils.translation import gettext
 from django.views.decorators.http import require_GET, require_http_methods
 
@@ -31,7 +32,7 @@ async def updates_page(request: Any) -> HttpResponse:
 @page
 @needs(AUDIT)
 async def nodes(request: Any) -> HttpResponse:
-    table = await bind_table(request, tables.NODES, await Privileges.of(request), "")
+    table = await bind_table(request, tables.NODES, await Privileges.of(request), reverse("updates"))
     return fragment(request, "sheets/_table.html", table=table)
 
 

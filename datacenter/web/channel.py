@@ -212,7 +212,7 @@ class Connection(HTTPChannel):
             self.refuse(b"501 Not Implemented")  # chunked: no client of ours needs it, and it hides the size
         elif self.length > self._body_bytes_max():
             self.refuse(b"413 Payload Too Large")
-        elif self._is_upload():
+        elif self._upload_bytes_max():
             self._takes_file = True  # as long as it takes; a silent client is cut off as ever
             self._cancel_deadline()
             request = self.requests[-1]
@@ -223,12 +223,12 @@ class Connection(HTTPChannel):
         else:
             super().allHeadersReceived()
 
-    def _is_upload(self) -> bool:
-        return self._command == b"POST" and uploads.PATH.fullmatch(self._path.partition(b"?")[0]) is not None
+    def _upload_bytes_max(self) -> int:
+        return uploads.bytes_max(self._path.partition(b"?")[0]) if self._command == b"POST" else 0
 
     def _body_bytes_max(self) -> int:
-        if self._is_upload():
-            return uploads.BYTES_MAX
+        if limit := self._upload_bytes_max():
+            return limit
         is_file = self._command == b"PUT" and self._path.partition(b"?")[0].endswith(FILE_PATH)
         return FILE_BYTES_MAX if is_file else BODY_BYTES_MAX
 

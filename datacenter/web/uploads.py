@@ -15,12 +15,21 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
+from cluster.updates import release
 from datacenter.web.compression import Application, Message
 
 UPLOAD = "quire.upload"
-PATH = re.compile(rb"/api2/(?:json|extjs)/nodes/[^/]+/storage/[^/]+/upload/?")
+RELEASE_PATH = re.compile(rb"/api2/(?:json|extjs)/cluster/updates/release/upload/?")
+STORAGE_PATH = re.compile(rb"/api2/(?:json|extjs)/nodes/[^/]+/storage/[^/]+/upload/?")
 BYTES_MAX = 1 << 42
-CHUNK_BYTES = 1 << 20
+CHUNK_BYTES, FORM_BYTES = 1 << 20, 64 << 10
+
+
+def bytes_max(path: bytes) -> int:
+    """The limit of a request body, or 0 if the path accepts no upload."""
+    if RELEASE_PATH.fullmatch(path):
+        return release.BYTES_MAX + FORM_BYTES
+    return BYTES_MAX if STORAGE_PATH.fullmatch(path) else 0
 
 
 @dataclass(frozen=True, slots=True)

@@ -26,6 +26,7 @@ LACKING = {
     "a WebSocket or a file": "/vncwebsocket|/spiceproxy|/upload|/import-metadata|/certificates/(custom|acme/)",
     "an unmanaged guest": "/give-back|/convert|POST .*/foreign-guests",
     "a peer with a daemon": "POST .*/(migrate|relocate|maintenance)|/cluster/config|/rolling|/wakeonlan|/is-off",
+    "other nodes that store releases": "/updates/release$",
     "an operation in progress": "/trials|confirm$|/network-rollouts/|DELETE .*/(maintenance|bridges/)",
     "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill|/missing-disks/",
     "programs": "/firewall/try|/apt/versions|/syslog|/journal|node}/(termproxy|dns)|/fence-devices/.*/status",

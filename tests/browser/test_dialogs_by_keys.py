@@ -44,7 +44,8 @@ TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")
 TURNS |= {f"/nodes/*/actions/{name}" for name in ACTIONS}
 OF_A_NODE = {"/datacenter/machines/foreign/adopt"}
 OF_A_NODE |= {f"/datacenter/machines/missing-disks/{name}" for name in ("replica", "restore")}  # need a replaced node
-UPLOAD = "/datacenter/images/library/upload"  # takes a file: `test_real_machine.py` sends it
+# These take a file: `test_real_machine.py` and `test_release_upload.py` send one.
+UPLOADS = ("/datacenter/images/library/upload", "/datacenter/updates/upload")
 # What is right in each field; a select takes letters, a moment the keys of its parts, a tick is ticked.
 RIGHT = {
     "userid": "carol", "password": "correct horse", "again": "correct horse", "email": "carol@example.org",
@@ -150,11 +151,11 @@ def one_of_a_list(keyed: Keyed, address: str) -> str:
     if keyed.title() in ELSEWHERE or changes_membership:
         keyed.escape(opener)
         return "elsewhere"
-    if address == UPLOAD:
+    if address in UPLOADS:
         expect(keyed.dialog.locator("[type=submit]")).to_be_enabled()  # its script is there
     typed = keyed.fill({}, RUBBISH)
     became = "closed"
-    if dialog_of(address) not in {*TURNS, UPLOAD} and page.locator("dialog[open] form [type=submit]").count():
+    if dialog_of(address) not in {*TURNS, *UPLOADS} and page.locator("dialog[open] form [type=submit]").count():
         became = "done" if keyed.send() < 400 else "refused"
         if became == "refused" and keyed.is_refused(typed) and dialog_of(address) not in REFUSED_ONLY:
             typed = keyed.correct({**RIGHT, "realm": f"new-{address.rpartition('-')[2]}", **_path(address)}, "")

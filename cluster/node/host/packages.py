@@ -86,6 +86,32 @@ def has_unfinished() -> bool:
     return not set(states) <= {"installed", "config-files", "not-installed"}
 
 
+def installed_versions() -> dict[str, str]:
+    """Includes packages whose installation failed, because a newer version may repair them."""
+    lines = _run(["dpkg-query", "--show", "--showformat", "${db:Status-Status}\t${Package}\t${Version}\n"])
+    rows = (line.split("\t") for line in lines)
+    return {name: version for state, name, version in rows if state not in ("config-files", "not-installed")}
+
+
+def architecture() -> str:
+    return _run(["dpkg", "--print-architecture"])[0]
+
+
+def is_older(version: str, other: str) -> bool:
+    result = blocking.run("dpkg", "--compare-versions", "--", version, "lt", other, timeout_s=DEADLINE_S)
+    if result.status != 1:
+        result.check("dpkg")
+    return result.status == 0
+
+
+def unpacked_ns(package: str) -> int:
+    """When dpkg last replaced the package's files, or 0."""
+    try:
+        return (CHANGES[0].parent / f"info/{package}.list").stat().st_mtime_ns
+    except FileNotFoundError:
+        return 0
+
+
 def versions() -> list[InstalledPackage]:
     """Includes the running kernel."""
     installed, candidates = _read(_stamp())

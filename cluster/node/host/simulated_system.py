@@ -14,7 +14,10 @@ from cluster.errors import Unavailable
 from cluster.message import Message
 from cluster.node.host import settings, wake_on_lan
 from cluster.node.host.files import text_of
+from cluster.node.host.release_source import ReleaseSource
 from cluster.node.host.system import Log
+from cluster.updates import release
+from cluster.version import VERSION
 
 PACKAGE_S, REBOOT_S = 0.3, 2.0
 # Name, summary, installed and new version, and whether it is a security update.
@@ -31,14 +34,30 @@ class SimulatedSystem:
 
     def __init__(self, state_dir: Path) -> None:
         self._upgraded_in = state_dir / "simulated-upgrade"  # holds a boot ID
+        self._version = state_dir / "simulated-version"
+        self.release_source = ReleaseSource(state_dir.absolute() / "simulated-root")
         self._zone, self._dns = "", dict[str, str]()
         self._boot()
 
     def _boot(self) -> None:
         self._boot_id = secrets.token_hex(8)
 
+    async def installed_versions(self) -> dict[str, str]:
+        return {release.PACKAGE: text_of(self._version) or VERSION}
+
+    async def architecture(self) -> str:
+        return "amd64"
+
+    def is_restart_pending(self) -> bool:
+        return False
+
     async def updates(self) -> list[PackageRow]:
-        return [] if self._upgraded_in.exists() else [_row(*each) for each in PACKAGES]
+        rows = [] if self._upgraded_in.exists() else [_row(*each) for each in PACKAGES]
+        installed = await self.installed_versions()
+        for each in release.packages(self.release_source.index()):
+            if installed.get(each.name, each.version) != each.version:
+                rows.append(_row(each.name, "Cluster manager (simulated)", installed[each.name], each.version, False))
+        return rows
 
     async def is_reboot_required(self) -> bool:
         return text_of(self._upgraded_in) == self._boot_id
@@ -56,7 +75,10 @@ class SimulatedSystem:
         for row in await self.updates():
             log(f"Setting up {row['Package']} ({row['Version']}) (simulated) ...")
             await asyncio.sleep(PACKAGE_S)
-            self._upgraded_in.write_text(self._boot_id)
+            if row["Package"] == release.PACKAGE:
+                self._version.write_text(row["Version"])
+            else:
+                self._upgraded_in.write_text(self._boot_id)
 
     def upgrade_owner(self) -> str:
         return ""

@@ -12,14 +12,25 @@ from cluster.control.host_requests import Clock, PackageRow
 from cluster.errors import Conflict, Unavailable
 from cluster.message import Message
 from cluster.node.host import apt, ceph_daemons, kernel_modules, packages, settings, wake_on_lan
+from cluster.node.host.release_source import ReleaseSource
 from cluster.node.power import systemd
 from cluster.process import aio
 from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.updates import release
 
 Log = Callable[[str], None]
 
 
 class System(Protocol):
+    release_source: ReleaseSource
+
+    async def installed_versions(self) -> dict[str, str]: ...
+
+    async def architecture(self) -> str: ...
+
+    def is_restart_pending(self) -> bool:
+        """Whether Quire's package was replaced since this daemon started."""
+
     async def updates(self) -> list[PackageRow]: ...
 
     async def is_reboot_required(self) -> bool: ...
@@ -69,6 +80,17 @@ class RealSystem:
     def __init__(self, state_dir: Path) -> None:
         self._apt = apt.Apt(state_dir / "apt", has_systemd=systemd.is_running())
         self._reading = asyncio.Lock()  # concurrent requests then find the result in the cache
+        self._unpacked_ns = packages.unpacked_ns(release.PACKAGE)
+        self.release_source = ReleaseSource(Path("/"))
+
+    async def installed_versions(self) -> dict[str, str]:
+        return await asyncio.to_thread(packages.installed_versions)
+
+    async def architecture(self) -> str:
+        return await asyncio.to_thread(packages.architecture)
+
+    def is_restart_pending(self) -> bool:
+        return packages.unpacked_ns(release.PACKAGE) != self._unpacked_ns
 
     async def updates(self) -> list[PackageRow]:
         async with self._reading:

@@ -54,9 +54,7 @@ class PeerImages:
             raise InvalidInput(f"{volume} is not an ISO image, container template or image to import.")
         storage, _, name = volume.partition(":")
         found = await self._volumes.look(storage, "look", name=name)
-        # A hung storage then blocks a process, and none of the daemon's threads.
-        reading = await aio.start("cat", "--", found["path"], stdin=asyncio.subprocess.DEVNULL, start_new_session=False)
-        return _FileLine(reading, found["size"])
+        return await send_file(found["path"], found["size"])
 
     async def bring(self, task: Task, volume: str, user: str, supply: Supply | None = None) -> None:
         """From `supply`, or else from the first node that has it. Raises NotFound, PeerError, Unavailable."""
@@ -71,7 +69,7 @@ class PeerImages:
                 continue
             with contextlib.closing(line):
                 task.log(f"Copying {volume} from {node}.")
-                await self._store(volume, partial(_receive, task, line))
+                await self._store(volume, partial(receive_file, line, task=task))
             return
         raise NotFound(f"volume '{volume}' does not exist")
 
@@ -89,10 +87,16 @@ class PeerImages:
 
 def _check_room(path: Path, size: int) -> None:
     if size > shutil.disk_usage(path.parent).free:
-        raise Unavailable(f"The image needs {size >> 20} MiB, but {path.parent} has too little free space.")
+        raise Unavailable(f"The file needs {size >> 20} MiB, but {path.parent} has too little free space.")
 
 
-async def _receive(task: Task, line: Line, path: Path) -> None:
+async def send_file(path: str, size: int) -> Line:
+    # A hung storage then blocks a process, and none of the daemon's threads.
+    reading = await aio.start("cat", "--", path, stdin=asyncio.subprocess.DEVNULL, start_new_session=False)
+    return _FileLine(reading, size)
+
+
+async def receive_file(line: Line, path: Path, task: Task | None = None) -> None:
     async def more() -> bytes:
         with contextlib.suppress(TimeoutError):
             if piece := await within(line.read(), SILENT_S):
@@ -108,7 +112,7 @@ async def _receive(task: Task, line: Line, path: Path) -> None:
         done = file.write(head[SIZE.size :])
         while done < size:
             done += await asyncio.to_thread(file.write, await more())
-            if (percent := done * 100 // size) > told:
+            if task is not None and (percent := done * 100 // size) > told:
                 told = percent
                 task.step(Message("Downloading"), percent / 100)
 

@@ -13,6 +13,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.guests.assembly import Guests
 from cluster.node.host.system import System
 from cluster.node.options import Options
+from cluster.node.peer_lines import OpenLine
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
@@ -20,6 +21,7 @@ from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.driver import UpdateDriver
 from cluster.node.updates.local import LocalUpdates
 from cluster.node.updates.record import Record
+from cluster.node.updates.releases.local import LocalRelease
 from cluster.node.updates.steps import Steps
 
 
@@ -34,10 +36,12 @@ class Updates:
         storages: StorageWatch,
         tasks: TaskRunner,
         rights: Rights,
+        open_line: OpenLine,
         is_shutting_down: Callable[[], bool],
     ) -> None:
         self.record = Record(ApiStore(store))
-        self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance)
+        self.release = LocalRelease(system, open_line)
+        self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance, self.release)
         steps = Steps(system, self.local, self.record, state, guests, storages, tasks, partial(_is_serving, options))
         self.driver = UpdateDriver(options.name, store, steps, rights, is_shutting_down)
 

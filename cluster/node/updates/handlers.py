@@ -119,7 +119,7 @@ class UpdateHandlers:
                         return await self.updates.local.describe(request)
                     if self._cluster().engine == "simulated":
                         return _unknown(name, Message("The node is simulated."))
-                    return cast(NodePlan, await call(self.open_line, name, request))
+                    return cast(NodePlan, {"release": ""} | await call(self.open_line, name, request))  # new in 0.4.0
             except QuireError as error:
                 return _unknown(name, error.message)
             except TimeoutError:
@@ -137,5 +137,6 @@ def _unknown(node: str, error: str) -> NodePlan:
         "reboot_expected": False,
         "warning": "",
         "error": error,
+        "release": "",
         "guests": [],
     }

@@ -14,14 +14,17 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.migration.maintenance import Maintenance, Selection
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.messages import DescribeUpdates
+from cluster.node.updates.releases.local import LocalRelease
 
 MANUAL = "manual"
 
 
 class LocalUpdates(NodeService):
-    def __init__(self, node: str, system: System, tasks: TaskRunner, maintenance: Maintenance) -> None:
+    def __init__(
+        self, node: str, system: System, tasks: TaskRunner, maintenance: Maintenance, release: LocalRelease
+    ) -> None:
         self._node, self._system, self._tasks, self._maintenance = node, system, tasks, maintenance
-        self.is_exiting = False
+        self.release, self.is_exiting = release, False
 
     async def describe(self, request: DescribeUpdates) -> NodePlan:
         system = self._system
@@ -35,16 +38,22 @@ class LocalUpdates(NodeService):
             "reboot_expected": is_required or any(packages.needs_reboot(each["Package"]) for each in pending),
             "warning": joined([system.apt_obstacle(), ceph, await system.reboot_obstacle()]),
             "error": "",
+            "release": self.release.version(),
             "guests": await self._maintenance.preview(Selection(restart=request.restart)) if request.plan else [],
         }
 
     def refresh(self, user: str) -> str:
-        return self._tasks.start("aptupdate", "", user, lambda task: self._system.refresh(task.log))
+        async def work(task: Task) -> None:
+            await self.release.remove_if_installed()
+            await self._system.refresh(task.log)
+
+        return self._tasks.start("aptupdate", "", user, work)
 
     def upgrade(self, user: str, owner: str = "") -> str:
         async def work(task: Task) -> None:
             try:
                 await self._system.upgrade(owner or f"{MANUAL} {user} {secrets.token_hex(4)}", task.log)
+                await self.release.remove_if_installed()
                 await self._check_result(task)
             except asyncio.CancelledError:
                 if not self.is_exiting:

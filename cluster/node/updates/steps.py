@@ -73,6 +73,7 @@ class Steps:
         turn = await self._follow(run, turn, self.local.refresh(run.user))
         system = self.system
         if not (await system.updates() or await system.has_unfinished_packages() or await self._reboots(run)):
+            self._require_release_installed()
             return replace(turn, step="skipped")
         return replace(
             turn,
@@ -91,6 +92,7 @@ class Steps:
         if self.system.upgrade_owner() != run.id:
             await self._wait(run, self._stop_obstacle)  # packages restart corosync and Ceph
         turn = await self._follow(run, turn, self.local.upgrade(run.user, run.id))
+        self._require_release_installed()
         return replace(turn, step="reboot" if await self._reboots(run) else "health", boot_id=self.system.boot_id())
 
     async def _reboot(self, run: RollingUpdate, turn: Turn) -> Turn:
@@ -144,6 +146,8 @@ class Steps:
         cluster, guests = self.state(), self.guests
         if cluster is None or cluster.store is None or not cluster.store.writable:
             return READ_ONLY
+        if self.system.is_restart_pending():
+            return Message("Waiting for quire-node and quire-web to restart with the new release.")
         enabled = {each.name for each in self.storages.enabled()}
         if missing := [name for name in turn.storages if name in enabled and not self._is_active(name)]:
             return Message("Waiting for storage {name}.", name=missing[0])
@@ -168,6 +172,17 @@ class Steps:
 
     async def _reboots(self, run: RollingUpdate) -> bool:
         return run.reboot == "always" or (run.reboot == "needed" and await self.system.is_reboot_required())
+
+    def _require_release_installed(self) -> None:
+        """apt succeeds even if it leaves a package out."""
+        if version := self.local.release.version():
+            raise TaskFailed(
+                Message(
+                    "apt did not install the uploaded release {version}. Check for held or pinned packages and "
+                    "missing dependencies, or delete the release.",
+                    version=version,
+                )
+            )
 
     def _is_active(self, storage: str) -> bool:
         return self.storages.room(storage) is not None

@@ -434,6 +434,7 @@ class Services:
             storages=self.storages,
             tasks=self.tasks,
             rights=rights,
+            open_line=self.peer_lines.open,
             is_shutting_down=self.shutdown.has_begun,
         )
         self.shells = Shells(options, rights, self.cluster_log)

@@ -49,7 +49,7 @@ class Part(Parameters, kw_only=True):
     total: Annotated[int, msgspec.Meta(ge=1, le=BYTES_MAX)]
 
 
-async def without_file(_call: Call, _asked: UploadParameters) -> str:
+async def without_file(_call: Call, _asked: Parameters) -> str:
     raise WrongBody(400, "send the file in a form (multipart/form-data), last and with the name filename")
 
 
@@ -73,10 +73,7 @@ async def answer(request: Any, call: Call, in_path: dict[str, str], elsewhere: b
 
 async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: bool, arrived: dict[str, str]) -> str:
     content_type = request.headers.get("Content-Type", "")
-    try:
-        form = await asyncio.to_thread(_form, arrived["path"], content_type)
-    except Malformed as error:
-        raise WrongBody(400, str(error)) from None
+    form = await received_form(request)
     asked = read(UploadParameters, {**form.fields, **in_path, "filename": form.name})
     asked.check_checksum()
     taken = await gateway.call(
@@ -87,6 +84,14 @@ async def _taken(request: Any, call: Call, in_path: dict[str, str], elsewhere: b
         )
     )  # fmt: skip
     return taken["upid"]
+
+
+async def received_form(request: Any) -> Form:
+    """Raises WrongBody."""
+    try:
+        return await asyncio.to_thread(_form, request.scope[UPLOAD]["path"], request.headers.get("Content-Type", ""))
+    except Malformed as error:
+        raise WrongBody(400, str(error)) from None
 
 
 def _form(path: str, content_type: str) -> Form:

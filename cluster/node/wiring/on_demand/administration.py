@@ -11,6 +11,7 @@ from cluster.node.power.handlers import HostPowerHandlers
 from cluster.node.shell.handlers import ShellHandlers
 from cluster.node.store.api_store import ApiStore
 from cluster.node.updates.handlers import UpdateHandlers
+from cluster.node.updates.releases.handlers import ReleaseHandlers
 from cluster.node.what_if.handlers import WhatIfHandlers
 from cluster.node.wiring.services import Services
 
@@ -22,6 +23,7 @@ def build_handlers(node: Services) -> list[object]:
         HostHandlers(name, rights, node.system, store, node.forwarding),
         HostPowerHandlers(name, node.system, state, node.guests, node.ha_files, node.cluster_log, rights),
         UpdateHandlers(name, node.updates, state, open_line, node.cluster_log, rights),
+        ReleaseHandlers(name, node.updates, state, open_line, node.uploads, node.tasks, node.cluster_log),
         ShellHandlers(node.shells, Offers(node.tasks, "vncshell"), node.forwarding, open_line, node.keys),
         AcmeHandlers(name, node.acme, rights),
         AccountHandlers(store, node.acme.authority, node.tasks, rights),

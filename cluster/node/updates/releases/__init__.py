@@ -1,0 +1,1 @@
+"""Uploaded releases: verified on every node, and offered to apt as a local source."""
