@@ -37,6 +37,7 @@ nav:
           - tasks/boot-and-shutdown.md
           - tasks/updates.md
           - tasks/upgrades.md
+          - tasks/repository.md
       - Guests:
           - tasks/guests.md
           - tasks/guest-configuration.md

@@ -20,7 +20,10 @@ from tests.places import on_the_machines_network
 BUILD_S = 1800
 MANIFEST, BYTECODE = "/var/lib/lab/installed.json", "/var/lib/lab/bytecode.tar.zst"
 # The build makes these from requirements.lock, which is part of every saved state's name, or they are optional.
-NOT_UPDATED = re.compile(r"usr/lib/quire/(lib/|bin/python|pyvenv|app/(\.|quire-))|etc/default/|DEBIAN/control")
+NOT_UPDATED = re.compile(
+    r"usr/lib/quire/(lib/|bin/python|pyvenv|app/(\.|quire-))|usr/share/(doc|lintian)/|etc/default/"
+    r"|DEBIAN/(control|md5sums)"
+)
 
 
 def run(*command, **options):

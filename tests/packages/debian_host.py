@@ -19,7 +19,7 @@ NAME, PASSWORD = "alpha", "correct horse"
 ADDRESS, OUTSIDE = "192.0.2.11", "192.0.2.1"  # of the host, and of the test
 PATH = "PATH=/usr/sbin:/usr/bin:/sbin:/bin"
 # What the package asks for, which a host that reaches no mirror must have already.
-PACKAGES = "systemd-sysv,dbus,iproute2,python3,corosync,corosync-qdevice,libnss3-tools,fuse3,nftables,netbase"
+PACKAGES = "systemd-sysv,dbus,iproute2,python3,corosync,corosync-qdevice,libnss3-tools,fuse3,nftables,netbase,gpgv"
 MAKE_S, BOOT_S, COMMAND_S = 600, 120.0, 180.0
 
 

@@ -108,6 +108,21 @@ def host(made: tuple[Path, DebianHost], before: set[str]) -> DebianHost:
     return host
 
 
+def test_the_copyright_file_covers_every_bundled_library(made: tuple[Path, DebianHost], tmp_path: Path) -> None:
+    subprocess.run(["dpkg-deb", "--extract", made[0], tmp_path], check=True, timeout=120)
+    text = (tmp_path / "usr/share/doc/quire/copyright").read_text()
+    libraries = {each.name for each in tmp_path.glob("usr/lib/quire/lib/*/site-packages/*.dist-info")}
+    wanted = (*libraries, "@novnc/novnc", "Mozilla Public License", "@xterm/xterm", "uplot", "Idiomorph")
+    assert libraries and [name for name in wanted if name not in text] == []
+
+
+@pytest.mark.exhaustive
+def test_lintian_reports_no_errors(made: tuple[Path, DebianHost]) -> None:
+    packages = made[0].parent.glob(f"quire*_{VERSION}+test1_*.deb")
+    done = subprocess.run(["lintian", "--fail-on=error", *packages], capture_output=True, text=True, timeout=MAKE_S)
+    assert done.returncode == 0, done.stdout
+
+
 def test_an_installed_node_runs_and_root_signs_in_with_the_host_s_password(host: DebianHost) -> None:
     eventually("root signs in", host.visited.sign_in, START_S)
     assert [host.state(unit) for unit in UNITS] == ["active", "active"]

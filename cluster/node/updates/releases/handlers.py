@@ -81,7 +81,7 @@ class ReleaseHandlers:
                 await self._distribute(task, upload)
 
     async def _distribute(self, task: TaskContext, upload: str) -> None:
-        nodes, verified = self._nodes(), []
+        nodes, verified = self._nodes(), list[str]()
         try:
             for node in nodes:
                 task.step(Message("Verifying on {node}", node=node), len(verified) / len(nodes))
