@@ -6,13 +6,15 @@ import re
 import shlex
 from collections.abc import Iterator, Sequence
 
+import msgspec
+
 from cluster.first_boot import section
 from installer.actions import TARGET, Command, File, command, in_target, unique
 from installer.model import Answer
 from installer.network_choice import HostNetwork
 from installer.values import KEYBOARDS
 
-_HOOK = "/usr/local/sbin/quire-first-boot-hook"
+_HOOK = "quire-first-boot-hook"
 _ORDERINGS = {
     "before-network": "Wants=network-pre.target\nBefore=network-pre.target",
     "network-online": "Wants=network-online.target\nAfter=network-online.target",
@@ -83,26 +85,18 @@ def boot_options(options: Sequence[str], uefi: bool) -> File:
 
 
 def first_boot(answer: Answer, hook: bytes) -> Iterator[Command | File]:
-    yield File(section.PATH, section.encode(answer.cluster), 0o600)
-    yield _enable(section.UNIT)
-    if answer.mailto and not answer.cluster.join:
-        program = f"/usr/bin/pveum user modify root@pam --email {answer.mailto}"
-        yield from _once("quire-root-email", "set the email address of root@pam", "fully-up", program)
+    cluster = answer.cluster
+    if not cluster.join:
+        cluster = msgspec.structs.replace(cluster, root_email=cluster.root_email or answer.mailto)
+    yield File(section.PATH, section.encode(cluster), 0o600)
+    yield command("systemctl", "--root", TARGET, "enable", section.UNIT)
     if answer.hook_ordering:
-        yield File(_HOOK, hook, 0o700)
-        yield from _once("quire-first-boot-hook", "run the first-boot script", answer.hook_ordering, _HOOK)
-
-
-def _once(name: str, description: str, ordering: str, program: str) -> Iterator[Command | File]:
-    """The unit is disabled before its program starts, which may reboot the host."""
-    unit = (
-        f"[Unit]\nDescription=Quire: {description}\n{_ORDERINGS[ordering]}\n\n"
-        "[Service]\nType=oneshot\nTimeoutStartSec=1h\nExecStartPre=/usr/bin/systemctl disable --no-reload %n\n"
-        f"ExecStart={program}\n\n[Install]\nWantedBy=multi-user.target\n"
-    )
-    yield File(f"/etc/systemd/system/{name}.service", unit)
-    yield _enable(f"{name}.service")
-
-
-def _enable(unit: str) -> Command:
-    return command("systemctl", "--root", TARGET, "enable", unit)
+        # The unit is disabled before the script starts, which may reboot the host.
+        unit = (
+            f"[Unit]\nDescription=Quire: first-boot script\n{_ORDERINGS[answer.hook_ordering]}\n\n"
+            "[Service]\nType=oneshot\nTimeoutStartSec=1h\nExecStartPre=/usr/bin/systemctl disable --no-reload %n\n"
+            f"ExecStart=/usr/local/sbin/{_HOOK}\n\n[Install]\nWantedBy=multi-user.target\n"
+        )
+        yield File(f"/usr/local/sbin/{_HOOK}", hook, 0o700)
+        yield File(f"/etc/systemd/system/{_HOOK}.service", unit)
+        yield command("systemctl", "--root", TARGET, "enable", f"{_HOOK}.service")

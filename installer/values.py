@@ -43,7 +43,7 @@ def matching(pattern: str, expected: str) -> Check:
 
 keyboard = choice(*sorted(KEYBOARDS))
 country = matching("[A-Za-z]{2}", "a two-letter country code")
-email = matching(rf"\w[\w.+~-]*@{_LABEL}(\.{_LABEL})*", "an email address")
+email = matching(rf"(?=.{{1,254}}$)\w[\w.+~-]*@{_LABEL}(\.{_LABEL})*", "an email address")
 domain = matching(rf"(?=.{{1,253}}$){_LABEL}(\.{_LABEL})*", "a DNS name of letters, digits, hyphens and dots")
 mac = matching("(?i)[0-9a-f]{2}(:[0-9a-f]{2}){5}", "a MAC address")
 ssh_key = matching(r"(.* )?(ssh|ecdsa|sk)-\S+ AAAA[\w+/=]+( .*)?", "an OpenSSH public key on one line")

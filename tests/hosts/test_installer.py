@@ -1,0 +1,209 @@
+"""The installer image on empty servers. LAB_INSTALLER_IMAGE names an image to test instead of building one."""
+
+import json
+import os
+import re
+from pathlib import Path
+
+import pytest
+
+from demo.visitor import ROOT
+from lab import guest
+from lab.debian_hosts import dhcp, qemu, switch
+from lab.debian_hosts.cache import HOSTS
+from lab.debian_hosts.host import PASSWORD
+from tests.hosts import package
+from tests.hosts.lab import NUMBERS, wait_until_online
+from tests.hosts.node import wait_for
+from tests.hosts.server import Server
+from tests.installer.answer_server import answer_server
+from tests.places import on_the_machines_network
+
+FOR_EMULATION = "mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nosoftlockup norandmaps"
+IDENTITIES = "/etc/machine-id /etc/ssh/ssh_host_*_key.pub /etc/iscsi/initiatorname.iscsi /etc/nvme/host*"
+MIRROR = """
+[network]
+source = "from-dhcp"
+interface-name-pinning.enabled = true
+[disk-setup]
+filesystem = "ext4"
+filter.ID_SERIAL = "system*"
+mdadm.raid = "raid1"
+overwrite = "installation"
+[first-boot]
+source = "from-iso"
+"""
+
+
+@pytest.fixture(scope="module")
+def image(tmp_path_factory):
+    if given := os.environ.get("LAB_INSTALLER_IMAGE"):
+        return Path(given).absolute()
+    output = tmp_path_factory.mktemp("image") / "quire.iso"
+    options = ["--packages", package.current(), "--cache", HOSTS / "installer", "--kernel-options", FOR_EMULATION]
+    package.run(*on_the_machines_network(ROOT / "script/build-installer", *options, "--output", output))
+    return output
+
+
+@pytest.fixture
+def new_server(tmp_path):
+    servers = []
+
+    def create(name, secure_boot):
+        servers.append(Server(tmp_path / name, name, NUMBERS[name], secure_boot))
+        return servers[-1]
+
+    switch.create()
+    yield create
+    for each in servers:
+        each.power_off()
+    switch.delete()
+
+
+def install(server, image, cluster):
+    """With Secure Boot the answer file is in the image; with BIOS it is on a USB drive. Returns the disk."""
+    disk = server.new_disk("system")
+    answers = server.answer_file(
+        f'[network]\nsource = "from-answer"\ncidr = "{server.address}/24"\ngateway = "{dhcp.GATEWAY}"\n'
+        f'[disk-setup]\nfilesystem = "ext4"\ndisk-list = ["vda"]\n[cluster]\n{cluster}\n'
+    )
+    if server.secure_boot:
+        server.boot([disk], cdrom=server.prepared(image, "--fetch-from", "iso", "--answer-file", answers))
+    else:
+        package.run("mkfs.vfat", "-C", "-n", "PROXMOX-AIS", drive := server.folder / "answers.img", 2048)
+        package.run("mcopy", "-i", drive, answers, "::")
+        server.boot([disk], cdrom=image, usb=drive)
+    assert PASSWORD not in server.expect("The installation is complete")
+    server.wait_until_off()
+    return disk
+
+
+def first_boot(server, disks, **options):
+    server.boot(disks, **options)
+    banner = server.expect("First boot: completed")
+    assert f"https://{server.address}:8006/" in banner
+    server.wait_for_api()
+    certificates = server.api.get(f"/nodes/{server.name}/certificates/info")
+    assert any(each["fingerprint"] in re.sub(r"\s", "", banner) for each in certificates)
+    storages = server.api.get(f"/nodes/{server.name}/storage")
+    assert {each["storage"] for each in storages if each["active"]} == {"local", "local-lvm"}
+
+
+def assert_healthy(server):
+    assert server.wait_until_booted() == "running", server.failed_units()
+    assert ("SecureBoot enabled" in server.run("mokutil", "--sb-state", check=False)) == server.secure_boot
+    checks = server.api.get(f"/nodes/{server.name}/checks")
+    assert [each for each in checks if each["severity"] == "error"] == []
+    server.run("test", "!", "-e", "/etc/quire/first-boot.json")
+
+
+def run_vm(server, vmid):
+    settings = {"memory": 32, "serial0": "socket", "vga": "none", "net0": "virtio,bridge=vmbr0"}
+    kvm = int(qemu.accelerator() == "kvm")
+    server.task("/qemu", vmid=vmid, virtio0="local-lvm:1", boot="order=virtio0", kvm=kvm, **settings)
+    program = guest.build(server.folder / "guest.raw", "counter.s", guest.SECTOR).read_bytes()
+    server.run("lvchange", "--activate=y", "--ignoreactivationskip", f"pve/vm-{vmid}-disk-0")
+    server.run("dd", f"of=/dev/pve/vm-{vmid}-disk-0", "conv=nocreat,fsync", stdin=program)
+    server.task(f"/qemu/{vmid}/status/start")
+    first = server.counter(vmid)
+    wait_for("the VM counts", lambda: server.counter(vmid) > first)
+
+
+def identities(server):
+    keys = "$(grep -rl 'PRIVATE KEY' /var/lib/quire/tls)"
+    return set(server.shell(f"sha256sum {IDENTITIES} {keys} | cut -c-64; blkid -o value -s UUID").split())
+
+
+def join_key(member):
+    return f"join = {json.dumps(member.api.post('/cluster/config/tokens', name='beta')['invitation'])}"
+
+
+def test_two_empty_servers_form_a_cluster_from_their_answer_files(image, new_server):
+    alpha, beta = servers = new_server("alpha", secure_boot=False), new_server("beta", secure_boot=True)
+    for server in servers:
+        disk = install(server, image, 'create = "office"' if server is alpha else join_key(alpha))
+        server.realtime = True  # the clocks must agree, and the network has no time server
+        first_boot(server, [disk])
+    wait_until_online(servers)
+    for vmid, server in enumerate(servers, 100):
+        run_vm(server, vmid)
+        assert_healthy(server)
+    assert identities(alpha) & identities(beta) == set()
+
+
+def test_the_dialog_installs_a_mirror_that_boots_from_either_disk(image, new_server):
+    server = new_server("alpha", secure_boot=False)
+    disks = [server.new_disk("first"), server.new_disk("second")]
+    server.boot(disks, usb=image)
+    server.reply("Press Enter to begin", "")
+    server.reply("Keyboard layout.*: ", "cancel")
+    server.reply("No disk was changed.\nPress Enter for options", "")
+    server.screenshot("start")
+    for prompt, text in [
+        ("or shell: ", "shell"),
+        ("root@.*# ", "exit"),
+        ("or shell: ", "dialog"),
+        ("Press Enter to begin", ""),
+        ("Keyboard layout.*: ", ""),
+        ("Time zone, .*: ", "Europe/Vienna"),
+        ("for a mirror: ", "sda"),
+        ("sda cannot be used: it is the installation medium.\n.*for a mirror: ", "vda vdb"),
+        ("File system.*: ", "xfs"),
+        ("Interface.*: ", ""),
+        ("Address.*: ", f"{server.address}/24"),
+        ("Gateway.*: ", dhcp.GATEWAY),
+        ("DNS server.*: ", "none"),
+        ("Host name, .*: ", "alpha.example.com"),
+        ("Root password: ", PASSWORD),
+        ("Repeat the password: ", PASSWORD),
+        ('Type "erase".*: ', "erase"),
+        ("Press Enter to reboot.*: ", ""),
+    ]:
+        assert PASSWORD not in server.reply(prompt, text)
+    server.wait_until_off()
+    for disk in disks:
+        first_boot(server, [disk], discard_writes=True)
+    server.screenshot("login")
+
+
+def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(image, new_server, tmp_path):
+    server = new_server("beta", secure_boot=True)
+    *mirror, data = disks = [server.new_disk(serial) for serial in ("system1", "system2", "data")]
+    untouched = data.read_bytes()
+    (hook := tmp_path / "hook").write_text("#!/bin/sh\necho ran >>/root/hook\n")
+    with (
+        dhcp.serving(tmp_path / "dhcp") as leases,
+        answer_server(tmp_path, dhcp.GATEWAY, server.answer_file(MIRROR).read_bytes()) as web,
+    ):
+        leases.assign(server.mac, server.address)
+        options = ["--url", web.url, "--cert-fingerprint", web.fingerprint, "--on-first-boot", hook]
+        prepared = server.prepared(image, "--fetch-from", "http", *options)
+        server.boot(disks, usb=prepared)
+        assert "becomes static" in server.expect("Copying the system")
+        assert web.requests[0]["network_interfaces"][0]["mac"] == server.mac
+
+        server.boot(disks, usb=prepared)
+        assert "an incomplete installation" in server.expect("The installation is complete")
+        server.wait_until_off()
+
+        before = package.run("cksum", *disks)
+        server.boot(disks, usb=prepared)
+        assert "Quire is already installed on vda" in server.expect("No disk was changed")
+        server.power_off()
+        assert package.run("cksum", *disks) == before and data.read_bytes() == untouched
+    for disk in reversed(mirror):
+        first_boot(server, [disk], discard_writes=True)
+        assert_healthy(server)
+        assert server.shell("ls /sys/class/net/vmbr0/brif; cat /root/hook").split() == ["nic0", "ran"]
+        assert server.api.get("/access/users/root@pam")["email"] == "admin@example.com"
+
+
+def test_figures(image, new_server):
+    """The benchmark; -s shows its result. Under emulation the clock counts instructions, so load does not matter."""
+    server = new_server("alpha", secure_boot=False)
+    install(server, image, "")
+    steps_s = {title: float(seconds) for title, seconds in re.findall(r"(.*)\n +done in (\S+) s", server.console())}
+    ratio = sum(steps_s.values()) / steps_s["[3/5] Copying the system"]  # this step is one run of unsquashfs
+    print(f"\n{steps_s}\n{ratio:.2f} times unsquashfs; image of {image.stat().st_size / 1e6:.0f} MB")
+    assert image.stat().st_size <= 1.5e9
+    assert ratio <= 2

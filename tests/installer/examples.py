@@ -1,0 +1,42 @@
+"""An answer file and a server for the installer's tests."""
+
+from installer import answer, planner
+from installer.model import Addressing, Disk, Lease, Machine, Nic, Region
+
+PASSWORD = "correct horse"
+ANSWER = f"""\
+[global]
+fqdn = "alpha.example.com"
+root-password = "{PASSWORD}"
+
+[network]
+source = "from-answer"
+cidr = "192.0.2.11/24"
+gateway = "192.0.2.1"
+dns = "192.0.2.2"
+
+[disk-setup]
+filesystem = "ext4"
+disk-list = ["sda"]
+"""
+LEASE = Lease(Addressing("192.0.2.100/24", "192.0.2.1", ("192.0.2.2",)), "leased", "example.net")
+
+
+def disk(name, *regions, gib=480, **options):
+    return Disk(name, gib * 1024, options.pop("udev", {"ID_SERIAL_SHORT": f"S-{name}"}), regions, **options)
+
+
+def installed(name, marker="", *more):
+    return disk(name, Region(), Region(("vfat",)), Region(("LVM2_member",), group="pve", name=marker), *more)
+
+
+def nic(name="eno1", carrier=True, lease=LEASE):
+    return Nic(name, f"02:00:00:00:00:0{name[-1]}", carrier, {"ID_NET_NAME": name}, lease)
+
+
+def machine(*disks, nics=None):
+    return Machine(disks or (disk("sda"),), nics or (nic(),), 65536, uefi=False)
+
+
+def plan(text, *disks, nics=None, seed=b"seed", **options):
+    return planner.plan(answer.parse(text.encode()), machine(*disks, nics=nics), seed, **options)

@@ -1,0 +1,60 @@
+"""validate-answer accepts files as editors save them, and names the key of each mistake."""
+
+import pytest
+
+from installer import answer
+from installer.__main__ import main
+from tests.installer.examples import ANSWER, PASSWORD
+from tests.manual.pages import ROOT, blocks
+
+
+@pytest.mark.parametrize("encoding", ["utf-8", "utf-8-sig", "utf-16"])
+def test_a_file_from_windows_has_the_same_meaning(encoding):
+    assert answer.parse(ANSWER.replace("\n", "\r\n").encode(encoding)) == answer.parse(ANSWER.encode())
+
+
+def test_the_manuals_example_is_valid():
+    (example,) = (each for each in blocks(ROOT / "docs/tasks/installer.md") if "[global]" in each.text)
+    assert answer.parse(example.text.encode()).cluster.create == "office"
+
+
+def added(section, line):
+    return ANSWER.replace(f"[{section}]", f"[{section}]\n{line}")
+
+
+MISTAKES = {
+    "global.timezon: This key is unknown or not supported. Did you mean timezone?": added("global", 'timezon = "UTC"'),
+    "global.timezone: Expected a time zone": added("global", 'timezone = "../../etc/passwd"'),
+    "global.root-password: Set either": added("global", 'root-password-hashed = "x"'),
+    "global.root-password: This key is set twice": added("global", 'root_password = "x"'),
+    "global.root-password: The password needs at least 8": ANSWER.replace(PASSWORD, "short"),
+    "global.root-password: The password must be UTF-8": ANSWER.replace(PASSWORD, PASSWORD + r"\nbin:x"),
+    "global.root-password-hashed: Expected a complete": ANSWER.replace("password", "password-hashed"),
+    "global.root-ssh-keys: Expected an OpenSSH": added("global", 'root-ssh-keys = ["~/.ssh/id.pub"]'),
+    "global.fqdn: The host name needs a domain": ANSWER.replace(".example.com", ""),
+    "global.fqdn: Expected a DNS name": ANSWER.replace("alpha", "al_pha"),
+    "network.cidr: The address needs a prefix length": ANSWER.replace("/24", "/33"),
+    "network.cidr: This is the subnet's network": ANSWER.replace("11/24", "0/24"),
+    "network.cidr: This key needs source": ANSWER.replace("from-answer", "from-dhcp"),
+    "network.gateway: The gateway must be": ANSWER.replace('"192.0.2.1"', '"2001:db8::1"'),
+    "disk-setup.disk-list: List one disk": ANSWER.replace('"sda"', '"sda", "sdb"'),
+    "disk-setup.filter: The filter needs": ANSWER.replace('disk-list = ["sda"]', "filter = {}"),
+    "disk-setup.filesystem: ZFS is not supported": ANSWER.replace("ext4", "zfs"),
+    "disk-setup.zfs: These options do not apply": ANSWER + 'zfs.raid = "raid1"',
+    "disk-setup.overwrite: Expected true": ANSWER + 'overwrite = "false"',
+    "disk-setup.lvm.hdsize: Expected a size": ANSWER + "lvm.hdsize = nan",
+    "disk-setup.lvm: These sizes leave": ANSWER + "lvm.hdsize = 20\nlvm.minfree = 15",
+    "first-boot.source: Only": ANSWER + '[first-boot]\nsource = "from-url"',
+    "post-installation-webhook: This key is unknown or not supported": ANSWER + "[post-installation-webhook]",
+    "cluster.join: ": ANSWER + f'[cluster]\njoin = "{PASSWORD}"',
+    "answer.toml: Invalid TOML at line 3": ANSWER.replace(f'"{PASSWORD}"', PASSWORD),
+    "global: This key is required": "",
+}
+
+
+@pytest.mark.parametrize("error", MISTAKES)
+def test_a_mistake_is_reported_with_its_key_and_without_secrets(error, tmp_path, capsys):
+    (file := tmp_path / "answer.toml").write_text(MISTAKES[error])
+    assert main(["validate-answer", str(file)]) == 1
+    shown = capsys.readouterr().err
+    assert shown.startswith(error) and PASSWORD not in shown

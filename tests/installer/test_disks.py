@@ -1,0 +1,105 @@
+"""The inventory, the partitioning and the answer partition, with the real programs on loop devices."""
+
+import os
+import shutil
+import struct
+from pathlib import Path
+
+import pytest
+
+from cluster.errors import InvalidInput
+from installer import disk_choice, disk_inventory, executor, sources
+from installer.programs import run
+from tests.installer.examples import ANSWER, plan
+
+pytestmark = [
+    pytest.mark.slow,
+    pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("pvs"), reason="needs root and lvm2"),
+]
+
+
+@pytest.fixture
+def loop(tmp_path):
+    run("truncate", "--size=13G", image := str(tmp_path / "disk.raw"))
+    device = run("losetup", "--find", "--show", "--partscan", image).strip()
+    yield device
+    run("losetup", "--detach", device)
+
+
+def read(loop):
+    return disk_inventory.read(Path("/sys/block", Path(loop).name), sources.LABEL)
+
+
+def plan_for(loop, more=""):
+    return plan(ANSWER.replace("sda", loop) + more, read(loop))
+
+
+def create_group(name, device):
+    run("vgcreate", "--driverloaded=n", "--config=backup { backup=0 archive=0 }", "--devices", device, name, device)
+
+
+def write(device, offset, data):
+    with open(device, "r+b") as file:
+        os.pwrite(file.fileno(), data, offset)
+
+
+def test_an_installation_may_be_repeated_only_until_it_is_complete(loop, tmp_path):
+    assert disk_choice.contents(read(loop)) == "empty"
+    for _ in range(2):
+        planned = plan_for(loop)
+        executor.execute(planned.steps[:1], tmp_path, print)
+        run("partx", "--update", loop)  # for kernels that do not read partition tables
+        create_group("pve", f"{loop}p3")
+        assert disk_choice.contents(read(loop)) == "an incomplete installation"
+    run(*next(each.words for each in planned.steps[-1].actions if each.words[0] == "sfdisk"))
+    with pytest.raises(InvalidInput, match="already installed"):
+        plan_for(loop)
+
+
+@pytest.mark.parametrize(
+    ("reason", "prepare"),
+    [
+        ("holds a Ceph OSD", lambda loop: create_group("ceph-0b7e", loop)),
+        ("holds a Ceph OSD", lambda loop: write(loop, 0, b"bluestore block device\n")),
+        ("holds a VMFS", lambda loop: write(loop, 1 << 20, struct.pack("<II", 0xC001D00D, 5))),
+        ("is the installation medium", lambda loop: run("mkfs.ext4", "-L", "QUIRE_0123ABCD", loop, "8M")),
+        ("holds the answer file", lambda loop: run("mkfs.vfat", "-n", "PROXMOX-AIS", loop)),
+    ],
+)
+def test_protected_contents_are_recognized(loop, reason, prepare):
+    prepare(loop)
+    with pytest.raises(InvalidInput, match=reason):
+        plan_for(loop, "overwrite = true")
+
+
+def test_a_disk_in_use_is_refused(loop):
+    with open(os.open(loop, os.O_RDONLY | os.O_EXCL)), pytest.raises(InvalidInput, match="in use"):
+        plan_for(loop)
+
+
+def test_the_answer_file_is_read_from_the_only_labelled_file_system(loop, tmp_path):
+    (files := tmp_path / "files").mkdir()
+    (files / "answer.toml").write_text(ANSWER)
+    run("mkfs.ext4", "-d", str(files), loop, "8M")
+    row = {"path": loop, "label": "PROXMOX-AIS", "fstype": "ext4"}
+    assert sources.from_partition(sources.LABEL, [row]) == ANSWER.encode()
+    assert sources.from_partition("other", [row]) is None
+    with pytest.raises(InvalidInput, match="Several file systems"):
+        sources.from_partition(sources.LABEL, [row, row | {"path": str(tmp_path / "second")}])
+
+
+@pytest.mark.parametrize(
+    ("parent", "transport", "remote"),
+    [
+        ("host1/rport-1:0-2/target1:0:0", "", True),
+        ("host2/session1/target2:0:0", "", True),
+        ("host0/port-0:0/end_device-0:0", "", False),
+        ("nvme-subsys0", "tcp", True),
+        ("nvme-subsys0", "pcie", False),
+    ],
+)
+def test_a_san_is_recognized_in_sysfs(tmp_path, parent, transport, remote):
+    (controller := tmp_path / parent / "disk/device/nvme0").mkdir(parents=True)
+    if transport:
+        (controller / "transport").write_text(f"{transport}\n")
+    assert disk_inventory.is_remote(controller.parents[1]) == remote
