@@ -27,6 +27,7 @@ nav:
   - Tutorial: tutorial.md
   - Tasks:
       - Cluster:
+          - tasks/installer.md
           - tasks/installation.md
           - tasks/cluster.md
           - tasks/nodes.md
@@ -82,6 +83,7 @@ nav:
       - Configuration:
           - reference/guest-settings.md
           - reference/node-options.md
+          - reference/answer-file.md
           - reference/files.md
       - About Quire:
           - reference/limits.md
@@ -121,4 +123,5 @@ nav:
           - decisions/host-network.md
           - decisions/networks.md
           - decisions/packaging.md
+          - decisions/installer.md
           - decisions/testing.md

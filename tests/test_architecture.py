@@ -16,7 +16,7 @@ from pathlib import Path
 import pytest
 
 ROOT = Path(__file__).resolve().parent.parent
-ROOMS = ("cluster", "datacenter", "demo", "lab", "quire", "script", "tests")
+ROOMS = ("cluster", "datacenter", "demo", "installer", "lab", "quire", "script", "tests")
 LINES_MAX = 700  # a file that long has surely got a second job; a shorter one is divided by its jobs, not by its length
 
 IMPURE = {"asyncio", "time", "random", "os", "socket", "sqlite3", "threading", "subprocess", "secrets", "datetime"}
@@ -177,6 +177,23 @@ def test_what_the_event_recorder_decides_is_pure() -> None:
         return top(module) in impure or top(module) not in sys.stdlib_module_names | PURE
 
     assert offenders(below("cluster/events"), forbidden) == []
+
+
+def test_the_installers_planner_is_pure() -> None:
+    pure = {f"installer.{path.stem}": path for path in below("installer") if 'Pure."""' in path.read_text()}
+    shared = (*SHARED, "cluster.secret", "cluster.formats.text", "cluster.first_boot.section")
+
+    def forbidden(module: str) -> bool:
+        if top(module) in ("cluster", "installer"):
+            return module not in (*pure, *shared, "installer.values")  # which reads the time zone database
+        return top(module) in IMPURE | {"pathlib"} or top(module) not in sys.stdlib_module_names | PURE
+
+    assert "installer.planner" in pure and offenders([*pure.values()], forbidden) == []
+
+
+def test_a_node_does_not_need_the_installer() -> None:
+    node = [*below("cluster"), *below("datacenter"), *below("quire")]
+    assert offenders(node, lambda module: top(module) == "installer") == []
 
 
 def test_the_cluster_knows_nothing_of_django() -> None:
@@ -374,7 +391,7 @@ def test_programs_are_started_by_the_runner() -> None:
         r"\b(Popen|create_subprocess_\w+|subprocess_exec|posix_spawnp?)\("
         r"|\bsubprocess(\.| import .*\b)(run|call|check_\w+|get\w*output)\b"
     )
-    product = {*below("cluster"), *below("datacenter"), *below("quire")} - {*below("cluster/process")}
+    product = {*below("cluster"), *below("datacenter"), *below("quire"), *below("installer")} - {*below("cluster/process")}
     found = {name_of(path) for path in product if starts.search(path.read_text(encoding="utf-8"))}
     assert found == OUTSIDE_THE_RUNNER.keys()
 
