@@ -1,6 +1,7 @@
 """Writes a backup of the cluster configuration that only root can read, and prunes older ones.
 
-Runs as a worker process. Arguments: directory, node, time and retention. Input: the backup. Output: one line of JSON.
+Runs as a worker process. Arguments: directory, node, time, retention, and the suffix of an encrypted backup.
+Input: the backup. Output: one line of JSON.
 """
 
 from __future__ import annotations
@@ -19,15 +20,15 @@ from cluster.storage.durable import flush
 _TIME = "%Y_%m_%d-%H_%M_%S"
 
 
-def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention) -> dict[str, Any]:
+def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention, suffix: str = "") -> dict[str, Any]:
     """Raises OSError, and then leaves the older backups untouched."""
     folder.mkdir(exist_ok=True)
-    target = folder / f"quire-store-{node}-{time.strftime(_TIME, time.localtime(now_s))}.db.gz"
+    target = folder / f"quire-store-{node}-{time.strftime(_TIME, time.localtime(now_s))}.db.gz{suffix}"
     partial = folder / f"quire-store-{node}.dat"
     partial.unlink(missing_ok=True)
     try:
         with open(os.open(partial, os.O_CREAT | os.O_EXCL | os.O_WRONLY, 0o600), "wb") as file:
-            if os.fstat(file.fileno()).st_mode & 0o077:
+            if os.fstat(file.fileno()).st_mode & 0o077 and not suffix:
                 return {"file": str(target), "removed": [], "private": False}
             file.write(data)
             file.flush()
@@ -36,7 +37,7 @@ def put(folder: Path, node: str, now_s: int, data: bytes, retention: Retention) 
         flush(folder, folder.parent)  # before retention deletes the older copies
     finally:
         partial.unlink(missing_ok=True)
-    named = re.compile(rf"quire-store-{re.escape(node)}-(\d{{4}}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz")
+    named = re.compile(rf"quire-store-{re.escape(node)}-(\d{{4}}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz(\.age)?")
     there = set(os.listdir(folder))
     own = [
         Dated(name, node, _time_s(found[1]), f"{name}.protected" in there)
@@ -57,7 +58,8 @@ def _time_s(written: str) -> int:
 
 if __name__ == "__main__":
     try:
-        result = put(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), sys.stdin.buffer.read(), json.loads(sys.argv[4]))
+        backup = sys.stdin.buffer.read()
+        result = put(Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), backup, json.loads(sys.argv[4]), *sys.argv[5:])
     except OSError as error:
         result = {"error": f"{error.filename or sys.argv[1]}: {error.strerror}."}
     print(json.dumps(result))

@@ -27,8 +27,9 @@ NIGHTLY = "nightly"
 JOBS_MAX = 256
 COMMENT_MAX = 512
 STORE = "cluster-store"
+RECIPIENTS = "cluster-store-recipients"
 SELECTIONS = ("all", "vmid", "pool", "tag")
-OF_SCHEDULER = ("schedule", "enabled", "repeat-missed", "comment", "node", "exclude", STORE, *SELECTIONS)
+OF_SCHEDULER = ("schedule", "enabled", "repeat-missed", "comment", "node", "exclude", STORE, RECIPIENTS, *SELECTIONS)
 DRILL_DEFAULTS = {"schedule": "04:00", "enabled": "1", "window": "120"}
 
 _SEVERAL = "exclude-path"  # stands once for each of its values; here they are the lines of one
@@ -158,6 +159,8 @@ def check_job(job: Job) -> None:
     """Raises InvalidInput."""
     if not (job.is_on("all") or job.is_on(STORE) or job.values.keys() & {"vmid", "pool", "tag"}):
         raise wrong_field("vmid", Message("select guests, a pool, a tag or all guests"))
+    if RECIPIENTS in job.values and not job.is_on(STORE):
+        raise wrong_field(RECIPIENTS, Message("applies only to a job that includes the cluster configuration"))
 
 
 def check_id(name: str) -> None:

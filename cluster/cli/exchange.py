@@ -7,10 +7,11 @@ database that is in use, or a gzipped SQL dump.
 from __future__ import annotations
 
 import os
-from contextlib import closing, suppress
+from collections.abc import Iterator
+from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag, flags
+from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag, flags, option
 from cluster.cli.output import format_revision, present, show_plan
 from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, InvalidInput, Unavailable
@@ -21,6 +22,7 @@ if TYPE_CHECKING:
 COMMANDS = Commands(common=(DRY_RUN, FORMAT))
 EXCHANGE_S = 120.0
 FORCE = flag("force", "Replace the store even if this node has already been configured")
+IDENTITY = option("identity", "File with the private age or SSH key of an encrypted configuration backup")
 
 
 @COMMANDS.add(
@@ -52,11 +54,12 @@ def export(values: Values, daemon: BlockingClient) -> int:
     "store import",
     "Back up a standalone node's store and replace it with a config.db.",
     argument("file", "A config.db from Proxmox VE or 'pvecm store export', or a .sql.gz backup of one"),
+    IDENTITY,
     FORCE,
 )
 def import_(values: Values, daemon: BlockingClient) -> int:
     source = os.path.abspath(values["file"])
-    request = {"method": "store.import", "name": stage(source, daemon), **flags(values, "force", "dry-run")}
+    request = {"method": "store.import", "name": stage(source, values, daemon), **flags(values, "force", "dry-run")}
     imported: Imported = daemon.call(request, EXCHANGE_S)
     size = f"{imported['entries']} entries ({imported['bytes']} bytes)"
     if values.get("dry-run"):
@@ -67,14 +70,37 @@ def import_(values: Values, daemon: BlockingClient) -> int:
     return 0
 
 
-def stage(source: str, daemon: BlockingClient) -> str:
+def stage(source: str, values: Values, daemon: BlockingClient) -> str:
     """Copy a database to the exchange directory, and return its name there. Raises InvalidInput."""
     if not os.path.isfile(source):
         raise InvalidInput(f"File not found: {source}")
     exchange: ExchangeFolder = daemon.call({"method": "store.exchange"})
     name = f"import-{os.getpid()}.db"
-    _copy_database(source, os.path.join(exchange["folder"], name))
+    with _decrypted(source, values.get("identity")) as plain:
+        _copy_database(plain, os.path.join(exchange["folder"], name))
     return name
+
+
+@contextmanager
+def _decrypted(source: str, identity: str | None) -> Iterator[str]:
+    """A path to the plain content, which stays in memory."""
+    from cluster.backup import age
+
+    try:
+        is_encrypted = age.is_encrypted(source)
+    except OSError as error:
+        raise InvalidInput(f"Cannot read {source}: {error.strerror}.") from None
+    if is_encrypted and not identity:
+        raise InvalidInput(f"{source} is encrypted. Specify the file with its private key with --identity.")
+    if identity and not is_encrypted:
+        raise InvalidInput(f"{source} is not encrypted. Omit --identity, or specify another backup.")
+    if not identity:
+        yield source
+        return
+    with open(os.memfd_create("backup"), "wb") as file:
+        file.write(age.decrypt(source, identity))
+        file.flush()
+        yield f"/proc/self/fd/{file.fileno()}"
 
 
 def _copy(source: str, target: str) -> None:

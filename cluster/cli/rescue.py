@@ -7,7 +7,7 @@ import re
 from typing import TYPE_CHECKING
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flags
-from cluster.cli.exchange import EXCHANGE_S, FORCE, stage
+from cluster.cli.exchange import EXCHANGE_S, FORCE, IDENTITY, stage
 from cluster.cli.output import format_time, present, show_plan
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput
@@ -16,20 +16,21 @@ if TYPE_CHECKING:
     from cluster.control.store_requests import Rescued
 
 COMMANDS = Commands("quire")
-BACKUP_NAME = re.compile(r"quire-store-.+-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz")
+BACKUP_NAME = re.compile(r"quire-store-.+-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\.db\.gz(\.age)?")
 
 
 @COMMANDS.add(
     "rescue",
     "Restore a cluster's configuration on this standalone node after all nodes have been lost.",
-    argument("file", "A configuration backup (quire-store-*.db.gz), or a directory to use its newest one"),
+    argument("file", "A configuration backup (quire-store-*.db.gz[.age]), or a directory to use its newest one"),
+    IDENTITY,
     FORCE,
     DRY_RUN,
     FORMAT,
 )
 def rescue(values: Values, daemon: BlockingClient) -> int:
     source = _newest(os.path.abspath(values["file"]))
-    request = {"method": "store.rescue", "name": stage(source, daemon), **flags(values, "force", "dry-run")}
+    request = {"method": "store.rescue", "name": stage(source, values, daemon), **flags(values, "force", "dry-run")}
     result: Rescued = daemon.call(request, EXCHANGE_S)
     backup = f"{source} (last changed {format_time(result['time'])})"
     guests = ", ".join(f"{guest_id} (from {node})" for guest_id, node in result["guests"].items())

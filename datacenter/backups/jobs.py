@@ -61,6 +61,13 @@ _FIELDS = (
         "check",
         hint=_("Users, settings and secrets, for disaster recovery. Readable only by root."),
     ),
+    Field(
+        "cluster-store-recipients",
+        _("Encrypt configuration for"),
+        when=("cluster-store", "1"),
+        placeholder=_("not encrypted"),
+        hint=_("Public age or SSH keys, separated by commas. Keep the private keys outside the cluster."),
+    ),
     *KEEP_FIELDS,
     Field("keep-all", _("Keep all backups"), "check"),
     Field("node", _("Node"), "choice", choices="nodes", layout=ADVANCED),

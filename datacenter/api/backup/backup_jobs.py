@@ -1,6 +1,6 @@
 """/cluster/backup and /cluster/jobs: backup jobs, the drill's schedule, and how guests stand. Any node answers for all.
 
-Quire's own are `tag`, `cluster-store` and `last-runs` of a job, and the endpoints of `OWN`.
+Quire's own are `tag`, `cluster-store*` and `last-runs` of a job, and the endpoints of `OWN`.
 """
 
 from __future__ import annotations
@@ -26,7 +26,16 @@ from datacenter.api.permission import AUDIT, SIGNED_IN, Within, perm
 from datacenter.api.types import Digest, Filter, Flag, GuestId, NodeName, Text, Time, WordList
 
 RUN_S = 30.0
-OF_JOBS = ("node", "tag", "enabled", "comment", "repeat-missed", "cluster-store", "schedule")
+OF_JOBS = (
+    "node",
+    "tag",
+    "enabled",
+    "comment",
+    "repeat-missed",
+    "cluster-store",
+    "cluster-store-recipients",
+    "schedule",
+)
 TRUTHS = ("enabled", "all", "repeat-missed", "cluster-store", "remove", "protected", "stdexcludes", "stop", "quiet")
 NUMBERS = ("bwlimit", "ionice", "lockwait", "stopwait", "zstd", "pigz", "maxfiles", "window", "stall-timeout")
 OBJECTS = {"prune-backups": "", "fleecing": "enabled", "performance": ""}  # with the key that a bare value has
@@ -53,6 +62,7 @@ class JobParameters(BackupParameters, kw_only=True, rename="kebab"):
     comment: Text | None = None
     repeat_missed: bool | None = None
     cluster_store: bool | None = None
+    cluster_store_recipients: Text | None = None
     schedule: Schedule | None = None
     starttime: Annotated[str, Meta(pattern=r"\A\d{1,2}:\d{1,2}\Z", description="a time like 21:00")] | None = None
     dow: WordList | None = None

@@ -8,7 +8,7 @@ import time
 from collections.abc import Callable
 
 from cluster.alerts.condition import Condition
-from cluster.backup.job_file import STORE, Job
+from cluster.backup.job_file import RECIPIENTS, STORE, Job
 from cluster.backup.options import PARAMETERS
 from cluster.control.backup_requests import RunRestoreTest
 from cluster.control.job_requests import NodeRun
@@ -138,7 +138,7 @@ class BackupWork:
         values = {key: value for key, value in job.parameters.items() if key in PARAMETERS}
 
         async def save_store(task: TaskContext) -> None:
-            await self.config_backups.save(task, self._backups.in_force(values))
+            await self.config_backups.save(task, self._backups.in_force(values), job.values.get(RECIPIENTS, ""))
 
         saves_store = job.is_on(STORE) and not self._storages.is_witness()
         upids = [self._tasks.start(STORE_TASK, "", user, save_store)] if saves_store else []

@@ -7,7 +7,7 @@ from collections.abc import Collection, Mapping
 
 from cluster.access.names import ROOT
 from cluster.backup import coverage, job_file, options
-from cluster.backup.job_file import DRILL, DRILL_DEFAULTS, JOB, JOBS_MAX, NIGHTLY, OF_SCHEDULER, STORE, Job
+from cluster.backup.job_file import DRILL, DRILL_DEFAULTS, JOB, JOBS_MAX, NIGHTLY, OF_SCHEDULER, RECIPIENTS, STORE, Job
 from cluster.errors import Conflict, Forbidden, wrong_field
 from cluster.message import Message
 from cluster.node.access.rights import Rights
@@ -92,7 +92,8 @@ class JobChanges:
         different = {key for key in before.keys() | after.keys() if before.get(key) != after.get(key)}
         if different.intersection(options.ROOT_ONLY):
             self._rights.demand_root(user)
-        if user != ROOT and (job.is_on(STORE) != former.is_on(STORE) or (job.is_on(STORE) and "storage" in different)):
+        has_other_readers = job.is_on(STORE) and different & {"storage", RECIPIENTS}
+        if user != ROOT and (job.is_on(STORE) != former.is_on(STORE) or has_other_readers):
             raise Forbidden(
                 Message("The cluster configuration contains secrets, so only root@pam can configure its backup.")
             )

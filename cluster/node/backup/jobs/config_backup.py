@@ -10,8 +10,9 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
+from cluster.backup import age
 from cluster.backup.retention import read_retention
-from cluster.errors import Unavailable
+from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
 from cluster.node.options import Options
 from cluster.node.storage.watch import StorageWatch
@@ -34,8 +35,8 @@ class ConfigBackups:
         self._options, self._store, self._storages = options, store, storages
         self._apart: dict[str, ProcessPool] = {}  # by directory, so that one that hangs blocks no other
 
-    async def save(self, task: TaskContext, values: Mapping[str, str]) -> None:
-        """`values` are vzdump's effective options. Raises NotFound, Unavailable."""
+    async def save(self, task: TaskContext, values: Mapping[str, str], recipients: str) -> None:
+        """`values` are vzdump's effective options. With `recipients`, encrypts. Raises NotFound, Unavailable."""
         folder = values.get("dumpdir") or await self._folder_on(task, values["storage"])
         retention = read_retention(values["prune-backups"]) if values["remove"] == "1" else {}
         if self._options.engine == "simulated":
@@ -45,7 +46,18 @@ class ConfigBackups:
         root = tree.entries[0]
         copy = Tree.from_entries(tuple(tree.walk()), tree.version, root.mtime_s, root.writer)
         data = await asyncio.to_thread(_packed, copy, self._options.state_dir)
-        words = (folder, self._options.name, str(int(time.time())), json.dumps(retention))
+        if recipients:
+            try:
+                data = await asyncio.to_thread(age.encrypt, data, recipients)
+            except QuireError as error:
+                raise _failed(error.message) from None
+        words = (
+            folder,
+            self._options.name,
+            str(int(time.time())),
+            json.dumps(retention),
+            age.SUFFIX if recipients else "",
+        )
         ran = await self._apart.setdefault(folder, ProcessPool()).run(
             *_COMMAND, *words, timeout_s=TIMEOUT_S, given=data, environment=environment()
         )

@@ -4,14 +4,19 @@ from __future__ import annotations
 
 import asyncio
 import time
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from functools import partial
 from itertools import islice
 
+from cluster.backup import age
 from cluster.backup.calendar import read_event
+from cluster.backup.job_file import RECIPIENTS
 from cluster.control import job_requests as requests
-from cluster.errors import wrong_field
+from cluster.errors import QuireError, wrong_field
+from cluster.health.releases import ENCRYPTS_CONFIG_BACKUPS, is_before
 from cluster.message import Message
+from cluster.model import ClusterState
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.backup.jobs import overview
@@ -29,6 +34,7 @@ class JobHandlers:
     jobs: Jobs
     guest_files: GuestFiles
     rights: Rights
+    state: Callable[[], ClusterState | None]
 
     @handles(requests.BackupJobs, require.audit)
     async def list_jobs(self, request: requests.BackupJobs) -> requests.JobList:
@@ -36,14 +42,28 @@ class JobHandlers:
 
     @handles(requests.AddBackupJob, _MODIFY)
     async def add(self, request: requests.AddBackupJob) -> str:
+        await self._check_encryption(request.values)
         job_id = await self.jobs.changes.add(request.job_id, request.values, request.user)
         self.jobs.look_soon()
         return job_id
 
     @handles(requests.ChangeBackupJob, _MODIFY)
     async def change(self, request: requests.ChangeBackupJob) -> None:
+        await self._check_encryption(request.values)
         await self.jobs.changes.change(request.job_id, request.values, request.delete, request.digest, request.user)
         self.jobs.look_soon()
+
+    async def _check_encryption(self, values: Mapping[str, str]) -> None:
+        if not (recipients := values.get(RECIPIENTS, "").strip()):
+            return
+        # An older node would ignore the keys, and write its backup unencrypted.
+        nodes = state.nodes if (state := self.state()) else ()
+        if older := ", ".join(each.name for each in nodes if is_before(each.version, ENCRYPTS_CONFIG_BACKUPS)):
+            raise wrong_field(RECIPIENTS, Message("Upgrade Quire on {names} first.", names=older))
+        try:
+            await asyncio.to_thread(age.encrypt, b"test", recipients)
+        except QuireError as error:
+            raise wrong_field(RECIPIENTS, error.message) from None
 
     @handles(requests.RemoveBackupJob, _MODIFY)
     async def remove(self, request: requests.RemoveBackupJob) -> None:
