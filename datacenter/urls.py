@@ -20,6 +20,7 @@ from datacenter.live.views import upgrade_required
 from datacenter.log import views as log
 from datacenter.mappings import tables as mappings
 from datacenter.membership import (
+    add_node,
     checks,
     expected,
     join_tokens,
@@ -58,6 +59,9 @@ urlpatterns = [
     path("datacenter/cluster/leftovers/remove", checks.remove_leftovers, name="remove-leftovers"),
     path("datacenter/cluster/tokens", join_tokens.tokens, name="join-tokens"),
     path("datacenter/cluster/tokens/revoke", join_tokens.revoke, name="revoke-join-token"),
+    path("datacenter/cluster/add-node", add_node.add_node, name="add-node"),
+    path("datacenter/cluster/nodes/<str:name>/reinstall", add_node.add_node, name="reinstall-node"),
+    path("datacenter/cluster/nodes/<str:name>/arrival", add_node.arrival, name="node-arrival"),
     path("datacenter/cluster/leave", removal.leave, name="leave"),
     path("datacenter/cluster/undo-join", removal.undo_join, name="undo-join"),
     path("datacenter/cluster/nodes/<str:name>/remove", removal.remove, name="remove-node"),

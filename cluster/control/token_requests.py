@@ -73,3 +73,15 @@ class TokenAdd(Request[AddedNode], tag="join-token.add"):
     force: bool = False
     new_node_ip: str | None = None
     apiversion: int = 0
+
+
+class TokenRetire(Request[None], tag="join-token.retire"):
+    """Like RetireNode, authenticated by a join token that was created for this replacement."""
+
+    token: Secret
+    cluster: str
+    time: int
+    node: str
+    address: str
+    links: dict[int, str] = {}
+    dry_run: bool = False

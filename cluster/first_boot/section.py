@@ -37,6 +37,7 @@ class ClusterSection(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     replace: bool = False
     links: dict[int, str] = {}
     time_servers: tuple[str, ...] = ()
+    root_email: Annotated[str, msgspec.Meta(pattern=r"\A[^\s@:]+@[^\s@:]+\Z", max_length=254)] = ""
     zfs_hostid: Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{8}\Z")] = ""
     interfaces: tuple[Interface, ...] = msgspec.field(default=(), name="interface")
     mounts: tuple[Mount, ...] = msgspec.field(default=(), name="mount")
@@ -100,6 +101,8 @@ def _value(key: str, given: object) -> object:
 def _check_combination(section: ClusterSection) -> None:
     if section.create and section.join:
         raise _refused("cluster.join", "Set either create or join, not both.")
+    if section.root_email and section.join:
+        raise _refused("cluster.root-email", "A node that joins uses the cluster's users. Remove this key.")
     if section.replace and not section.join:
         raise _refused("cluster.replace", "This key requires join.")
     if section.links and not (section.create or section.join):

@@ -40,6 +40,7 @@ from datacenter.api.guests import (
 )
 from datacenter.api.hosts import acme, apt_repositories, hardware, host, host_actions, releases, report, updates
 from datacenter.api.membership import (
+    answer_files,
     checks,
     expected,
     importing,
@@ -128,6 +129,7 @@ _ANSWERING = (
     *key_rotation.ENDPOINTS,
     *importing.ENDPOINTS,
     *join_tokens.ENDPOINTS,
+    *answer_files.ENDPOINTS,
     *links.ENDPOINTS,
     *what_if.ENDPOINTS,
     *health.ENDPOINTS,

@@ -202,7 +202,9 @@ def _membership(cluster: ClusterState, node: NodeState, privs: Privileges) -> li
     if node.local:
         return [rename, Entry(gettext("Leave Cluster"), "trash", reverse("leave"), disabled, dangerous=True)]
     url = reverse("remove-node", args=[node.name])
-    return [rename, Entry(gettext("Remove from cluster"), "trash", url, disabled, dangerous=True)]
+    remove = Entry(gettext("Remove from cluster"), "trash", url, disabled, dangerous=True)
+    reinstall = Entry(gettext("Reinstall"), "node", reverse("reinstall-node", args=[node.name]), disabled)
+    return [rename, remove] if node.online else [rename, reinstall, remove]
 
 
 def find_node(cluster: ClusterState, name: str) -> NodeState:

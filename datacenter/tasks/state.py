@@ -13,6 +13,7 @@ DESCRIPTIONS = {
     "clusterjoin": _("Join Cluster"),
     "clusteraddnode": _("Add Node"),
     "clusterleave": _("Leave Cluster"),
+    "firstboot": _("First boot"),
     "clusterundojoin": _("Undo Join"),
     "clusterremove": _("Remove Node"),
     "clusterlinks": _("Edit Links"),

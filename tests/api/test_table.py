@@ -24,6 +24,7 @@ OPEN = {
     ("POST", "/cluster/config/tokens/open"),
     ("POST", "/cluster/config/tokens/preflight"),
     ("POST", "/cluster/config/tokens/nodes/{node}"),
+    ("POST", "/cluster/config/tokens/nodes/{node}/retire"),
 }
 ROOT_ONLY = {
     ("POST", "/nodes/{node}/storage/{storage}/content/{volume}"),

@@ -14,7 +14,17 @@ from pathlib import Path
 from cluster.control.membership_requests import AddedNode
 from cluster.corosync import conf, names
 from cluster.deadline import time_limit
-from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, QuireError, Unavailable
+from cluster.errors import (
+    Busy,
+    Conflict,
+    Forbidden,
+    InvalidInput,
+    NoQuorum,
+    QuireError,
+    TokenRefused,
+    TokenUsedUp,
+    Unavailable,
+)
 from cluster.membership import waiting
 from cluster.membership.configuration import read_configuration
 from cluster.membership.host import Host
@@ -22,7 +32,7 @@ from cluster.membership.join.pending import FormerEntry, PendingMember, PendingM
 from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.keys import KEY_DUE
-from cluster.membership.removal.retired import predecessor, retired_ids
+from cluster.membership.removal.retired import predecessor, retired_ids, tombstones
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
 from cluster.model import Link, Node
@@ -79,7 +89,9 @@ class Additions:
             document, digest = await self._document()
             await self._check_free(name, document)
             old = await predecessor(self._host, name) if name in self.pending or not document.node(name) else None
-            if old and (token or not force):
+            if token and token.node:
+                await self._check_bound_token(token, old.node_id if old else None, force)
+            if old and ((token and not token.replaces) or not force):
                 raise Conflict(f"The replacement of {name} is unfinished. Repeat it, or undo the removal of {name}.")
             if not dry_run:
                 self._queue.check(name, self.pending)
@@ -170,6 +182,14 @@ class Additions:
             elif member.node in online and not member.seen_online:
                 member.seen_online = True
                 self._pending.put(member)
+
+    async def _check_bound_token(self, token: JoinToken, retired_id: int | None, force: bool) -> None:
+        """An answer file stays on its medium after the join, and must not admit its node's name a second time."""
+        if (force or token.replaces) and retired_id != token.replaces:
+            raise TokenRefused(f"The join token {token.name} cannot replace this installation of {token.node}.")
+        removals = (each.time_s for each in await tombstones(self._host) if each.name in token.used_by)
+        if not token.replaces and any(time_s >= token.made_s for time_s in removals):
+            raise TokenUsedUp(f"The join token {token.name} is used up.")
 
     async def _check_quorum(self) -> None:
         state = await self._host.store_state()

@@ -59,8 +59,6 @@ def plan_join(
     address = names.link_address(hostname, "hostname", allow_loopback=loopback)
     if token and not TOKEN.fullmatch(token.reveal()):
         raise InvalidInput(Message("This is not a join token."), fields={"token": Message("This is not a join token.")})
-    if replaces and token:
-        raise InvalidInput(Message("Replacing a node needs the password of root@pam, not a join token."))
     if replaces and (brings or witness or nodeid is not None):
         raise InvalidInput(Message("A replacement keeps the old node's role and guests, and gets a new node ID."))
     if token:

@@ -47,8 +47,8 @@ class TokenSession:
     async def post(self, path: str, /, **params: Any) -> Any:
         if path == PREFLIGHT:
             return await self._peer.call("POST", "/cluster/config/tokens/preflight", self._with_token(params))
-        node = path.rsplit("/", 1)[1]
-        return await self._peer.call("POST", f"/cluster/config/tokens/nodes/{node}", self._with_token(params))
+        rest = path.removeprefix("/cluster/config/")
+        return await self._peer.call("POST", f"/cluster/config/tokens/{rest}", self._with_token(params))
 
     def _with_token(self, params: Mapping[str, Any]) -> dict[str, Any]:
         return {**params, "token": self._token.reveal(), "cluster": self._uuid or None, "time": int(self._now_s())}

@@ -24,6 +24,7 @@ from cluster.errors import (
     TokenClock,
     TokenExpired,
     TokenForeign,
+    TokenRefused,
     TokenRevoked,
     TokenUsedUp,
     Unavailable,
@@ -45,7 +46,8 @@ TOKEN = re.compile(r"(?P<id>[0-9a-f]{12})\.(?P<secret>[A-Za-z0-9_-]{43})")
 
 
 class JoinToken(msgspec.Struct, frozen=True):
-    """`used_by` includes nodes whose join is in progress."""
+    """`used_by` includes nodes whose join is in progress. With `node`, the token admits only that name, and with
+    `replaces` only as the successor of the installation with that node ID."""
 
     id: str
     name: str
@@ -56,6 +58,8 @@ class JoinToken(msgspec.Struct, frozen=True):
     user: str
     used_by: tuple[str, ...] = ()
     revoked_s: int = 0
+    node: str = ""
+    replaces: int = 0
 
     def state(self, now_s: float) -> str:
         """good, revoked, expired or used-up."""
@@ -73,13 +77,21 @@ class JoinTokens:
     async def list(self) -> tuple[JoinToken, ...]:
         return (await self._read())[0]
 
-    async def create(self, name: str, uses: int, hours: float, user: str) -> tuple[JoinToken, str]:
-        """Returns the token and its secret text. Raises InvalidInput, Conflict, NoQuorum."""
+    async def create(
+        self, name: str, uses: int, hours: float, user: str, *, node: str = "", replaces: int = 0
+    ) -> tuple[JoinToken, str]:
+        """Returns the token and its secret text, and revokes earlier tokens for `node`.
+
+        Raises InvalidInput, Conflict, NoQuorum."""
         _check(name, uses, hours)
         now_s, secret = int(self._clock.unix_s()), secrets.token_urlsafe(32)
         token = JoinToken(secrets.token_hex(6), name, _hash(secret), uses, now_s, now_s + int(hours * 3600), user)
+        token = replace(token, node=node, replaces=replaces)
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
+            tokens = tuple(
+                replace(one, revoked_s=one.revoked_s or now_s) if node and one.node == node else one for one in tokens
+            )
             if any(one.name == name and one.state(now_s) == "good" for one in tokens):
                 raise Conflict(
                     Message("The join token {name} already exists.", name=name),
@@ -172,6 +184,8 @@ class JoinTokens:
 
 def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
     state, name = token.state(now_s), token.name
+    if node and token.node not in ("", node):
+        raise TokenRefused(f"The join token {name} is only valid for the node {token.node}.")
     if state == "revoked":
         raise TokenRevoked(f"The join token {name} was revoked. Ask for a new one.")
     if state == "expired":

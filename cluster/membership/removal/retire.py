@@ -53,7 +53,7 @@ async def retire_node(
                 Message("The cluster has no node named {name} to replace. Check this host's name.", name=name)
             )
         successor = {address, *(link.address for link in new_links)}
-        await _check_dead(host, node, successor)
+        await check_dead(host, node, successor)
         if older := ", ".join(await host.members_before(REPLACES_NODES)):
             raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
         remaining = await witness_rule.fit(host, conf.remove_node(document, name))
@@ -77,7 +77,7 @@ async def retire_node(
         return await waiting.until_key_rotated(host, remaining.nodes(), clock, KEY_S)
 
 
-async def _check_dead(host: Host, node: Node, successor: Collection[str]) -> None:
+async def check_dead(host: Host, node: Node, successor: Collection[str]) -> None:
     if node.name in await host.online_nodes() or node.node_id in (await host.engine_status()).nodes:
         raise Conflict(Message("{name} is online. Only a node that is powered off can be replaced.", name=node.name))
     if addresses := [each for each in (await host.answering_nodes()).get(node.name, ()) if each not in successor]:

@@ -32,6 +32,7 @@ class HostNotes(NodeService):
         changed: Callable[[], None],
     ) -> None:
         self.found: tuple[HostNote, ...] = ()
+        self.sources: list[Callable[[], tuple[HostNote, ...]]] = []  # of other services; called in a thread
         self._name, self._address, self._mount = name, address, mount
         self._hidden, self._lost, self._changed = hidden, lost, changed
 
@@ -53,6 +54,7 @@ class HostNotes(NodeService):
         notes = (
             no_address(self._name, self._address) if missing else None,
             below_the_mount(self._name, self._mount, hidden) if self._mount is not None and hidden else None,
+            *(note for source in self.sources for note in source()),
         )
         return tuple(note for note in notes if note is not None)
 

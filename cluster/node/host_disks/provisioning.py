@@ -123,7 +123,7 @@ class DiskProvisioning:
         create: Work,
     ) -> str:
         def add(draft: Draft) -> None:
-            draft.put(PATH, self._with_storage(draft.tree.read(PATH) or b"", storage))
+            draft.put(PATH, with_storage(draft.tree.read(PATH) or b"", storage, self._node))
 
         async def work(task: TaskContext) -> None:
             async with self.turn:
@@ -136,18 +136,6 @@ class DiskProvisioning:
         if request.add_storage:
             add(self._directory.draft())  # only to check it
         return self._tasks.start(type_, storage.name, request.user, work)
-
-    def _with_storage(self, data: bytes, new: NewStorage) -> bytes:
-        """A storage that other nodes have in the same form gets this node as well. Raises Conflict, InvalidInput."""
-        found = next((each for each in definition.storages(data) if each.name == new.name), None)
-        is_alike = (
-            found and found.kind == new.kind and new.place.items() <= found.properties.items() and not found.shared
-        )
-        if found is None or not is_alike:
-            return edits.added(data, new.kind, new.name, {**new.place, **new.more, "nodes": self._node})
-        if found.is_for(self._node):
-            return data
-        return edits.changed(data, new.name, {"nodes": ",".join([*found.nodes, self._node])}, ())
 
     async def _empty(self, paths: Sequence[str], field: str, *tools: str) -> tuple[Facts, list[Device]]:
         """Raises InvalidInput unless every disk is empty. udev's record may be outdated, so each is probed too."""
@@ -194,6 +182,17 @@ class DiskProvisioning:
         if ran.status:
             raise TaskFailed(f"{command[0]} failed: {reason_in(ran.stderr)}")
         return ran.text
+
+
+def with_storage(data: bytes, new: NewStorage, node: str) -> bytes:
+    """A storage that other nodes have in the same form gets this node as well. Raises Conflict, InvalidInput."""
+    found = next((each for each in definition.storages(data) if each.name == new.name), None)
+    is_alike = found and found.kind == new.kind and new.place.items() <= found.properties.items() and not found.shared
+    if found is None or not is_alike:
+        return edits.added(data, new.kind, new.name, {**new.place, **new.more, "nodes": node})
+    if found.is_for(node):
+        return data
+    return edits.changed(data, new.name, {"nodes": ",".join([*found.nodes, node])}, ())
 
 
 def _same(before: Sequence[Device], now: Sequence[Device]) -> Sequence[Device]:

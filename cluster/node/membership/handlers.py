@@ -13,11 +13,13 @@ from pathlib import Path
 from cluster.control import membership_requests as requests
 from cluster.control.membership_requests import Preview
 from cluster.control.responses import TaskStarted
+from cluster.control.token_requests import TokenRetire
 from cluster.corosync import conf
-from cluster.errors import NoQuorum, QuireError, wrong_field
+from cluster.errors import NoQuorum, QuireError, TokenRefused, wrong_field
 from cluster.membership.host import Host
 from cluster.membership.removal.plan import check_plan
 from cluster.membership.removal.remove_node import read_plan
+from cluster.membership.removal.retired import predecessor
 from cluster.membership.removal.tombstone import UNDO_S
 from cluster.membership.removal.undo import preview_undo, removed_nodes
 from cluster.membership.workflow.clock import SystemClock
@@ -29,7 +31,7 @@ from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
 from cluster.node.evacuation.service import Evacuation
 from cluster.node.guests.tasks import Task
-from cluster.node.membership.preconditions import check_clustered, check_standalone
+from cluster.node.membership.preconditions import check_clustered, check_standalone, cluster_document
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
@@ -74,6 +76,19 @@ class MembershipHandlers:
         await self.workflows.retire_node(request)
         if not request.dry_run:
             await self.rotation.after_removal()
+
+    @handles(TokenRetire, require.no_user)
+    async def retire_with_token(self, request: TokenRetire) -> None:
+        name, document = request.node, cluster_document(self.store)
+        token = await self.workflows.tokens.check(request.token.reveal(), request.cluster, request.time, name)
+        if not token.replaces:
+            raise TokenRefused(Message("Replacing a node needs the password of root@pam, not a join token."))
+        is_retired = document.node(name) is None or name in self.workflows.pending_additions
+        old = await predecessor(self.host, name) if is_retired else document.node(name)
+        if old is None or old.node_id != token.replaces:
+            raise TokenRefused(f"The join token {token.name} cannot replace this installation of {name}.")
+        user = f"join token {token.name}"
+        await self.retire_node(requests.RetireNode(name, request.address, request.links, request.dry_run, user))
 
     @handles(requests.FormerStores, require.no_user)
     async def state_before_join(self, request: requests.FormerStores) -> requests.StateBeforeJoin:

@@ -51,6 +51,7 @@ from cluster.message import Message
 from cluster.model import Link
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
+from cluster.node.signals import AsyncSignal
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.replica.machine import CONFIGURATION
 
@@ -78,6 +79,7 @@ class Workflows(NodeService):
         self._additions = Additions(host, options.state_dir / "pending.json", self._clock)
         self._replacing = options.state_dir / "replacing"  # exists until a replacement's disks are checked
         self.after_replacement: list[Callable[[TaskContext], Awaitable[None]]] = []
+        self.entered: AsyncSignal[[TaskContext, bool]] = AsyncSignal()  # True after a join, False after a creation
 
     @property
     def busy(self) -> bool:
@@ -85,7 +87,11 @@ class Workflows(NodeService):
 
     def create(self, request: CreateCluster) -> str:
         plan = self._checked_create(request)
-        work = partial(create, self._host, plan, self._journal)
+
+        async def work(context: TaskContext, clock: Clock) -> None:
+            await create(self._host, plan, self._journal, context, clock)
+            await self.entered.emit(context, False)
+
         return self._begin("clustercreate", plan.cluster_name, request.user, work)
 
     def join(self, request: JoinCluster) -> str:
@@ -95,6 +101,7 @@ class Workflows(NodeService):
             if plan.replaces:
                 replace_durably(self._replacing, b"")
             await join(self._host, plan, self.peer, self._memory, self._journal, context, clock)
+            await self.entered.emit(context, True)
             if plan.replaces:
                 await self._finish_replacement(context, clock)
 
@@ -260,6 +267,10 @@ class Workflows(NodeService):
             token=token,
             dry_run=dry_run,
         )
+
+    @property
+    def pending_additions(self) -> tuple[str, ...]:
+        return self._additions.pending
 
     @property
     def tokens(self) -> JoinTokens:

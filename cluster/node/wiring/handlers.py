@@ -22,6 +22,8 @@ from cluster.node.checks.verification import Verification
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
+from cluster.node.installation.answer_handlers import AnswerFileHandlers
+from cluster.node.installation.handlers import FirstBootHandlers
 from cluster.node.links.handlers import LinkHandlers
 from cluster.node.membership.handlers import MembershipHandlers
 from cluster.node.membership.join_handlers import JoinHandlers
@@ -115,6 +117,7 @@ def _missing_disks(node: Services) -> MissingDiskHandlers:
 
 def _membership(node: Services) -> list[object]:
     options, store, host, workflows = node.options, node.local_store, node.host, node.workflows
+    joins = JoinHandlers(store, host, workflows, node.publisher, node.served)
     return [
         MembershipHandlers(
             options,
@@ -126,7 +129,9 @@ def _membership(node: Services) -> list[object]:
             node.collector.configuration_fault,
             evacuation(node),
         ),
-        JoinHandlers(store, host, workflows, node.publisher, node.served),
+        joins,
+        AnswerFileHandlers(store, host, workflows, joins, node.host_recorder),
+        FirstBootHandlers(options, store, node.served, node.first_boot),
         KeyHandlers(
             store, host, node.files.corosync_key, node.tasks, node.publisher.current, node.workflow_running.is_set
         ),

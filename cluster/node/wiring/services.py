@@ -7,9 +7,11 @@ from __future__ import annotations
 
 import asyncio
 import time
+from pathlib import Path
 
 from cluster.availability.files import Files
 from cluster.membership import roles
+from cluster.membership.workflow.clock import SystemClock
 from cluster.netconfig import kernel
 from cluster.node import state_folder
 from cluster.node.access.assembly import Access
@@ -38,6 +40,10 @@ from cluster.node.host.simulated_system import SimulatedSystem
 from cluster.node.host.system import RealSystem, System
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
 from cluster.node.host_network.real_host import RealHost
+from cluster.node.installation.enrolment import Enrolment
+from cluster.node.installation.first_boot import FirstBoot
+from cluster.node.installation.host import InstalledHost, SimulatedInstalledHost
+from cluster.node.installation.recorder import HostRecorder
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
 from cluster.node.links.changes import LinkChanges
@@ -118,6 +124,7 @@ class Services:
         self._build_membership()
         self._build_administration()
         self._build_monitoring()
+        self._build_installation()
 
     def in_start_order(self) -> list[NodeService]:
         return [
@@ -158,6 +165,7 @@ class Services:
             self.witness,
             self.renaming,
             self.host_notes,
+            self.host_recorder,
             self.mounts,
             self.task_board,
             self.tasks,
@@ -499,3 +507,26 @@ class Services:
         self.collector.collected.connect(self.mount_backend.on_cluster_state)
         self.collector.collected.connect(self.timeline.shown)
         self.refresh.due.connect(self.collector.publish)
+
+    def _build_installation(self) -> None:
+        options, store, network = self.options, self.local_store, self.host_network
+        is_real = isinstance(self.system, RealSystem)
+        simulated = SimulatedInstalledHost(options.state_dir / "simulated-root", options.simulated_hardware)
+        host = InstalledHost(Path("/")) if is_real else simulated
+        self.host_recorder = HostRecorder(
+            options.name, store, network, self.system, host, self.storages, self.workflow_running, owns_host=is_real
+        )
+        self.tasks.state_changed.connect(self.host_recorder.on_task)
+        self.first_boot = FirstBoot(
+            options=options,
+            store=store,
+            is_writable=self.quorum.is_present,
+            directory=self.access.directory,
+            tasks=self.tasks,
+            network=network,
+            host=host,
+            enrolment=Enrolment(options.name, self.workflows, self.tasks, SystemClock()),
+            recorder=self.host_recorder,
+        )
+        self.workflows.entered.connect(self.first_boot.after_entering)
+        self.host_notes.sources.append(self.first_boot.notes)

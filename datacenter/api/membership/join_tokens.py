@@ -10,6 +10,7 @@ from cluster.control.token_requests import (
     TokenAdd,
     TokenCreate,
     TokenOpen,
+    TokenRetire,
     TokenRevoke,
     TokenRows,
 )
@@ -23,6 +24,7 @@ from datacenter.api.membership.membership import (
     AddParameters,
     JoinInformationRow,
     JoiningParameters,
+    RetireParameters,
     join_at,
 )
 from datacenter.api.permission import AUDIT, PUBLIC, ROOT
@@ -50,6 +52,12 @@ class ShownToken(Parameters, kw_only=True):
 
 
 class AddWithToken(AddParameters, kw_only=True):
+    token: Token
+    cluster: Token | None = None
+    time: Time
+
+
+class RetireWithToken(RetireParameters, kw_only=True):
     token: Token
     cluster: Token | None = None
     time: Time
@@ -98,6 +106,12 @@ async def add(_call: Call, params: AddWithToken) -> AddedNode:
     return await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
 
 
+async def retire(_call: Call, params: RetireWithToken) -> None:
+    token, cluster = Secret(params.token), params.cluster or ""
+    request = TokenRetire(token, cluster, params.time, params.node, params.address, params.links(), params.dry_run)
+    await gateway.call(request, timeout_s=ADD_TIMEOUT_S)
+
+
 async def join(call: Call, params: InvitedParameters) -> str:
     invitation = await gateway.call(DecodeInvitation(text=params.invitation))
     if not invitation["token"]:
@@ -121,7 +135,7 @@ ENDPOINTS = (
         "Join this node to an existing cluster, using join information that contains a token.", join, ROOT,
         InvitedParameters, str,
     ),
-    # These two are public: the token is the only credential.
+    # These are public: the token is the only credential.
     Endpoint(
         "POST", f"{TOKENS}/open", "Get the cluster's join information, authenticated by a join token.", opened, PUBLIC,
         ShownToken, Opened,
@@ -129,5 +143,9 @@ ENDPOINTS = (
     Endpoint(
         "POST", f"{TOKENS}/nodes/{{node}}", "Add a node to the cluster, authenticated by a join token.", add, PUBLIC,
         AddWithToken, AddedNode, secret=True,
+    ),
+    Endpoint(
+        "POST", f"{TOKENS}/nodes/{{node}}/retire",
+        "Retire a dead node, authenticated by the join token of its reinstallation.", retire, PUBLIC, RetireWithToken,
     ),
 )  # fmt: skip

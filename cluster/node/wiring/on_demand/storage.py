@@ -34,7 +34,7 @@ def build_handlers(node: Services) -> list[object]:
         DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
         BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
         RepositoryHandlers(backups.repositories),
-        JobHandlers(node.jobs, guest_files, rights),
+        JobHandlers(node.jobs, guest_files, rights, node.publisher.current),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
         AvailabilityHandlers(node.availability, node.cluster_log, rights),
     ]

@@ -1,0 +1,121 @@
+"""Generates the answer file that adds or reinstalls a node. Pure. Errors name the API's parameters."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Mapping
+from dataclasses import dataclass
+from typing import Any
+
+from msgspec.structs import replace
+
+from cluster.control.installation_requests import CreateAnswerFile
+from cluster.corosync import names
+from cluster.first_boot import answer_network, section, toml_text
+from cluster.first_boot.answer_network import Network
+from cluster.first_boot.interfaces import MAC
+from cluster.first_boot.record import Disks, HostRecord
+from cluster.first_boot.section import ClusterSection
+from cluster.host_disks.inventory import DISK_NAME
+from cluster.message import Message
+from cluster.network.host import values
+from cluster.network.host.values import refused
+from cluster.secret import Secret
+
+HEADER = "# Answer file for the Quire installer. Keep it secret: its join token grants the cluster's keys.\n"
+_SERIAL = re.compile(r"[\w#+.:=@-]{1,200}", re.ASCII)  # without the wildcards of the installer's filters
+
+
+@dataclass(frozen=True, slots=True)
+class Draft:
+    """A file without its secrets, so that a refused request creates no token."""
+
+    sections: dict[str, dict[str, Any]]
+    cluster: ClusterSection
+    warnings: list[str]
+
+    def render(self, password_hash: str, invitation: Secret, *, replaces: bool) -> str:
+        completed = {
+            "global": self.sections["global"] | {"root-password-hashed": password_hash},
+            "cluster": section.table_of(replace(self.cluster, join=invitation, replace=replaces)),
+        }
+        return HEADER + toml_text.render(self.sections | completed)
+
+
+def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | None, taken: Mapping[str, str]) -> Draft:
+    """`former` is the record of the node to reinstall, and `taken` has the owner of each of the others' addresses."""
+    source, disks = former or member, former.disks if former else Disks()
+    if request.reinstall and not request.cidr:
+        network = answer_network.restored(request, former or HostRecord())
+    else:
+        network = answer_network.like_member(request, member)
+    addresses = {"cidr": str(network.address.ip)} | {f"link{number}": each for number, each in network.links.items()}
+    for field, address in addresses.items():
+        if address in taken:
+            raise refused(
+                field, Message("{address} is already an address of {name}.", address=address, name=taken[address])
+            )
+    sections = {
+        "global": {"fqdn": _fqdn(request, source), "timezone": source.timezone},
+        "network": _network(request, source, network),
+        "disk-setup": _disk_setup(request, disks),
+    }
+    cluster = ClusterSection(
+        # If the links have changed since they were recorded, the join chooses the addresses by their networks.
+        links=network.links if network.links.keys() == member.links.keys() else {},
+        time_servers=source.time_servers,
+        interfaces=network.interfaces,
+        mounts=disks.mounts,
+        zfs_hostid=disks.zfs_hostid,
+    )
+    return Draft(sections, cluster, [*network.warnings, *_disk_warnings(request, former)])
+
+
+def _fqdn(request: CreateAnswerFile, source: HostRecord) -> str:
+    if not (domain := (request.domain or next(iter(source.dns_search), "")).strip(".")):
+        raise refused("domain", Message("Enter the node's DNS domain, like example.com."))
+    return names.link_address(f"{request.name}.{domain}", "domain", allow_loopback=True)
+
+
+def _network(request: CreateAnswerFile, source: HostRecord, network: Network) -> dict[str, Any]:
+    servers = [values.address("dns", each, 6 if ":" in each else 4) for each in values.words(request.dns)]
+    if not 1 <= len(servers or source.dns_servers) <= 3:
+        raise refused("dns", Message("Enter one to three DNS servers."))
+    nic = network.nic
+    return {
+        "source": "from-answer",
+        "cidr": str(network.address),
+        "gateway": network.gateway,
+        "dns": servers or source.dns_servers,
+        "search": "" if request.domain else " ".join(source.dns_search),
+        "filter": {"ID_NET_NAME_MAC": "*" + nic.replace(":", "")} if MAC.fullmatch(nic) else {"ID_NET_NAME": nic},
+    }
+
+
+def _disk_setup(request: CreateAnswerFile, former: Disks) -> dict[str, Any]:
+    disks = values.words(request.disks.replace("/dev/", "")) or list(former.system)
+    by_name = {bool(DISK_NAME.fullmatch(each)) for each in disks}
+    if len(by_name) != 1 or len(disks) > 2 or not all(map(_SERIAL.fullmatch, disks)):
+        raise refused("disks", Message("Enter one or two device names, like sda, or one or two serial numbers."))
+    if request.reinstall and request.overwrite and all(by_name):
+        raise refused("disks", Message("A device name may change to that of a data disk. Enter serial numbers."))
+    by_serial = {"filter-match": "any", "filter": {"ID_SERIAL": disks, "ID_SERIAL_SHORT": disks}}
+    return {
+        "filesystem": request.filesystem,
+        **({"disk-list": disks} if all(by_name) else by_serial),
+        "mdadm": {"raid": "raid1" if len(disks) == 2 else ""},
+        "overwrite": request.overwrite or ("installation" if request.reinstall else ""),
+    }
+
+
+def _disk_warnings(request: CreateAnswerFile, former: HostRecord | None) -> Iterator[str]:
+    if request.reinstall:
+        yield Message("The installer erases the system disk, including the guest disks and backups on it.")
+    if request.reinstall and former is None:
+        yield Message("The node's settings are not recorded. Recreate its bridges and mounts after the installation.")
+    if former and former.disks.zfs_hostid:
+        yield Message("The image has no ZFS. The node imports its pools once you have installed ZFS on it.")
+    if former and former.disks.other_mounts:
+        yield Message(
+            "These file systems must be mounted manually: {paths}.", paths=", ".join(former.disks.other_mounts)
+        )

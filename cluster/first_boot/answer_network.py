@@ -1,0 +1,141 @@
+"""Chooses the addresses and interfaces of a generated answer file. Pure. Errors name the API's parameters."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping
+from dataclasses import dataclass
+from ipaddress import IPv4Interface, IPv6Interface, ip_address, ip_interface
+
+from msgspec.structs import replace
+
+from cluster.control.installation_requests import CreateAnswerFile
+from cluster.first_boot.interfaces import MAC, NAME
+from cluster.first_boot.record import HostRecord, is_restorable
+from cluster.message import Message
+from cluster.network.host import topology, values
+from cluster.network.host.model import Addressing, Interface
+from cluster.network.host.values import refused
+
+Address = IPv4Interface | IPv6Interface
+
+
+@dataclass(frozen=True, slots=True)
+class Network:
+    """The installer sets up `address` on `nic`, a name or MAC address. The first boot adds the `interfaces`."""
+
+    address: Address
+    gateway: str
+    nic: str
+    links: dict[int, str]
+    interfaces: tuple[Interface, ...]
+    warnings: tuple[str, ...] = ()
+
+
+def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
+    layout, (address, holder) = former.layout, located(former, former.address)
+    if address is None or holder is None:
+        raise refused("cidr", Message("The former network settings are not recorded. Enter the node's address."))
+    if request.gateway or request.links:
+        raise refused("cidr", Message("To change the gateway or a link, also enter the node's address."))
+    uplink = next((each for each in topology.beneath(layout, holder.name) if each.type == "eth"), None)
+    nic = _nic(request.nic) or (uplink.mac or uplink.name if uplink else "")
+    kept = [each for each in former.interfaces if is_restorable(layout, each.name)]
+    skipped = ", ".join(each.name for each in former.interfaces if each not in kept)
+    if request.nic and uplink in kept:
+        if not MAC.fullmatch(nic) and nic != uplink.name:
+            raise refused("nic", Message("Enter the MAC address of the NIC that replaces {name}.", name=uplink.name))
+        kept[kept.index(uplink)] = replace(uplink, mac=nic if MAC.fullmatch(nic) else "")
+    warnings = (Message("These interfaces must be set up manually: {names}.", names=skipped),) if skipped else ()
+    return Network(address, _gateway_of(holder, address), nic, former.links, tuple(kept), warnings)
+
+
+def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
+    """Prefix lengths, the gateway, and the links' interfaces default to those of a member."""
+    own, holder = located(member, member.address)
+    address = _address("cidr", request.cidr, own)
+    gateway = _gateway_of(holder, address) if holder and own and own.network == address.network else ""
+    if request.gateway:
+        gateway = values.address("gateway", request.gateway, address.version)
+    is_reachable = not gateway or topology.is_on_link(gateway, Addressing(addresses=(str(address),)))
+    if not is_reachable or gateway == str(address.ip):
+        raise refused("gateway", Message("The gateway must be another address in {subnet}.", subnet=address.network))
+    if unknown := request.links.keys() - member.links.keys():
+        raise refused(f"link{min(unknown)}", Message("The cluster does not use this link."))
+    links, added = dict[int, str](), dict[str, Interface]()
+    for number, peer in member.links.items():
+        field, (text, _, name) = f"link{number}", request.links.get(number, "").partition(",interface=")
+        peer_address, peer_holder = located(member, peer)
+        link = address if not text and peer == member.address else _address(field, text, peer_address)
+        if str(link.ip) in links.values() or (name and link.ip == address.ip):
+            raise refused(field, Message("Each link and interface needs its own address."))
+        links[number] = str(link.ip)
+        if link.ip != address.ip:
+            added |= _link_interfaces(field, link, name, member, peer_holder, added)
+    stack = topology.beneath(member.layout, holder.name) if holder else []
+    warning = Message("The new node's address is on one untagged NIC, although this node uses a bond or VLAN.")
+    warnings = (warning,) if any(each.type in ("bond", "vlan") for each in stack) else ()
+    return Network(address, gateway, _nic(request.nic), links, tuple(added.values()), warnings)
+
+
+def located(record: HostRecord, address: str) -> tuple[Address, Interface] | tuple[None, None]:
+    """The address with its prefix length, and its interface."""
+    if (holder := record.layout.get(topology.holders(record.layout).get(address, ""))) is None:
+        return None, None
+    return next(each for each in topology.held(holder) if str(each.ip) == address), holder
+
+
+def _link_interfaces(
+    field: str, link: Address, name: str, member: HostRecord, holder: Interface | None, added: Mapping[str, Interface]
+) -> dict[str, Interface]:
+    layout = member.layout
+    management = topology.uplinks(layout, topology.holders(layout).get(member.address, ""))
+    if name and NAME.fullmatch(name) and name != "vmbr0":
+        parent, _, tag = name.rpartition(".")
+        stack = [Interface(name=name, type="eth", mtu=holder.mtu if holder else 0)]
+        if parent:
+            vlan_id = values.number(field, tag, 1, values.VLAN_ID_MAX)
+            stack = [Interface(name=name, type="vlan", vlan_parent=parent, vlan_id=vlan_id)]
+    elif (
+        not name
+        and holder
+        and is_restorable(layout, holder.name)
+        and not management & topology.uplinks(layout, holder.name)
+    ):
+        empty = Addressing()
+        stack = [replace(each, mac="", ipv4=empty, ipv6=empty) for each in topology.beneath(layout, holder.name)]
+    else:
+        raise refused(field, Message("Name the link's NIC or VLAN, like {address},interface=eno2.50.", address=link))
+    top, *below = (added.get(each.name, each) for each in stack)
+    family = _family(link)
+    settings = Addressing(method="static", addresses=(*topology.addressing(top, family).addresses, str(link)))
+    return {each.name: each for each in (topology.with_addressing(top, family, settings), *below)}
+
+
+def _address(field: str, text: str, neighbour: Address | None) -> Address:
+    text = text.strip()
+    try:
+        if neighbour and ip_address(text) in neighbour.network:
+            text += f"/{neighbour.network.prefixlen}"
+    except ValueError:
+        pass  # it has its own prefix length, or is refused below
+    address = ip_interface(values.cidr(field, text, 6 if ":" in text else 4))
+    network = address.network
+    if address.is_multicast or (network.num_addresses > 2 and address.ip in (network[0], network[-1])):
+        raise refused(field, Message("{address} is not a host address.", address=address))
+    return address
+
+
+def _family(address: Address) -> topology.Family:
+    return "ipv4" if address.version == 4 else "ipv6"
+
+
+def _gateway_of(interface: Interface, address: Address) -> str:
+    return topology.addressing(interface, _family(address)).gateway
+
+
+def _nic(text: str) -> str:
+    if MAC.fullmatch(mac := text.lower().replace("-", ":")):
+        return mac
+    if text and (not NAME.fullmatch(text) or "." in text):
+        raise refused("nic", Message("Enter the name or the MAC address of a NIC."))
+    return text

@@ -1,0 +1,55 @@
+"""Plans the change from the installer's network to the interfaces of the `[cluster]` section. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Mapping, Sequence
+
+from msgspec.structs import replace
+
+from cluster.errors import NotFound
+from cluster.message import Message
+from cluster.network.host import pending
+from cluster.network.host.model import Change, Interface, Layout
+from cluster.network.host.topology import held, holders
+
+
+def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:
+    """An interface that is not listed stays, unless a listed one takes its address. Raises NotFound."""
+    names = _nic_names(host, wanted)
+    listed = {each.name: each for each in (_renamed(one, names) for one in wanted)}
+    taken, after = holders(listed), {}
+    for name, interface in host.items():
+        if not any(str(address.ip) in taken for address in held(interface)):
+            after[name] = interface
+        elif interface.type == "eth":
+            after[name] = Interface(name=name, type="eth", mac=interface.mac)
+    return pending.rebased(Change(dict(host), after | listed), host)[0]
+
+
+def _nic_names(host: Layout, wanted: Sequence[Interface]) -> dict[str, str]:
+    """Another kernel may name a NIC differently, so its MAC address decides. A replaced NIC is found by its name."""
+    present = {name: each.mac for name, each in host.items() if each.type == "eth"}
+    nics, names = [each for each in wanted if each.type == "eth"], {}
+    for nic in nics:
+        if len(matches := [name for name, mac in present.items() if mac and mac == nic.mac.lower()]) == 1:
+            names[nic.name] = matches[0]
+    for nic in (each for each in nics if each.name not in names):
+        if nic.name not in present or nic.name in names.values():
+            raise NotFound(
+                Message("This host has no NIC {name}. Its NICs are {names}.", name=nic.name, names=", ".join(present))
+            )
+        names[nic.name] = nic.name
+    for vlan in wanted:
+        if vlan.vlan_parent in names and vlan.name == f"{vlan.vlan_parent}.{vlan.vlan_id}":
+            names[vlan.name] = f"{names[vlan.vlan_parent]}.{vlan.vlan_id}"
+    return names
+
+
+def _renamed(interface: Interface, names: Mapping[str, str]) -> Interface:
+    return replace(
+        interface,
+        name=names.get(interface.name, interface.name),
+        ports=tuple(names.get(each, each) for each in interface.ports),
+        bond_primary=names.get(interface.bond_primary, interface.bond_primary),
+        vlan_parent=names.get(interface.vlan_parent, interface.vlan_parent),
+    )

@@ -1,0 +1,116 @@
+"""A node's host settings, which the store keeps for its reinstallation. Pure."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator, Mapping, Sequence
+from pathlib import PurePosixPath
+from typing import Any
+
+import msgspec
+from msgspec.structs import replace
+
+from cluster.errors import InvalidInput
+from cluster.first_boot import interfaces
+from cluster.first_boot.section import Mount
+from cluster.network.host.model import Interface, Layout, Link, Links
+from cluster.network.host.topology import FAMILIES, addressing, beneath, has_addresses, lower, with_addressing
+
+BlockDevice = Mapping[str, Any]  # from `lsblk --json`
+LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
+
+
+class Disks(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    system: tuple[str, ...] = ()  # udev's ID_SERIAL of the disks that hold the root file system
+    mounts: tuple[Mount, ...] = ()
+    other_mounts: tuple[str, ...] = ()  # those that the first boot cannot restore
+    zfs_hostid: str = ""
+
+
+class HostRecord(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
+    address: str = ""
+    links: dict[int, str] = {}  # IP addresses, also where corosync.conf has names
+    interfaces: tuple[Interface, ...] = ()
+    dns_servers: tuple[str, ...] = ()
+    dns_search: tuple[str, ...] = ()
+    timezone: str = "UTC"
+    time_servers: tuple[str, ...] = ()
+    disks: Disks = Disks()
+
+    @property
+    def layout(self) -> Layout:
+        return {each.name: each for each in self.interfaces}
+
+
+def path_of(node: str) -> str:
+    return f"nodes/{node}/host-settings.json"
+
+
+def encode(record: HostRecord) -> bytes:
+    return msgspec.json.format(msgspec.json.encode(record), indent=1) + b"\n"
+
+
+def decode(data: bytes | None) -> HostRecord | None:
+    try:
+        return msgspec.json.decode(data or b"", type=HostRecord)
+    except msgspec.DecodeError:
+        return None
+
+
+def configured(layout: Layout, links: Links, addresses: Collection[str]) -> tuple[Interface, ...]:
+    """The interfaces in use. A lease of one of the node's `addresses` becomes static, as it does in the installer."""
+    used, found = {name for each in layout.values() for name in lower(each)}, []
+    for name, interface in sorted(layout.items()):
+        link = links.get(name, Link())
+        for family, gateway in zip(FAMILIES, (link.gateway, link.gateway6), strict=True):
+            old = addressing(interface, family)
+            new = replace(old, leased=())
+            if leased := [each for each in old.leased if each.partition("/")[0] in addresses]:
+                new = replace(new, method="static", addresses=(*leased, *old.addresses), gateway=gateway)
+            interface = with_addressing(interface, family, new)
+        if interface.type not in ("eth", "unknown") or name in used or has_addresses(interface):
+            found.append(replace(interface, read_only=str.__str__(interface.read_only)))
+    return tuple(found)
+
+
+def is_restorable(layout: Layout, name: str) -> bool:
+    """False for what another program manages, and for all that is built on it."""
+    stack = beneath(layout, name)
+    try:
+        for each in stack:
+            interfaces.check(each)
+    except InvalidInput:
+        return False
+    return not any(each.read_only for each in stack)
+
+
+def system_disks(disks: Sequence[BlockDevice]) -> list[str]:
+    return [disk["name"] for disk in disks if any("/" in each["mountpoints"] for each in _stack(disk))]
+
+
+def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) -> Disks:
+    """The file systems on data disks that hold a directory storage."""
+    system, mounts, others = system_disks(disks), set(), set()
+    for disk in (each for each in disks if each["name"] not in system):
+        is_encrypted = any(each["type"] == "crypt" for each in _stack(disk))
+        for device in _stack(disk):
+            for path, root in zip(device["mountpoints"], device["fsroots"], strict=False):
+                if not path or not any(PurePosixPath(each).is_relative_to(path) for each in storage_paths):
+                    continue
+                if root == "/" and not is_encrypted and (mount := _mount(device, path)):
+                    mounts.add(mount)
+                else:
+                    others.add(path)
+    return Disks(mounts=tuple(sorted(mounts, key=lambda each: each.path)), other_mounts=tuple(sorted(others)))
+
+
+def _mount(device: BlockDevice, path: str) -> Mount | None:
+    try:
+        return msgspec.convert({"path": path, "uuid": device["uuid"], "type": device["fstype"]}, Mount)
+    except msgspec.ValidationError:
+        return None
+
+
+def _stack(device: BlockDevice) -> Iterator[BlockDevice]:
+    yield device
+    for child in device.get("children", ()):
+        yield from _stack(child)

@@ -1,0 +1,127 @@
+"""Handlers that generate the answer file for a new or a dead node."""
+
+from __future__ import annotations
+
+import asyncio
+from dataclasses import dataclass
+
+from cluster.control import installation_requests as requests
+from cluster.control.membership_requests import JoinInfo, JoinInformation, RetireNode
+from cluster.corosync import names
+from cluster.errors import Conflict, NoQuorum, NotFound
+from cluster.first_boot import answer_file, record
+from cluster.first_boot.answer_network import located
+from cluster.first_boot.record import HostRecord
+from cluster.health.releases import REPLACES_NODES
+from cluster.membership.host import Host
+from cluster.membership.join import invitation
+from cluster.membership.join.tokens import HOURS_MAX
+from cluster.membership.removal.rescue import ASIDE
+from cluster.membership.removal.retire import check_dead
+from cluster.membership.removal.retired import predecessor
+from cluster.message import Message
+from cluster.network.host.values import number, refused
+from cluster.node.access import require
+from cluster.node.dispatch import handles
+from cluster.node.guests.runtime import password_hash
+from cluster.node.installation.recorder import HostRecorder
+from cluster.node.membership.join_handlers import JoinHandlers
+from cluster.node.membership.preconditions import cluster_document
+from cluster.node.membership.workflows import Workflows
+from cluster.node.store.local_store import LocalStore
+from cluster.secret import Secret
+
+PASSWORD_MIN = 8
+
+
+@dataclass(frozen=True)
+class AnswerFileHandlers:
+    store: LocalStore
+    host: Host
+    workflows: Workflows
+    joins: JoinHandlers
+    recorder: HostRecorder
+
+    @handles(requests.AnswerDefaults, require.root)
+    async def defaults(self, request: requests.AnswerDefaults) -> requests.Defaults:
+        def subnet(address: str) -> str:
+            return str(found.network) if (found := located(member, address)[0]) else ""
+
+        member = await self.recorder.current()
+        former = self._former(names.node_name(request.name, "name")) if request.name else None
+        return {
+            "cidr": str(located(former, former.address)[0] or "") if former else "",
+            "subnet": subnet(member.address),
+            "links": {number: subnet(each) for number, each in member.links.items() if each != member.address},
+            "domain": next(iter((former or member).dns_search), ""),
+            "dns": ", ".join((former or member).dns_servers),
+            "disks": ", ".join(former.disks.system) if former else "",
+            "writable": (await self.host.store_state()).writable,
+        }
+
+    @handles(requests.CreateAnswerFile, require.root)
+    async def create(self, request: requests.CreateAnswerFile) -> requests.AnswerFile:
+        name = names.node_name(request.name, "name")
+        replaces = await self._installation_to_replace(name, request.reinstall)
+        number("hours", str(request.hours), 1, HOURS_MAX)
+        if request.gone and not replaces:
+            raise refused("gone", "Only a node that is reinstalled can be declared lost.")
+        information = await self.joins.join_information(JoinInfo())
+        former = self._former(name) if request.reinstall else None
+        draft = answer_file.draft(request, await self.recorder.current(), former, _addresses(information, name))
+        if len(request.password.reveal()) < PASSWORD_MIN:
+            raise refused("password", Message("Enter at least {count} characters.", count=PASSWORD_MIN))
+        hashed = await asyncio.to_thread(password_hash.hashed, request.password.reveal())
+        if not (await self.host.store_state()).writable:
+            await self._regain_quorum(request)
+        token, secret = await self.workflows.tokens.create(
+            name, 1, request.hours, request.user, node=name, replaces=replaces
+        )
+        text = Secret(invitation.encode(information, secret, self.store.replica.uuid))
+        warnings = list(draft.warnings)
+        if any(not names.is_literal(link.address) for node in self.store.nodes() for link in node.links):
+            warnings.append(
+                Message("The cluster's links use host names, which the node must be able to resolve in DNS.")
+            )
+        return {
+            "content": draft.render(hashed, text, replaces=bool(replaces)),
+            "token": token.name,
+            "expires_s": token.expires_s,
+            "warnings": warnings,
+        }
+
+    async def _installation_to_replace(self, name: str, reinstall: bool) -> int:
+        """Its node ID; 0 for a new node, or for one whose cluster was lost and rescued."""
+        document = cluster_document(self.store)
+        names.check_distinct(name, (each.name for each in document.nodes()), "name")
+        if (old := document.node(name) or await predecessor(self.host, name)) is None:
+            if reinstall and self._former(name) is None:
+                raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
+            return 0
+        if not reinstall:
+            raise refused("name", Message("The cluster already has a node named {name}.", name=name))
+        if name in await self.host.online_nodes():
+            raise Conflict(Message("{name} is online. Only a node that is powered off can be replaced.", name=name))
+        if older := ", ".join(await self.host.members_before(REPLACES_NODES)):
+            raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
+        return old.node_id
+
+    async def _regain_quorum(self, request: requests.CreateAnswerFile) -> None:
+        """The token needs a write. So the survivor of two nodes must retire the other now, not at its first boot."""
+        name, node = request.name, cluster_document(self.store).node(request.name)
+        if node is None or not await self.host.may_go_on_without(node.node_id):
+            raise NoQuorum(Message("A join token cannot be created without quorum. Restore quorum first."))
+        if not request.gone:
+            raise refused("gone", Message("The cluster has no quorum unless you declare {name} lost.", name=name))
+        await check_dead(self.host, node, successor=())
+        links = {each.number: each.address for each in node.links}
+        await self.workflows.retire_node(RetireNode(name, node.links[0].address, links, user=request.user))
+
+    def _former(self, name: str) -> HostRecord | None:
+        path = record.path_of(name)
+        return record.decode(self.store.tree.read(path) or self.store.tree.read(f"{ASIDE}/{path}"))
+
+
+def _addresses(information: JoinInformation, without: str) -> dict[str, str]:
+    others = (each for each in information["nodelist"] if each["name"] != without)
+    return {address: node["name"] for node in others for key, address in node.items() if key.endswith("_addr")}

@@ -1,0 +1,101 @@
+"""The host's time service and disks, as far as the first boot and the record of its settings need them."""
+
+from __future__ import annotations
+
+import asyncio
+import json
+import re
+import sys
+from collections.abc import Sequence
+from pathlib import Path
+
+from msgspec.structs import replace
+
+from cluster.first_boot import record
+from cluster.first_boot.record import Disks
+from cluster.first_boot.section import Mount
+from cluster.host_disks import commands, facts, pools
+from cluster.node.engine.corosync_files import write_durably
+from cluster.node.host import clock
+from cluster.node.host.files import text_of
+from cluster.node.installation import time_servers
+from cluster.node.power import systemd
+from cluster.storage import fstab
+from cluster.storage.definition import Storage
+from cluster.storage.scanning import Scanner
+
+
+class InstalledHost:
+    """Methods raise QuireError or OSError."""
+
+    def __init__(self, root: Path) -> None:
+        self._root, self._scanner = root, Scanner()
+
+    def time_servers(self) -> tuple[str, ...]:
+        return time_servers.read(self._root)
+
+    async def set_time_servers(self, servers: Sequence[str]) -> None:
+        await self._systemctl("restart", await asyncio.to_thread(time_servers.write, self._root, servers))
+
+    def is_clock_synchronized(self) -> bool:
+        return clock.synchronised() is not False
+
+    def upstream_dns(self) -> list[str]:
+        """The servers behind systemd-resolved's local stub."""
+        return re.findall(r"(?m)^nameserver (\S+)", text_of(self._root / "run/systemd/resolve/resolv.conf"))
+
+    async def has_thin_pool(self, group: str, name: str) -> bool:
+        report = await self._scanner.lvm_report("lvs", pools.THIN_FIELDS) if facts.is_installed("lvs") else []
+        return any((each["vg"], each["lv"]) == (group, name) for each in pools.thin_pools(report))
+
+    async def disks(self, storages: Sequence[Storage]) -> Disks:
+        listed = json.loads(await self._scanner.run("lsblk", "--json", "--output", record.LSBLK_COLUMNS))
+        disks = [each for each in listed["blockdevices"] if each["type"] == "disk"]
+        serials = [
+            facts.read_device(facts.BLOCK / name).udev.get("ID_SERIAL", "") for name in record.system_disks(disks)
+        ]
+        return replace(
+            record.data_mounts(disks, [each.properties.get("path", "") for each in storages]),
+            system=tuple(sorted(serials)) if all(serials) else (),
+            zfs_hostid=self._hostid() if any(each.kind == "zfspool" for each in storages) else "",
+        )
+
+    async def mount(self, mount: Mount) -> None:
+        unit = self._root / fstab.unit_file(mount.path).relative_to("/")
+        await self._write(unit, commands.mount_unit(Path(mount.path).name, mount.path, mount.type, mount.uuid).encode())
+        await self._systemctl("enable", "--now", "--", unit.name)
+
+    async def set_zfs_hostid(self, hostid: str) -> None:
+        """With its former ID, the host imports its own pools without the force that would also take another's."""
+        await self._write(self._root / "etc/hostid", int(hostid, 16).to_bytes(4, sys.byteorder))
+
+    def _hostid(self) -> str:
+        path = self._root / "etc/hostid"
+        return f"{int.from_bytes(path.read_bytes()[:4], sys.byteorder):08x}" if path.exists() else ""
+
+    async def _write(self, path: Path, data: bytes) -> None:
+        path.parent.mkdir(parents=True, exist_ok=True)
+        await asyncio.to_thread(write_durably, path, data, 0o644)
+
+    async def _systemctl(self, *arguments: str) -> None:
+        await systemd.systemctl(*arguments)
+
+
+class SimulatedInstalledHost(InstalledHost):
+    """For a node that shares its machine: it writes only below `root`, and starts no program."""
+
+    def __init__(self, root: Path, simulates_pools: bool) -> None:
+        super().__init__(root)
+        self._simulates_pools = simulates_pools
+
+    def is_clock_synchronized(self) -> bool:
+        return True
+
+    async def has_thin_pool(self, group: str, name: str) -> bool:
+        return self._simulates_pools
+
+    async def disks(self, storages: Sequence[Storage]) -> Disks:
+        return Disks(system=("SIMULATED_0001",), zfs_hostid=self._hostid())
+
+    async def _systemctl(self, *arguments: str) -> None:
+        """There are no services."""

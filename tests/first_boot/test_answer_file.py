@@ -1,0 +1,92 @@
+"""Generated answer files, as the installer's parser and the first boot read them."""
+
+import pytest
+from msgspec.structs import replace
+
+from cluster.control.installation_requests import CreateAnswerFile
+from cluster.errors import InvalidInput, NotFound
+from cluster.first_boot import answer_file, network, record, section
+from cluster.network.host import pending, usage
+from cluster.network.host.model import Interface
+from cluster.node.guests.runtime.password_hash import hashed
+from cluster.secret import Secret
+from installer import answer
+from tests.first_boot.samples import JOIN, MEMBER, nic, static
+
+NEW = CreateAnswerFile("delta", Secret(), cidr="192.0.2.14", links={1: "10.1.0.14"}, disks="/dev/sda")
+AGAIN = CreateAnswerFile("alpha", Secret(), reinstall=True)
+
+
+def generated(request, former=MEMBER):
+    former = record.decode(record.encode(former)) if request.reinstall else None
+    draft = answer_file.draft(request, MEMBER, former, {"10.1.0.12": "beta"})
+    return answer.parse(draft.render(hashed("password"), Secret(JOIN), replaces=request.reinstall).encode())
+
+
+def network_after(parsed, *nics):
+    address = parsed.network.static
+    bridge = Interface(
+        name="vmbr0", type="bridge", ports=(nics[0].name,), ipv4=static(address.cidr, gateway=address.gateway)
+    )
+    wanted = section.decode(section.encode(parsed.cluster)).interfaces
+    change = network.change_to({each.name: each for each in (*nics, bridge)}, wanted)
+    assert usage.problems(change, usage.Usage(node_address=address.cidr.partition("/")[0])) == []
+    assert network.change_to(pending.settled(change.after), wanted).names == []
+    return change.after
+
+
+def test_a_new_node_gets_the_dns_time_and_link_settings_of_the_cluster():
+    parsed = generated(NEW)
+    assert (parsed.fqdn, parsed.timezone) == ("delta.example.com", "Europe/Berlin")
+    assert vars(parsed.network.static) == {"cidr": "192.0.2.14/24", "gateway": "192.0.2.1", "dns": MEMBER.dns_servers}
+    assert (parsed.disks.names, parsed.disks.overwrite, parsed.cluster.mounts) == (("sda",), "", ())
+    assert parsed.cluster.links == {0: "192.0.2.14", 1: "10.1.0.14"}
+    assert parsed.cluster.time_servers == MEMBER.time_servers
+    after = network_after(parsed, nic("eno1", 7), nic("eno3", 8))
+    assert (after["eno3"].mtu, after["eno3.50"].ipv4) == (9000, static("10.1.0.14/24")) and "vmbr0" in after
+    with pytest.raises(NotFound, match="no NIC eno3. Its NICs are eno1"):
+        network_after(parsed, nic("eno1", 7))
+
+
+@pytest.mark.parametrize("name", ["ens9", "ens9.7"])
+def test_a_link_can_use_another_interface(name):
+    parsed = generated(replace(NEW, links={1: f"10.1.0.14,interface={name}"}))
+    assert network_after(parsed, nic("eno1", 7), nic("ens9", 8))[name].ipv4 == static("10.1.0.14/24")
+
+
+def test_a_reinstalled_node_gets_its_former_settings_even_if_its_nics_are_renamed():
+    parsed = generated(AGAIN)
+    assert (parsed.cluster.interfaces, parsed.cluster.mounts) == (MEMBER.interfaces, MEMBER.disks.mounts)
+    assert parsed.disks.filter["ID_SERIAL"] == ("SSD_1", "SSD_2")
+    assert parsed.cluster.replace and parsed.disks.mirror and parsed.disks.overwrite == "installation"
+    assert parsed.network.filter == {"ID_NET_NAME_MAC": ("*020000000001",)}
+    after = network_after(parsed, nic("eno3", 1), nic("eno2", 9), nic("eno1", 3))
+    assert after.keys() == {"eno1", "eno2", "eno3", "eno1.50", "bond0", "lan"}
+    assert (after["bond0"].ports, after["bond0"].bond_primary, after["eno1"].mtu) == (("eno2", "eno3"), "eno3", 9000)
+    assert after["lan"].ipv4 == MEMBER.layout["lan"].ipv4
+
+
+def test_interfaces_that_cannot_be_restored_are_named():
+    layout = {**MEMBER.layout, "eno3": nic("eno3", 3, read_only="Another program manages it.")}
+    draft = answer_file.draft(AGAIN, MEMBER, replace(MEMBER, interfaces=tuple(layout.values())), {})
+    assert "These interfaces must be set up manually: eno3, eno3.50." in draft.warnings
+
+
+@pytest.mark.parametrize(
+    ("field", "changes"),
+    [
+        *(("cidr", {"cidr": each}) for each in ("", "192.0.2.14/33", "198.51.100.4", "192.0.2.0/24")),
+        *(("disks", {"disks": each}) for each in ("", "SSD*", "sda SSD_1", "sda sdb sdc", 'a"b')),
+        *(("link1", {"links": {1: each}}) for each in ("", "10.1.0.12", "192.0.2.14/24", "10.1.0.14,interface=a b")),
+        ("link2", {"links": {1: "10.1.0.14", 2: "10.2.0.14/24"}}),
+        ("gateway", {"gateway": "10.0.0.1"}),
+        ("domain", {"domain": 'a"\n[b]'}),
+        ("dns", {"dns": "dns.example.com"}),
+        ("nic", {"nic": "en*"}),
+        ("disks", {"reinstall": True, "overwrite": True}),
+    ],
+)
+def test_bad_input_is_refused_at_its_field(field, changes):
+    with pytest.raises(InvalidInput) as refusal:
+        generated(replace(NEW, **changes))
+    assert list(refusal.value.fields) == [field]

@@ -1,0 +1,40 @@
+"""What is recorded about a host."""
+
+from cluster.first_boot import record
+from cluster.first_boot.section import Mount
+from cluster.network.host.model import Addressing, Link
+from cluster.node.installation import time_servers
+from tests.first_boot.samples import UUID, nic, static
+
+
+def device(name, kind="disk", path=None, *children):
+    mounted = {"mountpoints": [path], "fsroots": [path and "/"], "fstype": "ext4", "uuid": UUID}
+    return {"name": name, "type": kind, "children": children, **mounted}
+
+
+def test_only_data_disks_that_hold_a_storage_are_mounted_again():
+    mirror = device("md0", "raid1", None, device("root", "lvm", "/"), device("vz", "lvm", "/var/lib/vz"))
+    disks = [
+        *(device(name, "disk", None, mirror) for name in ("sda", "sdb")),
+        device("sdc", "disk", "/srv"),
+        device("sdd", "disk", "/media/usb"),
+        device("sde", "disk", None, device("vault", "crypt", "/vault")),
+    ]
+    found = record.data_mounts(disks, ["/var/lib/vz", "/srv/images", "/vault", ""])
+    assert record.system_disks(disks) == ["sda", "sdb"]
+    assert (found.mounts, found.other_mounts) == ((Mount("/srv", UUID, "ext4"),), ("/vault",))
+
+
+def test_the_nodes_lease_becomes_static_and_unused_nics_are_omitted():
+    layout = {"eno1": nic("eno1", 1, ipv4=Addressing(method="dhcp", leased=("192.0.2.5/24",))), "eno2": nic("eno2", 2)}
+    found = record.configured(layout, {"eno1": Link(gateway="192.0.2.1")}, ["192.0.2.5"])
+    assert found == (nic("eno1", 1, ipv4=static("192.0.2.5/24", gateway="192.0.2.1")),)
+
+
+def test_chronys_servers_are_read_if_it_is_installed(tmp_path):
+    time_servers.write(tmp_path, ["old.example.com"])
+    (tmp_path / "usr/sbin").mkdir(parents=True)
+    (tmp_path / "usr/sbin/chronyd").touch()
+    assert time_servers.write(tmp_path, ["192.0.2.1"]) == "chrony"
+    (tmp_path / "etc/chrony/chrony.conf").write_text("#server off\nserver 127.0.0.1\npool ntp.example.com iburst\n")
+    assert time_servers.read(tmp_path) == ("ntp.example.com", "192.0.2.1")
