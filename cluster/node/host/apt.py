@@ -39,6 +39,7 @@ UPGRADE = (
     "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold dist-upgrade"
 )
 _FAILED_PACKAGE = re.compile(r"dpkg: error processing (?:package |archive \S*/(?:\d+-)?)([^\s_]+)")
+_BAD_SIGNATURE = ("W: GPG error", "W: OpenPGP signature", "W: An error occurred during the signature")
 _FLOCK = struct.Struct("hhqqi4x")
 
 
@@ -108,7 +109,7 @@ class Apt:
                 for line in (each.rstrip().rpartition(b"\r")[2].decode(errors="replace") for each in lines):
                     if line:
                         log(line)
-                    if line.startswith(("E: ", "dpkg: error processing")):
+                    if line.startswith(("E: ", "dpkg: error processing", *_BAD_SIGNATURE)):
                         errors.append(line)
                 if has_ended:
                     return errors
@@ -117,7 +118,8 @@ class Apt:
 
 
 def describe_failure(errors: Iterable[str]) -> str:
-    reason = next((line[3:] for line in errors if line.startswith("E: ")), "")
+    # The cause of a bad signature, such as an expired key, is only a warning. The error after it is "not signed".
+    reason = next((line[3:] for line in errors if line.startswith(("E: ", *_BAD_SIGNATURE))), "")
     names = dict.fromkeys(found[1] for line in errors if (found := _FAILED_PACKAGE.match(line)))
     if names and "/dpkg" in reason:
         return Message("Installing {packages} failed. See the task log for the cause.", packages=", ".join(names))

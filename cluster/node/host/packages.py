@@ -142,6 +142,11 @@ def _row(one: Package, candidate: Candidate | None) -> PackageRow:
     return {**row, "Security": 1} if found.is_security else row
 
 
+def clear_cache() -> None:
+    """`_stamp` does not cover apt's configuration, such as pins."""
+    _read.cache_clear()
+
+
 def _stamp() -> tuple[int, ...]:
     """Changes whenever the installed packages or the package lists change."""
     return tuple(path.stat().st_mtime_ns if path.exists() else 0 for path in CHANGES)

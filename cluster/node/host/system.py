@@ -108,6 +108,7 @@ class RealSystem:
 
     async def refresh(self, log: Log) -> None:
         await self._apt.run(apt.REFRESH, "", log)
+        packages.clear_cache()
 
     async def upgrade(self, owner: str, log: Log) -> None:
         await self._apt.run(apt.UPGRADE, owner, log)
