@@ -30,6 +30,7 @@ nav:
           - tasks/installer.md
           - tasks/installation.md
           - tasks/cluster.md
+          - tasks/add-node.md
           - tasks/nodes.md
           - tasks/quorum.md
           - tasks/witness-node.md
