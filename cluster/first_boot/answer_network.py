@@ -74,7 +74,11 @@ def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
     stack = topology.beneath(member.layout, holder.name) if holder else []
     warning = Message("The new node's address is on one untagged NIC, although this node uses a bond or VLAN.")
     warnings = (warning,) if any(each.type in ("bond", "vlan") for each in stack) else ()
-    return Network(address, gateway, _nic(request.nic), links, tuple(added.values()), warnings)
+    # With a separate link, several NICs are connected, and the installer could not choose.
+    nic = _nic(request.nic) or next((each.name for each in stack if added and each.type == "eth"), "")
+    if nic in added and topology.has_addresses(added[nic]):
+        raise refused("nic", Message("{name} is already a port of {master}.", name=nic, master="vmbr0"))
+    return Network(address, gateway, nic, links, tuple(added.values()), warnings)
 
 
 def located(record: HostRecord, address: str) -> tuple[Address, Interface] | tuple[None, None]:

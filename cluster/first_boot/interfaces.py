@@ -18,9 +18,9 @@ _DOMAIN = re.compile(r"[A-Za-z0-9_.-]{1,253}")
 _NOT_SETTINGS = ("leased", "addresses_from", "read_only")
 _NESTED: dict[str, type[msgspec.Struct]] = {"ipv4": Addressing, "ipv6": Addressing, "routes": Route}
 _KEYS_OF_TYPE = {
-    "eth": set[str](),
-    "bridge": {"ports", "vlan-aware", "vlan-ids"},
-    "bond": {"ports", "bond-mode", "bond-primary", "bond-hash-policy"},
+    "eth": {"mac"},
+    "bridge": {"mac", "ports", "vlan-aware", "vlan-ids"},
+    "bond": {"mac", "ports", "bond-mode", "bond-primary", "bond-hash-policy"},
     "vlan": {"vlan-id", "vlan-parent"},
 }
 

@@ -23,7 +23,9 @@ def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:
             after[name] = interface
         elif interface.type == "eth":
             after[name] = Interface(name=name, type="eth", mac=interface.mac)
-    return pending.rebased(Change(dict(host), after | listed), host)[0]
+    after = pending.rebased(Change(dict(host), after | listed), host)[0].after
+    own_macs = {name: each.mac.lower() for name, each in listed.items() if each.mac and each.type != "eth"}
+    return Change(dict(host), after | {name: replace(after[name], mac=mac) for name, mac in own_macs.items()})
 
 
 def _nic_names(host: Layout, wanted: Sequence[Interface]) -> dict[str, str]:

@@ -59,7 +59,10 @@ def decode(data: bytes | None) -> HostRecord | None:
 def configured(layout: Layout, links: Links, addresses: Collection[str]) -> tuple[Interface, ...]:
     """The interfaces in use. A lease of one of the node's `addresses` becomes static, as it does in the installer."""
     used, found = {name for each in layout.values() for name in lower(each)}, []
+    nic_macs = {each.mac for each in layout.values() if each.type == "eth"}
     for name, interface in sorted(layout.items()):
+        if interface.type == "vlan" or (interface.type != "eth" and interface.mac in nic_macs):
+            interface = replace(interface, mac="")  # it follows the NIC, which may be replaced
         link = links.get(name, Link())
         for family, gateway in zip(FAMILIES, (link.gateway, link.gateway6), strict=True):
             old = addressing(interface, family)

@@ -41,6 +41,7 @@ def test_a_new_node_gets_the_dns_time_and_link_settings_of_the_cluster():
     assert vars(parsed.network.static) == {"cidr": "192.0.2.14/24", "gateway": "192.0.2.1", "dns": MEMBER.dns_servers}
     assert (parsed.disks.names, parsed.disks.overwrite, parsed.cluster.mounts) == (("sda",), "", ())
     assert parsed.cluster.links == {0: "192.0.2.14", 1: "10.1.0.14"}
+    assert parsed.network.filter == {"ID_NET_NAME": ("eno1",)}
     assert parsed.cluster.time_servers == MEMBER.time_servers
     after = network_after(parsed, nic("eno1", 7), nic("eno3", 8))
     assert (after["eno3"].mtu, after["eno3.50"].ipv4) == (9000, static("10.1.0.14/24")) and "vmbr0" in after

@@ -73,7 +73,8 @@ class FirstBoot:
         if (outcome := self.outcome()) is None or not outcome.failure:
             return ()
         title = Message("The first boot of {name} failed", name=self.options.name)
-        return (HostNote("first-boot", title, outcome.failure),)
+        text = Message("The first boot of {name} failed: {reason}", name=self.options.name, reason=outcome.failure)
+        return (HostNote("first-boot", title, text),)
 
     async def after_entering(self, task: TaskContext, has_joined: bool) -> None:
         """A later creation or join resolves a failure. A join also replaces this node's list of storages."""

@@ -5,7 +5,6 @@ from __future__ import annotations
 from dataclasses import dataclass
 
 from cluster.control import installation_requests as requests
-from cluster.control.pinned import place
 from cluster.control.responses import TaskStarted
 from cluster.node.access import require
 from cluster.node.certificates.served import ServedCertificate
@@ -28,7 +27,8 @@ class FirstBootHandlers:
 
     @handles(requests.FirstBootState, require.root)
     async def state(self, request: requests.FirstBootState) -> requests.ConsoleState:
-        url = f"https://{place(self.options.address, self.options.port)}/"
+        host = f"[{self.options.address}]" if ":" in self.options.address else self.options.address
+        url = f"https://{host}:{self.options.port}/"
         state = requests.ConsoleState(url=url, fingerprint=self.served.fingerprint, status="", detail="")
         if (outcome := self.first_boot.outcome()) is None:
             return {**state, "status": "in progress" if self.first_boot.running else ""}
