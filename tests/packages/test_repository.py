@@ -1,6 +1,7 @@
 """script/build-repository, read by the apt of Debian 12 and 13, which verify signatures with different programs."""
 
 import platform
+import re
 import shutil
 import subprocess
 import time
@@ -14,11 +15,11 @@ from cluster.node.updates.releases.archive import unpack
 from cluster.updates.release import KEYRING
 from lab.cloud_image import CACHE
 from lab.debian_hosts.cache import cached
-from tests.packages.publisher import PAST, changed, publishing
+from tests.packages.publisher import changed, publishing
 from tests.places import on_the_machines_network
 
 pytestmark = [pytest.mark.corosync, pytest.mark.timeout(900)]
-URL = ("--url", "copy:/mnt/repository")
+URL = ("--url", "file:/mnt/repository")
 # The test's directory is /mnt, and holds all of apt's configuration and state.
 ENTER = """mount --bind "$0" "$1/mnt"; mount --bind "$0/usr/share/keyrings" "$1/usr/share/keyrings"
 mount --rbind /dev "$1/dev"; exec chroot "$@" """
@@ -29,7 +30,10 @@ CONFIG = 'Dir "/mnt/"; Dir::State::status "/dev/null"; APT::Sandbox::User "root"
 def publisher():
     with publishing() as publisher:
         publisher.add_key("next")
-        publisher.add_key("expired", "1y")
+        publisher.add_key("extended", "1y")
+        (publisher.home / "expired.gpg").write_bytes(publisher.gpg("--export", "extended"))
+        fingerprint = re.search(r"[0-9A-F]{40}", publisher.gpg("--list-keys", "extended").decode())[0]
+        publisher.gpg("--quick-set-expire", fingerprint, "never")
         yield publisher
 
 
@@ -105,9 +109,9 @@ def test_apt_refuses_a_modified_index(apt, repository):
 
 
 def test_apt_refuses_an_expired_key_and_the_error_names_the_cause(apt, publisher, repository, tmp_path):
-    (tmp_path / KEYRING).write_bytes(publisher.gpg("--export", "expired"))
+    shutil.copy(publisher.home / "expired.gpg", tmp_path / KEYRING)
     signed = repository / "dists/stable/InRelease"
-    signed.write_bytes(publisher.sign_again(signed.read_bytes(), PAST, key="expired"))
+    signed.write_bytes(publisher.sign_again(signed.read_bytes(), key="extended"))
     error = apt("quire")
     assert "EXPKEYSIG" in error or "Expired on" in error
 

@@ -77,13 +77,13 @@ def test_the_command_uploads_and_deletes_a_release(cluster, alpha, archive):
     assert releases(alpha) == [""] * 3
 
 
-def test_one_rolling_update_installs_it_on_all_nodes(alpha, archive):
+def test_one_rolling_update_installs_it_on_all_nodes(cluster, alpha, archive):
     assert upload(alpha, archive.read_bytes()) == "OK"
     alpha.post(ROLLING, reboot="never")
     run = ends(alpha)
     assert run["state"] == "done" and releases(alpha) == [""] * 3
     for turn in run["nodes"]:
-        assert f"Setting up quire ({NEXT})" in str(alpha.task_log(turn["tasks"]["upgrade"]))
+        assert f"Setting up quire ({NEXT})" in str(cluster[turn["node"]].sign_in().task_log(turn["tasks"]["upgrade"]))
 
 
 def test_an_offline_node_is_named(cluster, alpha, archive):

@@ -15,10 +15,11 @@ from cluster.node.host.files import text_of
 from cluster.updates import release
 
 # The upload checks the dates. If apt did too, a release that expires while it waits would block Debian's updates.
+# With copy: instead of file:, apt 3.0 reports a modified package as "Undetermined Error".
 SOURCE = """\
 # Written by Quire for an uploaded release, and deleted once that is installed.
 Types: deb
-URIs: copy:{folder}
+URIs: file:{folder}
 Suites: ./
 Signed-By: {keyring}
 Check-Valid-Until: no

@@ -151,3 +151,13 @@ async def test_the_update_is_not_done_while_the_package_is_pinned_or_the_old_dae
         assert "to restart with the new release" in read().message
     async with alone(host / "node") as node:
         assert (await update_ends(node)).state == "done"
+
+
+async def test_a_package_that_is_modified_after_the_upload_is_not_installed(host, files):
+    (host / "go").touch()
+    async with alone(host / "node") as node:
+        assert await upload(node, packed(files)) == "OK"
+        next(host.glob(f"var/lib/quire-release/*/{PACKAGE}")).write_bytes(changed(files[PACKAGE]))
+        await node.ask(requests.StartUpdate(reboot="never"))
+        assert "Hash Sum mismatch" in (await update_ends(node)).message
+    assert packages.installed_versions()["quire"] == "1.4.0"
