@@ -33,7 +33,7 @@ def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"", se
     system = SystemDisks(disks, sizes, answer.disks.filesystem, seed)
     host = network_choice.choose(answer, machine.nics)
     check_hook(answer, hook)
-    copy = command("unsquashfs", "-force", "-no-progress", "-mem", "256M", "-dest", TARGET, f"{MEDIUM}/system.squashfs")
+    copy = command("unsquashfs", "-force", "-no-progress", "-dest", TARGET, f"{MEDIUM}/system.squashfs")
     configuration = [
         *system.attach(),
         *system_steps.identity(seed),

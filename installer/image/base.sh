@@ -11,7 +11,7 @@ packages=(
   grub-efi-amd64 grub-efi-amd64-signed grub-pc-bin shim-signed efibootmgr mokutil
   lvm2 thin-provisioning-tools mdadm dosfstools e2fsprogs xfsprogs fdisk squashfs-tools mtools
   ifupdown bridge-utils ethtool openssh-server dbus libpam-systemd systemd-timesyncd tzdata-legacy
-  console-setup kbd bash-completion ca-certificates curl man-db pciutils
+  age console-setup kbd bash-completion ca-certificates curl man-db pciutils
 )
 # system.sh builds the initramfs once, instead of once for each package that contributes to it.
 # shellcheck disable=SC2016

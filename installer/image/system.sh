@@ -68,12 +68,13 @@ cat >root/etc/initramfs-tools/conf.d/image <<END
 export IUCODE_TOOL_INITRAMFS=early IUCODE_TOOL_SCANCPUS=no AMD64UCODE_INITRAMFS=early FSTYPE=ext4,xfs
 END
 kernel=$(ls root/usr/lib/modules)
+mount --bind root/usr/bin/false root/usr/share/mdadm/mkconf # it would add the build host's arrays
 inside update-initramfs -c -k "$kernel"
 rm root/etc/initramfs-tools/{hooks,conf.d}/image
 cp "root/boot/vmlinuz-$kernel" vmlinuz
 cp "root/boot/initrd.img-$kernel" initrd.img
 
-umount root/proc root/tmp
+umount root/proc root/tmp root/usr/share/mdadm/mkconf
 mksquashfs root system.squashfs -quiet -no-progress -comp zstd -Xcompression-level "$level" -b 256K -mem 1G
 md5sum system.squashfs >system.md5
 umount root

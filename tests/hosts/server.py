@@ -25,6 +25,7 @@ class Server(Node):
     def __init__(self, folder, name, number, secure_boot):
         super().__init__(Image(folder, folder), folder, name, number)
         self.secure_boot, self.mac, self._seen = secure_boot, f"52:54:00:00:00:0{number}", 0
+        self.realtime = True  # with the instruction clock, GRUB's countdown takes minutes
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / "key")
         shutil.copy(OVMF / "OVMF_VARS_4M.ms.fd", folder / "nvram")
         os.mkfifo(folder / "serial.in")
@@ -77,6 +78,8 @@ class Server(Node):
         self._qemu, self._seen = qemu.Qemu(["qemu-system-x86_64", "-nodefaults", "-no-reboot", "-S", *words]), 0
         switch.plug("lan", self.number)
         self.resume()
+        if not self.realtime:
+            self.reply("executed automatically", "")
 
     def expect(self, pattern):
         """Returns the console's output from the previous match up to this one."""

@@ -19,7 +19,10 @@ from tests.hosts.server import Server
 from tests.installer.answer_server import answer_server
 from tests.places import on_the_machines_network
 
-FOR_EMULATION = "mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nosoftlockup norandmaps"
+FOR_EMULATION = (
+    "mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nosoftlockup norandmaps"
+    " systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900"
+)
 IDENTITIES = "/etc/machine-id /etc/ssh/ssh_host_*_key.pub /etc/iscsi/initiatorname.iscsi /etc/nvme/host*"
 MIRROR = """
 [network]
@@ -122,7 +125,6 @@ def test_two_empty_servers_form_a_cluster_from_their_answer_files(image, new_ser
     alpha, beta = servers = new_server("alpha", secure_boot=False), new_server("beta", secure_boot=True)
     for server in servers:
         disk = install(server, image, 'create = "office"' if server is alpha else join_key(alpha))
-        server.realtime = True  # the clocks must agree, and the network has no time server
         first_boot(server, [disk])
     wait_until_online(servers)
     for vmid, server in enumerate(servers, 100):
@@ -201,6 +203,7 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
 def test_figures(image, new_server):
     """The benchmark; -s shows its result. Under emulation the clock counts instructions, so load does not matter."""
     server = new_server("alpha", secure_boot=False)
+    server.realtime = False
     install(server, image, "")
     steps_s = {title: float(seconds) for title, seconds in re.findall(r"(.*)\n +done in (\S+) s", server.console())}
     ratio = sum(steps_s.values()) / steps_s["[3/5] Copying the system"]  # this step is one run of unsquashfs
