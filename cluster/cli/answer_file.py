@@ -4,9 +4,9 @@ from __future__ import annotations
 
 from typing import TYPE_CHECKING
 
-from cluster.cli.arguments import FORMAT, Commands, Values, argument, flag, number, option, pick
+from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag, number, option, pick
 from cluster.cli.membership import LINKS, REQUEST_S, given_links
-from cluster.cli.output import present
+from cluster.cli.output import present, show_plan
 from cluster.cli.terminal import print_error, read_password
 from cluster.control.blocking import BlockingClient
 
@@ -35,13 +35,20 @@ _SETTINGS = (
     "Print an answer file that installs a node and joins it to this cluster. Prompts for its root password.",
     *_SETTINGS,
     *(option(f"link{link}", "Node's address on this link: <IP>[/<prefix>][,interface=<name>]") for link in LINKS),
+    DRY_RUN,
     FORMAT,
 )
-def answer_file(values: Values, daemon: BlockingClient) -> None:
+def answer_file(values: Values, daemon: BlockingClient) -> int:
     daemon.call({"method": "cluster.join-info"})  # fail before the password prompt
     fields = pick(values, *(each.name for each in _SETTINGS))
-    request = {"method": "answer-file.create", "links": given_links(values), "password": read_password(), **fields}
-    result: AnswerFile = daemon.call(request, REQUEST_S)
+    request = {"method": "answer-file.create", "links": given_links(values), **fields}
+    if values.get("dry-run"):
+        checked: AnswerFile = daemon.call(request | {"password": "", "dry_run": True}, REQUEST_S)
+        steps = ["If the cluster has no quorum, retire the old installation."] if values.get("gone") else []
+        steps += [f"Create the join token {checked['token']}, and print the answer file."]
+        return show_plan({"steps": steps, "warnings": checked["warnings"]}, values)
+    result: AnswerFile = daemon.call(request | {"password": read_password()}, REQUEST_S)
     for warning in result["warnings"]:
         print_error(warning)
     present(result, values, result["content"].splitlines())
+    return 0

@@ -35,6 +35,7 @@ class CreateAnswerFile(Request[AnswerFile], tag="answer-file.create"):
     filesystem: Literal["ext4", "xfs"] = "ext4"
     overwrite: bool = False
     hours: int = 24
+    dry_run: bool = False  # only check the settings, and return the warnings
     user: str = "root@pam"
 
 

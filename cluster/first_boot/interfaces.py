@@ -43,7 +43,7 @@ def table_of(interface: Interface) -> dict[str, Any]:
         items = ((key, with_keys(value) if isinstance(value, dict) else value) for key, value in table.items())
         return {key.replace("_", "-"): value for key, value in items if key not in _NOT_SETTINGS and value != {}}
 
-    return with_keys(msgspec.to_builtins(interface))
+    return with_keys(msgspec.to_builtins(interface, enc_hook=str.__str__))
 
 
 def check(interface: Interface) -> None:

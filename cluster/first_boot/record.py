@@ -9,6 +9,7 @@ from typing import Any
 import msgspec
 from msgspec.structs import replace
 
+from cluster import codec
 from cluster.errors import InvalidInput
 from cluster.first_boot import interfaces
 from cluster.first_boot.section import Mount
@@ -46,7 +47,7 @@ def path_of(node: str) -> str:
 
 
 def encode(record: HostRecord) -> bytes:
-    return msgspec.json.format(msgspec.json.encode(record), indent=1) + b"\n"
+    return msgspec.json.format(codec.to_json(record), indent=1) + b"\n"
 
 
 def decode(data: bytes | None) -> HostRecord | None:

@@ -9,6 +9,7 @@ from typing import Annotated, Any, Literal
 
 import msgspec
 
+from cluster import codec
 from cluster.corosync import names
 from cluster.errors import InvalidInput
 from cluster.first_boot import interfaces
@@ -74,7 +75,7 @@ def table_of(section: ClusterSection) -> dict[str, Any]:
 
 
 def encode(section: ClusterSection) -> bytes:
-    return msgspec.json.encode(table_of(section))
+    return codec.to_json(table_of(section))
 
 
 def decode(data: bytes, *, allow_loopback: bool = False) -> ClusterSection:

@@ -28,6 +28,7 @@ from cluster.control import node_requests as node_ask
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
 from cluster.control import witness_requests as witnessing
+from cluster.control.installation_requests import CreateAnswerFile
 from cluster.control.request import Request, as_plain
 from cluster.control.server import ControlServer
 from cluster.control.vnet_requests import ZoneStatuses
@@ -203,6 +204,8 @@ class FakeNode:
             membership_requests.RemoveNode: lambda request: {"upid": UPID} if request.task else {"warnings": []},
             joining.TokenRows: lambda request: [JOIN_TOKEN],
             joining.TokenCreate: lambda request: MADE_TOKEN,
+            joining.TokenRetire: lambda request: None,
+            CreateAnswerFile: lambda request: {"content": "", "token": request.name, "expires_s": 0, "warnings": []},
             joining.TokenRevoke: lambda request: None,
             witnessing.SetUpWitness: lambda request: {"upid": UPID},
             witnessing.RemoveWitness: lambda request: {"upid": UPID},

@@ -48,6 +48,7 @@ ROOT_ONLY = {
     ("DELETE", "/cluster/config/leftovers"),
     ("DELETE", "/cluster/config/tokens"),
     ("POST", "/cluster/config"),
+    ("POST", "/cluster/config/answer-file"),
     ("POST", "/cluster/config/join"),
     ("POST", "/cluster/config/join/token"),
     ("POST", "/cluster/config/leave"),

@@ -32,6 +32,7 @@ DIALOGS: dict[str, dict[str, str]] = {
     "console": {"consoles/console.html": "console-typing-title"},
     "test_real_machine.py": {"storage/_upload.html": "act-title"},
     "test_networks.py": {"networks/_progress_dialog.html": "rollout-title"},
+    "test_add_node.py": {"membership/_answer_file.html": "answer-title"},
     "test_axe.py": {"backups/_view.html": "act-title"},
     "test_survival.py": {"availability/_replay.html": "act-title", "replication/_log.html": "act-title"},
     "session": {

@@ -165,6 +165,7 @@ def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
     command = [PVECM, "--socket", alpha.socket, "answer-file", "beta", "--reinstall", "--domain", "example.com"]
     command += ["--dns", "192.0.2.53"]
     settings = settings_in(subprocess.check_output(command, input=PASSWORD, text=True, timeout=60))
+    assert "Create the join token beta" in alpha.pvecm(*command[3:], "--dry-run").stdout  # it revokes nothing
     beta.start_again(WITH_POOLS)
     assert "failed. The cluster already has a node named beta." in boot(
         cluster, "beta", replace(settings, replace=False)

@@ -69,11 +69,13 @@ class AnswerFileHandlers:
         information = await self.joins.join_information(JoinInfo())
         former = self._former(name) if request.reinstall else None
         draft = answer_file.draft(request, await self.recorder.current(), former, _addresses(information, name))
+        if request.dry_run:
+            await self._ensure_quorum(request)
+            return {"content": "", "token": name, "expires_s": 0, "warnings": draft.warnings}
         if len(request.password.reveal()) < PASSWORD_MIN:
             raise refused("password", Message("Enter at least {count} characters.", count=PASSWORD_MIN))
         hashed = await asyncio.to_thread(password_hash.hashed, request.password.reveal())
-        if not (await self.host.store_state()).writable:
-            await self._regain_quorum(request)
+        await self._ensure_quorum(request)
         token, secret = await self.workflows.tokens.create(
             name, 1, request.hours, request.user, node=name, replaces=replaces
         )
@@ -106,8 +108,10 @@ class AnswerFileHandlers:
             raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
         return old.node_id
 
-    async def _regain_quorum(self, request: requests.CreateAnswerFile) -> None:
+    async def _ensure_quorum(self, request: requests.CreateAnswerFile) -> None:
         """The token needs a write. So the survivor of two nodes must retire the other now, not at its first boot."""
+        if (await self.host.store_state()).writable:
+            return
         name, node = request.name, cluster_document(self.store).node(request.name)
         if node is None or not await self.host.may_go_on_without(node.node_id):
             raise NoQuorum(Message("A join token cannot be created without quorum. Restore quorum first."))
@@ -115,7 +119,7 @@ class AnswerFileHandlers:
             raise refused("gone", Message("The cluster has no quorum unless you declare {name} lost.", name=name))
         await check_dead(self.host, node, successor=())
         links = {each.number: each.address for each in node.links}
-        await self.workflows.retire_node(RetireNode(name, node.links[0].address, links, user=request.user))
+        await self.workflows.retire_node(RetireNode(name, node.links[0].address, links, request.dry_run, request.user))
 
     def _former(self, name: str) -> HostRecord | None:
         path = record.path_of(name)
