@@ -9,6 +9,8 @@ import msgspec
 from cluster.control.migration_requests import PlannedMigration
 from cluster.control.request import Request
 
+RELEASE_BYTES_MAX = 512 << 20
+
 Reboot = Literal["needed", "always", "never"]
 State = Literal["running", "pausing", "paused", "failed", "done", "canceled"]
 Step = Literal["waiting", "refresh", "evacuate", "upgrade", "reboot", "health", "return", "done", "skipped"]

@@ -13,6 +13,7 @@ from email.parser import HeaderParser
 from email.utils import parsedate_to_datetime
 from typing import NamedTuple
 
+from cluster.control.update_requests import RELEASE_BYTES_MAX
 from cluster.errors import InvalidInput
 from cluster.health.releases import release
 from cluster.message import Message
@@ -20,7 +21,7 @@ from cluster.message import Message
 PACKAGE, KEYRING_PACKAGE = "quire", "quire-archive-keyring"
 KEYRING = f"usr/share/keyrings/{KEYRING_PACKAGE}.gpg"
 SIGNED, INDEX = "InRelease", "Packages"
-BYTES_MAX, INDEX_BYTES_MAX, FILES_MAX = 512 << 20, 1 << 20, 64
+INDEX_BYTES_MAX, FILES_MAX = 1 << 20, 64
 FUTURE_S = 10  # apt's tolerance
 NOT_AN_ARCHIVE = Message("The file is not a complete release archive. Use the .tar file from script/build-repository.")
 UNSIGNED = Message("The release is not signed.")
@@ -36,8 +37,8 @@ class Package(NamedTuple):
 
 
 def check_size(size: int) -> None:
-    if size > BYTES_MAX:
-        raise InvalidInput(Message("A release archive can have at most {size} MiB.", size=BYTES_MAX >> 20))
+    if size > RELEASE_BYTES_MAX:
+        raise InvalidInput(Message("A release archive can have at most {size} MiB.", size=RELEASE_BYTES_MAX >> 20))
 
 
 def check_member(name: str, size: int, earlier: Collection[str], *, is_file: bool) -> None:
@@ -45,7 +46,7 @@ def check_member(name: str, size: int, earlier: Collection[str], *, is_file: boo
     is_index = name in (SIGNED, INDEX)
     if not is_file or name in earlier or not (is_index or _PACKAGE_FILE.fullmatch(name)):
         raise _unexpected(name)
-    if len(earlier) >= FILES_MAX or not 0 <= size <= (INDEX_BYTES_MAX if is_index else BYTES_MAX):
+    if len(earlier) >= FILES_MAX or not 0 <= size <= (INDEX_BYTES_MAX if is_index else RELEASE_BYTES_MAX):
         raise InvalidInput(NOT_AN_ARCHIVE)
 
 

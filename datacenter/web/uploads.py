@@ -15,7 +15,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.updates import release
+from cluster.control.update_requests import RELEASE_BYTES_MAX
 from datacenter.web.compression import Application, Message
 
 UPLOAD = "quire.upload"
@@ -28,7 +28,7 @@ CHUNK_BYTES, FORM_BYTES = 1 << 20, 64 << 10
 def bytes_max(path: bytes) -> int:
     """The limit of a request body, or 0 if the path accepts no upload."""
     if RELEASE_PATH.fullmatch(path):
-        return release.BYTES_MAX + FORM_BYTES
+        return RELEASE_BYTES_MAX + FORM_BYTES
     return BYTES_MAX if STORAGE_PATH.fullmatch(path) else 0
 
 

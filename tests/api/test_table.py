@@ -27,6 +27,8 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}/retire"),
 }
 ROOT_ONLY = {
+    ("POST", "/cluster/updates/release/upload"),
+    ("DELETE", "/cluster/updates/release"),
     ("POST", "/nodes/{node}/storage/{storage}/content/{volume}"),
     ("POST", "/nodes/{node}/storage/{storage}/repository"),
     ("POST", "/cluster/acme/account"),

@@ -112,7 +112,7 @@ async def test_an_invalid_archive_is_refused_with_its_reason_and_the_earlier_upl
             assert reason in await upload(node, data)
             assert stored(host) == before
         with pytest.raises(InvalidInput, match="at most 512 MiB"):
-            await node.ask(requests.PlaceRelease(release.BYTES_MAX + 1))
+            await node.ask(requests.PlaceRelease(513 << 20))
 
 
 def test_a_release_for_another_processor_is_refused():
