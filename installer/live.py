@@ -169,6 +169,7 @@ def main() -> None:
     action = _attempt(console, kept, interactive=False)
     while action == "dialog":
         action = _attempt(console, kept, interactive=True)
+    programs.attempt("dmesg", "--console-off")  # systemd would report that it cannot unmount the image it runs from
     programs.run("systemctl", "--force", action)
 
 

@@ -74,7 +74,7 @@ def password(text: str) -> str:
     if len(text) < 8 or len(text.encode()) > 256:
         raise ValueError("The password needs at least 8 characters, and at most 256 bytes.")
     if not text.isprintable() or "\N{REPLACEMENT CHARACTER}" in text:
-        raise ValueError("The password must be UTF-8 text without control characters.")
+        raise ValueError("The password must be UTF-8 text without control or invisible characters.")
     return text
 
 

@@ -21,7 +21,7 @@ from tests.places import on_the_machines_network
 
 FOR_EMULATION = (
     "mitigations=off cryptomgr.notests init_on_alloc=0 no_timer_check nosoftlockup norandmaps"
-    " systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900"
+    " systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900 udev.event_timeout=900"
 )
 IDENTITIES = "/etc/machine-id /etc/ssh/ssh_host_*_key.pub /etc/iscsi/initiatorname.iscsi /etc/nvme/host*"
 MIRROR = """
@@ -180,11 +180,11 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
         leases.assign(server.mac, server.address)
         options = ["--url", web.url, "--cert-fingerprint", web.fingerprint, "--on-first-boot", hook]
         prepared = server.prepared(image, "--fetch-from", "http", *options)
-        server.boot(disks, usb=prepared)
+        server.boot(disks, cdrom=prepared)
         assert "becomes static" in server.expect("Copying the system")
         assert web.requests[0]["network_interfaces"][0]["mac"] == server.mac
 
-        server.boot(disks, usb=prepared)
+        server.boot(disks, cdrom=prepared)
         assert "an incomplete installation" in server.expect("The installation is complete")
         server.wait_until_off()
 
