@@ -19,7 +19,7 @@ _GLOBAL = (
     "fqdn keyboard country timezone mailto root-password root-password-hashed root-ssh-keys reboot-mode reboot-on-error"
 )
 _NETWORK = "source cidr gateway dns search filter interface-name-pinning"
-_DISK_SETUP = "filesystem disk-list filter filter-match lvm mdadm overwrite zfs btrfs"
+_DISK_SETUP = "filesystem disk-list filter filter-match lvm mdadm overwrite overwrite-uuid overwrite-until zfs btrfs"
 _UNSUPPORTED = {
     "zfs": "ZFS is not supported for the system disk, because Debian ships it only as source code.",
     "btrfs": "Btrfs is not supported for the system disk, because Quire has no Btrfs storage.",
@@ -133,7 +133,10 @@ def _disks(table: Table) -> DiskSetup:
     sizes = {key: lvm.size_mib(key) for key in sorted(lvm.values)}
     layout.divide(sizes, sizes.get("hdsize", 1 << 42), 0)  # refuses the sizes that no disk could satisfy
     match_all = table.text("filter-match", choice("any", "all")) == "all"
-    return DiskSetup(filesystem, names, _filter(table), match_all, mirror, _overwrite(table), sizes)
+    overwrite, uuids = table.flag("overwrite"), table.texts("overwrite-uuid", values.uuid)
+    with checking(f"{table.prefix}overwrite-until"):
+        until_s = values.moment_s(str(table.values["overwrite-until"])) if "overwrite-until" in table else None
+    return DiskSetup(filesystem, names, _filter(table), match_all, mirror, overwrite, uuids, until_s, sizes)
 
 
 def _filesystem(table: Table, disk_count: int) -> str:
@@ -146,14 +149,6 @@ def _filesystem(table: Table, disk_count: int) -> str:
         if key in table:
             table.refuse(key, "These options do not apply to ext4 or xfs.")
     return table.text("filesystem", choice("ext4", "xfs"))
-
-
-def _overwrite(table: Table) -> str:
-    if isinstance(value := table.values.get("overwrite", False), bool):
-        return "any" if value else ""
-    # Not just any text, because "no" or a misspelling would then erase a disk.
-    expected = 'true, false, "installation" or "any"; the last two may end in a label, as in "any:2"'
-    return table.text("overwrite", values.matching("(installation|any)(:.+)?", expected))
 
 
 def _hook_ordering(top: Table) -> str:

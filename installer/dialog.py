@@ -70,9 +70,10 @@ class Dialog:
         if len(names) not in (1, 2):
             raise ValueError("Enter one or two disk names from the list.")
         # The user confirms the erasure at the summary.
-        setup = DiskSetup("ext4", names, mirror=len(names) == 2, overwrite=f"any:{self._seed.hex()}")
+        uuids = tuple(filter(None, map(disk_choice.installation_uuid, self._machine.disks)))
+        setup = DiskSetup("ext4", names, mirror=len(names) == 2, overwrite=True, overwrite_uuids=uuids)
         try:
-            disk_choice.choose(setup, self._machine, marker=setup.overwrite)
+            disk_choice.choose(setup, self._machine)
         except InvalidInput as error:
             raise ValueError("".join(error.fields.values()).partition("\n")[0]) from None
         return setup

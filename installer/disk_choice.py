@@ -5,43 +5,69 @@ from __future__ import annotations
 from collections.abc import Sequence
 from typing import NoReturn
 
-from installer import filters
+from cluster.errors import InvalidInput
+from installer import filters, values
 from installer.layout import DISK_MIN_MIB, GIB
 from installer.model import VOLUME_GROUP, Disk, DiskSetup, Machine, Region
 from installer.table import refuse
 
-INCOMPLETE = "quire-incomplete"  # the system partition's name until the installation is complete
-_OWN_SIGNATURES = {"vfat", "LVM2_member", "linux_raid_member"}
+INCOMPLETE, COMPLETE = "quire-incomplete", "quire-system"  # the names of the system partition
+_VALID_DAYS_MAX = 31  # a join token's longest lifetime, and a day for a hardware clock in local time
+_MEMBERS = {"LVM2_member", "linux_raid_member"}
+_OWN_SIGNATURES = {"vfat", *_MEMBERS}
 _VMFS_TYPES = ("aa31e02a-400f-11db-9590-000c2911d1b8", "fb")
 _CEPH_TYPE_PREFIXES = ("4fbd7e29-", "45b0969e-", "cafecafe-", "30cd0809-", "5ce17fce-")  # data, journal, block, DB, WAL
 
 
-def choose(setup: DiskSetup, machine: Machine, marker: str) -> list[Disk]:
-    """`marker` is the partition name that these answers give their installation. Raises InvalidInput."""
+class AlreadyInstalled(InvalidInput):
+    """The server has an installation from this image, which the answers do not name."""
+
+
+def choose(setup: DiskSetup, machine: Machine) -> list[Disk]:
+    """Raises InvalidInput."""
     selector = "disk-setup.disk-list" if setup.names else "disk-setup.filter"
 
     def stop(reason: str, key: str = selector) -> NoReturn:
         refuse(key, f"{reason}\n\n{listing(machine.disks)}")
 
-    for disk in machine.disks:
-        if is_installation(disk) and any(each.name == marker for each in disk.regions):
-            advice = "Remove the installation medium and reboot. To install again, set overwrite to a new value"
-            stop(f'Quire is already installed on {disk.name}. {advice}, such as "installation:2".', "disk-setup")
     chosen = [disk for disk in machine.disks if _is_selected(disk, setup)]
+    for disk in machine.disks:
+        uuid = installation_uuid(disk)
+        if uuid and uuid not in setup.overwrite_uuids and (disk in chosen or _has_group(disk)):
+            raise AlreadyInstalled(
+                f"disk-setup.overwrite-uuid: Quire is already installed on {disk.name}. Remove the installation medium "
+                f'and reboot. To erase that installation and its guests, set this key to "{uuid}".'
+                f"\n\n{listing(machine.disks)}"
+            )
     if len(chosen) != 1 + setup.mirror:
         found = ", ".join(disk.name for disk in chosen) or "no disk"
         stop(f"This matches {found}, but must match exactly {'two disks' if setup.mirror else 'one disk'}.")
     for disk in chosen:
         if reason := why_unusable(disk, machine):
             stop(f"{disk.name} cannot be used: {reason}.")
-        if reason := _missing_permission(disk, setup.overwrite.partition(":")[0]):
+        if not disk.regions or _is_incomplete(disk):
+            continue
+        if reason := _missing_permission(disk, setup):
             stop(reason, "disk-setup.overwrite")
+        if reason := _why_expired(setup.overwrite_until_s, machine.time_s):
+            stop(
+                f"{reason} The server's clock shows {values.moment_text(machine.time_s)}.", "disk-setup.overwrite-until"
+            )
     if len({disk.sector_bytes for disk in chosen}) > 1:
         stop("The disks of a mirror must have the same sector size.")
     for disk in machine.disks:
-        if disk not in chosen and is_installation(disk):
-            stop(f"{disk.name} already has a volume group {VOLUME_GROUP}. Select, wipe or disconnect that disk.")
+        if disk not in chosen and (reason := _conflict(disk)):
+            stop(reason)
     return chosen
+
+
+def warnings(disks: Sequence[Disk]) -> list[str]:
+    """A locked disk or the standby path of a SAN LUN is never readable, and must not prevent the installation."""
+    return [
+        f"{disk.name} cannot be read. If it has a volume group {VOLUME_GROUP}, disconnect it before the first boot."
+        for disk in disks
+        if any(each.error for each in disk.regions)
+    ]
 
 
 def why_unusable(disk: Disk, machine: Machine) -> str:
@@ -59,8 +85,9 @@ def why_unusable(disk: Disk, machine: Machine) -> str:
     return ""
 
 
-def is_installation(disk: Disk) -> bool:
-    return any(each.group == VOLUME_GROUP for each in disk.regions)
+def installation_uuid(disk: Disk) -> str:
+    """Empty unless the disk holds a complete installation from this image."""
+    return next((each.uuid for each in disk.regions if each.name == COMPLETE), "")
 
 
 def contents(disk: Disk) -> str:
@@ -85,13 +112,35 @@ def _is_selected(disk: Disk, setup: DiskSetup) -> bool:
     return any(f"/dev/{name}" in (disk.path, *disk.udev.get("DEVLINKS", "").split()) for name in setup.names)
 
 
-def _missing_permission(disk: Disk, overwrite: str) -> str:
-    if not disk.regions or _is_incomplete(disk) or overwrite == "any":
+def _has_group(disk: Disk) -> bool:
+    return any(each.group == VOLUME_GROUP for each in disk.regions)
+
+
+def _conflict(other: Disk) -> str:
+    """Two volume groups with one name would prevent the boot."""
+    if _has_group(other):
+        return f"{other.name} already has a volume group {VOLUME_GROUP}. Select, wipe or disconnect that disk."
+    for each in other.regions:
+        if each.error and (each.name == COMPLETE or _MEMBERS.intersection(each.signatures)):
+            advice = f"but cannot be read ({each.error}). Disconnect that disk."
+            return f"{other.name} may have a volume group {VOLUME_GROUP}, {advice}"
+    return ""
+
+
+def _missing_permission(disk: Disk, setup: DiskSetup) -> str:
+    is_named = any(each.uuid in setup.overwrite_uuids for each in disk.regions)
+    if setup.overwrite or (is_named and _has_group(disk) and _holds_nothing_else(disk)):
         return ""
-    if not (is_installation(disk) and _holds_nothing_else(disk)):
-        return f"{disk.name} holds data. Select another disk, or set overwrite = true to erase it."
-    advice = 'To erase it and its guests, set overwrite = "installation".'
-    return "" if overwrite else f"{disk.name} holds an earlier installation. {advice}"
+    return f"{disk.name} holds data. Select another disk, or set overwrite = true to erase it."
+
+
+def _why_expired(until_s: float | None, now_s: float) -> str:
+    """A clock that was reset to the past must not revive an old file."""
+    if until_s is not None and until_s < now_s:
+        return "The permission to erase has expired. Create a new answer file."
+    if until_s is not None and until_s > now_s + _VALID_DAYS_MAX * 86400:
+        return f"This is more than {_VALID_DAYS_MAX} days ahead. Correct this key or the clock."
+    return ""
 
 
 def _holds_nothing_else(disk: Disk) -> bool:
@@ -125,4 +174,6 @@ def _content(region: Region) -> str:
         return protected
     if region.group:
         return f"{'an installation with ' if region.group == VOLUME_GROUP else ''}volume group {region.group}"
+    if region.error and not region.signatures:
+        return "unreadable data"
     return " ".join(region.signatures) + (f' "{region.label}"' if region.label else "")

@@ -13,6 +13,7 @@ from installer import programs
 from installer.model import Disk, Region
 
 _TABLES = {"gpt", "PMBR", "dos"}
+_FAILURES = (Unavailable, OSError, ValueError)
 
 
 def read_all(block: Path, answer_label: str) -> tuple[Disk, ...]:
@@ -32,11 +33,13 @@ def read(directory: Path, answer_label: str) -> Disk:
         udev={key: value for key, value in implied.items() if value} | dict(device.udev),
         sector_bytes=_number(directory / "queue/logical_block_size"),
         remote=is_remote(directory),
+        regions=_regions(device.path),
     )
+    if errors := [each.error for each in disk.regions if each.error]:
+        return replace(disk, obstacle=f"it cannot be read ({errors[0]})")
     try:
-        disk = replace(disk, regions=_regions(disk.path))
         busy = bool(usage.obstacle(device, inventory.Facts([device])))
-    except (Unavailable, OSError, ValueError) as error:
+    except _FAILURES as error:
         return replace(disk, obstacle=f"it cannot be read ({error})")
     obstacles = {
         "it is the installation medium": any(re.fullmatch("QUIRE_[0-9A-F]{8}", each.label) for each in disk.regions),
@@ -56,23 +59,38 @@ def is_remote(directory: Path) -> bool:
 
 def _regions(path: str) -> tuple[Region, ...]:
     whole, partitioned = _probe(path)
-    table = json.loads(programs.run("sfdisk", "--json", path))["partitiontable"] if partitioned else {}
+    try:
+        table = json.loads(programs.run("sfdisk", "--json", path))["partitiontable"] if partitioned else {}
+    except _FAILURES as error:
+        return (replace(whole, error=str(error)),)
     partitions = [
         replace(_probe(each["node"])[0], partition_type=each["type"].lower(), name=each.get("name", ""))
         for each in table.get("partitions", ())
     ]
-    return (whole, *partitions) if whole.signatures else tuple(partitions)
+    return (whole, *partitions) if whole.signatures or whole.error else tuple(partitions)
 
 
 def _probe(path: str) -> tuple[Region, bool]:
     """Also returns whether it has a partition table. Unlike blkid, wipefs lists signatures that conflict."""
-    with open(path, "rb") as device:
-        device.read(4096)  # wipefs would report an unreadable disk as empty
-    found = json.loads(programs.run("wipefs", "--no-act", "--json", path) or "{}").get("signatures", [])
+    try:
+        with open(path, "rb") as device:
+            device.read(4096)  # wipefs would report an unreadable disk as empty
+        found = json.loads(programs.run("wipefs", "--no-act", "--json", path) or "{}").get("signatures", [])
+    except _FAILURES as error:
+        return Region(error=str(error)), False
     types = dict.fromkeys(each["type"] for each in found)
-    group = _group(path) if "LVM2_member" in types else _group_in_array(path) if "linux_raid_member" in types else ""
-    label = next((each["label"] for each in found if each["label"]), "")
-    return Region(tuple(each for each in types if each not in _TABLES), label, group), bool(_TABLES & types.keys())
+    label, uuid = (next((each[key] for each in found if each[key]), "") for key in ("label", "uuid"))
+    region = Region(tuple(each for each in types if each not in _TABLES), label, uuid=uuid)
+    return _with_group(region, path), bool(_TABLES & types.keys())
+
+
+def _with_group(region: Region, path: str) -> Region:
+    try:
+        if "LVM2_member" in region.signatures:
+            return replace(region, group=_group(path))
+        return replace(region, group=_group_in_array(path)) if "linux_raid_member" in region.signatures else region
+    except _FAILURES as error:
+        return replace(region, error=str(error))
 
 
 def _group(path: str) -> str:

@@ -6,7 +6,7 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 
 from installer.actions import TARGET, Command, File, command, in_target, unique
-from installer.disk_choice import INCOMPLETE
+from installer.disk_choice import COMPLETE, INCOMPLETE
 from installer.layout import EFI_MIB, Layout
 from installer.model import VOLUME_GROUP, Disk
 
@@ -68,11 +68,11 @@ class SystemDisks:
             if disk.sector_bytes == 512:
                 yield in_target("grub-install", "--locales=", "--target=i386-pc", disk.path)
 
-    def finish(self, marker: str, uefi: bool) -> Iterator[Command]:
-        """The boot menu comes after the marker: a system that can boot must never count as incomplete."""
+    def finish(self, uefi: bool) -> Iterator[Command]:
+        """The boot menu comes after the new name: a system that can boot must never count as incomplete."""
         yield command("sync")
         for disk in self.disks:
-            yield command("sfdisk", "--no-reread", "--no-tell-kernel", "--part-label", disk.path, str(SYSTEM), marker)
+            yield command("sfdisk", "--no-reread", "--no-tell-kernel", "--part-label", disk.path, str(SYSTEM), COMPLETE)
         yield command("mv", f"{TARGET}{_MENU}.pending", TARGET + _MENU)
         yield command("umount", "--recursive", TARGET)
         for disk in reversed(self.disks) if uefi else ():

@@ -25,6 +25,7 @@ from installer import (
 from installer.actions import MEDIUM, TARGET
 from installer.console import Console
 from installer.dialog import Cancelled, Dialog
+from installer.disk_choice import AlreadyInstalled
 from installer.model import Disk, Machine, Nic
 
 LATE_DEVICES_S = 5  # USB drives appear after udev's queue has emptied
@@ -62,7 +63,8 @@ class Installation:
         time.sleep(LATE_DEVICES_S)
         nics = nic_inventory.read_all(Path("/sys/class/net"))
         memory_mib = os.sysconf("SC_PHYS_PAGES") * os.sysconf("SC_PAGE_SIZE") >> 20
-        return Machine(self._disks(), nics, memory_mib, Path("/sys/firmware/efi").exists(), (*self._kernel_options,))
+        uefi = Path("/sys/firmware/efi").exists()
+        return Machine(self._disks(), nics, memory_mib, uefi, time.time(), (*self._kernel_options,))
 
     def _disks(self) -> tuple[Disk, ...]:
         programs.attempt("udevadm", "settle")
@@ -78,7 +80,7 @@ class Installation:
         if not served and not (answers.network.static and answers.fqdn):
             machine = self._with_leases(machine)
         hook = path.read_bytes() if (path := Path(MEDIUM, sources.HOOK)).exists() else b""
-        plan = planner.plan(answers, machine, self._seed, hook=hook, served=served)
+        plan = planner.plan(answers, machine, self._seed, hook=hook)
         self._console.heading("Unattended installation")
         self._console.show(planner.summary(plan))
         return plan
@@ -133,6 +135,8 @@ def _attempt(console: Console, options: Sequence[str], interactive: bool) -> str
         return installation.run(interactive)
     except Cancelled:
         reason = "The dialog was cancelled."
+    except AlreadyInstalled as error:
+        reason, installation.reboot_on_error = error.message, False
     except QuireError as error:
         reason = error.message
     except Exception as error:  # a traceback would reach only one of the consoles
@@ -140,7 +144,7 @@ def _attempt(console: Console, options: Sequence[str], interactive: bool) -> str
     console.heading("The installation has stopped")
     state = "The installation is incomplete. Reboot to retry." if installation.has_written else "No disk was changed."
     console.show(f"{reason}\n\n{state}")
-    if installation.reboot_on_error:
+    if installation.reboot_on_error and not installation.has_written:
         time.sleep(READING_S)
         return "reboot"
     return _menu(console, ("reboot", "poweroff") if installation.has_written else ("dialog", "reboot", "poweroff"))

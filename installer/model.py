@@ -34,7 +34,9 @@ class DiskSetup:
     filter: Filter = field(default_factory=dict)
     match_all: bool = False
     mirror: bool = False
-    overwrite: str = ""
+    overwrite: bool = False
+    overwrite_uuids: tuple[str, ...] = ()
+    overwrite_until_s: float | None = None
     sizes_mib: Mapping[str, int] = field(default_factory=dict)  # the `lvm` keys
 
 
@@ -66,6 +68,8 @@ class Region:
     group: str = ""
     partition_type: str = ""
     name: str = ""
+    uuid: str = ""  # of the physical volume, array or file system
+    error: str = ""  # why the other fields may be incomplete
 
 
 @dataclass(frozen=True)
@@ -110,4 +114,5 @@ class Machine:
     nics: tuple[Nic, ...]
     memory_mib: int
     uefi: bool
+    time_s: float
     kernel_options: tuple[str, ...] = ()

@@ -34,7 +34,8 @@ class HostNetwork:
 
 
 def choose(answer: Answer, nics: Sequence[Nic]) -> HostNetwork:
-    nic, addressing = _port(answer.network, nics)
+    pinned = _pinned(answer.network, nics)
+    nic, addressing = _port(answer.network, nics, pinned)
     own, warnings = ip_interface(addressing.cidr), []
     if nic.lease and nic.lease.addressing.cidr == addressing.cidr:
         warnings.append(f"The leased address {own.ip} becomes static. Reserve it for {nic.mac} on the DHCP server.")
@@ -44,7 +45,7 @@ def choose(answer: Answer, nics: Sequence[Nic]) -> HostNetwork:
     if addressing.gateway and (via := ip_address(addressing.gateway)) not in own.network and not via.is_link_local:
         warnings.append(f"The gateway {via} is outside {own.network}.")
     fqdn = answer.fqdn or _leased_name(nic.lease, answer.default_domain)
-    return HostNetwork(fqdn, nic, addressing, _pinned(answer.network, nics), tuple(warnings))
+    return HostNetwork(fqdn, nic, addressing, pinned, tuple(warnings))
 
 
 def describe(nic: Nic) -> str:
@@ -57,9 +58,13 @@ def leased(nics: Sequence[Nic]) -> list[tuple[Nic, Lease]]:
     return sorted(((nic, nic.lease) for nic in nics if nic.lease), key=lambda each: not each[1].addressing.gateway)
 
 
-def _port(network: Network, nics: Sequence[Nic]) -> tuple[Nic, Addressing]:
+def _port(network: Network, nics: Sequence[Nic], pinned: Mapping[str, str]) -> tuple[Nic, Addressing]:
+    def is_selected(nic: Nic) -> bool:
+        future = {"ID_NET_NAME": pinned[nic.mac]} if nic.mac in pinned else {}
+        return not network.filter or any(filters.matches(network.filter, each) for each in (nic.udev, future))
+
     listing = "\n".join(f"  {describe(nic)}" for nic in nics) or "No network interface was found."
-    matching = [nic for nic in nics if not network.filter or filters.matches(network.filter, nic.udev)]
+    matching = [nic for nic in nics if is_selected(nic)]
     if not matching:
         refuse("network.filter", f"No network interface matches.\n\n{listing}")
     if not network.static:

@@ -2,12 +2,10 @@
 
 from __future__ import annotations
 
-import hashlib
-import json
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
-from installer import disk_choice, layout, network_choice, system_steps
+from installer import cluster_interfaces, disk_choice, layout, network_choice, system_steps
 from installer.actions import MEDIUM, TARGET, Step, command
 from installer.answer import notes
 from installer.disk_steps import SystemDisks
@@ -21,17 +19,17 @@ class Plan:
     answer: Answer
     system: SystemDisks
     host: HostNetwork
-    marker: str
+    warnings: Sequence[str]
     steps: Sequence[Step]
 
 
-def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"", served: bool = False) -> Plan:
-    """`seed` is random, and `served` means that a server sent the answers. Raises InvalidInput."""
-    marker = _marker(answer, served)
-    disks = disk_choice.choose(answer.disks, machine, marker)
+def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"") -> Plan:
+    """`seed` is random. Raises InvalidInput."""
+    disks = disk_choice.choose(answer.disks, machine)
     sizes = layout.divide(answer.disks.sizes_mib, min(disk.size_mib for disk in disks), machine.memory_mib)
     system = SystemDisks(disks, sizes, answer.disks.filesystem, seed)
     host = network_choice.choose(answer, machine.nics)
+    answer = replace(answer, cluster=cluster_interfaces.checked(answer.cluster, host, machine.nics))
     check_hook(answer, hook)
     copy = command("unsquashfs", "-force", "-no-progress", "-dest", TARGET, f"{MEDIUM}/system.squashfs")
     configuration = [
@@ -47,9 +45,9 @@ def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"", se
         Step("Creating the volumes", [*system.format()]),
         Step("Copying the system", [copy]),
         Step("Configuring the system", configuration),
-        Step("Installing the boot loader", [*system.boot_loader(), *system.finish(marker, machine.uefi)]),
+        Step("Installing the boot loader", [*system.boot_loader(), *system.finish(machine.uefi)]),
     ]
-    return Plan(answer, system, host, marker, steps)
+    return Plan(answer, system, host, [*disk_choice.warnings(machine.disks), *host.warnings, *notes(answer)], steps)
 
 
 def check_hook(answer: Answer, hook: bytes) -> None:
@@ -73,17 +71,7 @@ def summary(plan: Plan) -> str:
     return "\n".join(
         [
             *(f"  {name:<13}{value}" for name, value in rows.items()),
-            *(f"\nWarning: {each}" for each in (*host.warnings, *notes(plan.answer))),
+            *(f"\nWarning: {each}" for each in plan.warnings),
             f"\nDisks to erase:\n{disk_choice.listing(system.disks)}\n",
         ]
     )
-
-
-def _marker(answer: Answer, served: bool) -> str:
-    """Identifies one use of `overwrite`, so that a server that boots the image again is not erased again.
-
-    A new join token stands for a new reinstallation. An answer server, however, may generate a name and a token for
-    every request. Changing this digest would let a newer image erase the installations of an older one.
-    """
-    inputs = [answer.disks.overwrite, *([] if served else [answer.fqdn, answer.cluster.join.reveal()])]
-    return f"quire-{hashlib.sha256(json.dumps(inputs).encode()).hexdigest()[:24]}"

@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
 import ipaddress
 import re
 import zoneinfo
+from datetime import UTC, datetime
 
 from cluster.corosync import names
 from cluster.errors import InvalidInput
@@ -51,6 +53,7 @@ password_hash = matching(
     r"\$(?:(?:y|gy|7|5)\$[\w./$=]+\$[\w./]{43}|6\$[^:\s]+\$[\w./]{86}|2[aby]\$\d\d\$[\w./]{53})",
     "a complete password hash from mkpasswd or `openssl passwd -6`",
 )
+uuid = matching("[A-Za-z0-9-]{16,64}", "a UUID as `lsblk --fs` shows it")
 interface_name = matching(
     r"(?!(lo|all|default|(eth|vmbr|bond)\d+)$)[A-Za-z]\w{1,14}",
     "2 to 15 letters, digits or underscores that start with a letter, other than lo, ethN, vmbrN and bondN",
@@ -83,6 +86,17 @@ def timezone(text: str) -> str:
         return zoneinfo.ZoneInfo(text).key
     except (ValueError, KeyError, OSError):
         raise ValueError("Expected a time zone such as UTC or Europe/Vienna.") from None
+
+
+def moment_s(text: str) -> float:
+    with contextlib.suppress(ValueError):
+        if (moment := datetime.fromisoformat(text)).tzinfo:
+            return moment.timestamp()
+    raise ValueError('Expected a time with its zone, such as "2027-01-31T12:00:00Z".')
+
+
+def moment_text(time_s: float) -> str:
+    return f"{datetime.fromtimestamp(time_s, UTC):%Y-%m-%d %H:%M} UTC"
 
 
 def address(text: str) -> str:

@@ -182,6 +182,7 @@ def test_what_the_event_recorder_decides_is_pure() -> None:
 def test_the_installers_planner_is_pure() -> None:
     pure = {f"installer.{path.stem}": path for path in below("installer") if 'Pure."""' in path.read_text()}
     shared = (*SHARED, "cluster.secret", "cluster.formats.text", "cluster.first_boot.section")
+    shared += ("cluster.first_boot.network", *(f"cluster.network.host.{x}" for x in ("model", "topology", "usage")))
 
     def forbidden(module: str) -> bool:
         if top(module) in ("cluster", "installer"):
@@ -391,7 +392,9 @@ def test_programs_are_started_by_the_runner() -> None:
         r"\b(Popen|create_subprocess_\w+|subprocess_exec|posix_spawnp?)\("
         r"|\bsubprocess(\.| import .*\b)(run|call|check_\w+|get\w*output)\b"
     )
-    product = {*below("cluster"), *below("datacenter"), *below("quire"), *below("installer")} - {*below("cluster/process")}
+    product = {*below("cluster"), *below("datacenter"), *below("quire"), *below("installer")} - {
+        *below("cluster/process")
+    }
     found = {name_of(path) for path in product if starts.search(path.read_text(encoding="utf-8"))}
     assert found == OUTSIDE_THE_RUNNER.keys()
 

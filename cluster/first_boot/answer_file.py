@@ -5,13 +5,14 @@ from __future__ import annotations
 import re
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from typing import Any
 
 from msgspec.structs import replace
 
 from cluster.control.installation_requests import CreateAnswerFile
 from cluster.corosync import names
-from cluster.first_boot import answer_network, section, toml_text
+from cluster.first_boot import answer_network, answer_pinning, section, toml_text
 from cluster.first_boot.answer_network import Network
 from cluster.first_boot.interfaces import MAC
 from cluster.first_boot.record import Disks, HostRecord
@@ -34,8 +35,10 @@ class Draft:
     cluster: ClusterSection
     warnings: list[str]
 
-    def render(self, password_hash: str, invitation: Secret, *, replaces: bool) -> str:
+    def render(self, password_hash: str, invitation: Secret, *, replaces: bool, expires_s: int = 0) -> str:
+        until = f"{datetime.fromtimestamp(expires_s, UTC):%Y-%m-%dT%H:%M:%SZ}"
         completed = {
+            "disk-setup": self.sections["disk-setup"] | {"overwrite-until": until},
             "global": self.sections["global"] | {"root-password-hashed": password_hash},
             "cluster": section.table_of(replace(self.cluster, join=invitation, replace=replaces)),
         }
@@ -55,9 +58,10 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
             raise refused(
                 field, Message("{address} is already an address of {name}.", address=address, name=taken[address])
             )
+    pinning, name_warnings = answer_pinning.choose(network, source)
     sections = {
         "global": {"fqdn": _fqdn(request, source), "timezone": source.timezone},
-        "network": _network(request, source, network),
+        "network": _network(request, source, network) | {"interface-name-pinning": pinning},
         "disk-setup": _disk_setup(request, disks),
     }
     cluster = ClusterSection(
@@ -68,7 +72,7 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
         mounts=disks.mounts,
         zfs_hostid=disks.zfs_hostid,
     )
-    return Draft(sections, cluster, [*network.warnings, *_disk_warnings(request, former)])
+    return Draft(sections, cluster, [*network.warnings, *name_warnings, *_disk_warnings(request, former)])
 
 
 def _fqdn(request: CreateAnswerFile, source: HostRecord) -> str:
@@ -97,20 +101,29 @@ def _disk_setup(request: CreateAnswerFile, former: Disks) -> dict[str, Any]:
     by_name = {bool(DISK_NAME.fullmatch(each)) for each in disks}
     if len(by_name) != 1 or len(disks) > 2 or not all(map(_SERIAL.fullmatch, disks)):
         raise refused("disks", Message("Enter one or two device names, like sda, or one or two serial numbers."))
-    if request.reinstall and request.overwrite and all(by_name):
+    if request.overwrite and all(by_name):
         raise refused("disks", Message("A device name may change to that of a data disk. Enter serial numbers."))
     by_serial = {"filter-match": "any", "filter": {"ID_SERIAL": disks, "ID_SERIAL_SHORT": disks}}
     return {
         "filesystem": request.filesystem,
         **({"disk-list": disks} if all(by_name) else by_serial),
         "mdadm": {"raid": "raid1" if len(disks) == 2 else ""},
-        "overwrite": request.overwrite or ("installation" if request.reinstall else ""),
+        "overwrite": request.overwrite or "",
+        "overwrite-uuid": former.system_uuid,
     }
 
 
 def _disk_warnings(request: CreateAnswerFile, former: HostRecord | None) -> Iterator[str]:
     if request.reinstall:
         yield Message("The installer erases the system disk, including the guest disks and backups on it.")
+    if request.overwrite or (former and former.disks.system_uuid):
+        yield Message(
+            "The file can erase the disk until it expires, even if you revoke its token. Delete an unused file."
+        )
+    if request.reinstall and not (former and former.disks.system_uuid):
+        yield Message(
+            "The old installation is not recorded. If the installer finds one, it stops and shows how to erase it."
+        )
     if request.reinstall and former is None:
         yield Message("The node's settings are not recorded. Recreate its bridges and mounts after the installation.")
     if former and former.disks.zfs_hostid:

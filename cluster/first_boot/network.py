@@ -7,6 +7,7 @@ from collections.abc import Mapping, Sequence
 from msgspec.structs import replace
 
 from cluster.errors import NotFound
+from cluster.first_boot.interfaces import NAME
 from cluster.message import Message
 from cluster.network.host import pending
 from cluster.network.host.model import Change, Interface, Layout
@@ -15,8 +16,7 @@ from cluster.network.host.topology import held, holders
 
 def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:
     """An interface that is not listed stays, unless a listed one takes its address. Raises NotFound."""
-    names = _nic_names(host, wanted)
-    listed = {each.name: each for each in (_renamed(one, names) for one in wanted)}
+    listed = {each.name: each for each in renamed(wanted, _nic_names(host, wanted))}
     taken, after = holders(listed), {}
     for name, interface in host.items():
         if not any(str(address.ip) in taken for address in held(interface)):
@@ -26,6 +26,18 @@ def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:
     after = pending.rebased(Change(dict(host), after | listed), host)[0].after
     own_macs = {name: each.mac.lower() for name, each in listed.items() if each.mac and each.type != "eth"}
     return Change(dict(host), after | {name: replace(after[name], mac=mac) for name, mac in own_macs.items()})
+
+
+def renamed(interfaces: Sequence[Interface], nic_names: Mapping[str, str]) -> tuple[Interface, ...]:
+    """A VLAN that is named after its NIC follows it, unless that name would be too long for the kernel."""
+    names = dict(nic_names)
+    for vlan in interfaces:
+        if vlan.vlan_parent in names and vlan.name == f"{vlan.vlan_parent}.{vlan.vlan_id}":
+            taken = {*names.values(), *(each.name for each in interfaces)}
+            spare = (f"vlan{vlan.vlan_id}" + (f"_{number}" if number else "") for number in range(len(taken) + 1))
+            name = f"{names[vlan.vlan_parent]}.{vlan.vlan_id}"
+            names[vlan.name] = name if NAME.fullmatch(name) else next(each for each in spare if each not in taken)
+    return tuple(_renamed(each, names) for each in interfaces)
 
 
 def _nic_names(host: Layout, wanted: Sequence[Interface]) -> dict[str, str]:
@@ -41,9 +53,6 @@ def _nic_names(host: Layout, wanted: Sequence[Interface]) -> dict[str, str]:
                 Message("This host has no NIC {name}. Its NICs are {names}.", name=nic.name, names=", ".join(present))
             )
         names[nic.name] = nic.name
-    for vlan in wanted:
-        if vlan.vlan_parent in names and vlan.name == f"{vlan.vlan_parent}.{vlan.vlan_id}":
-            names[vlan.name] = f"{names[vlan.vlan_parent]}.{vlan.vlan_id}"
     return names
 
 

@@ -22,6 +22,7 @@ LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
 
 class Disks(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     system: tuple[str, ...] = ()  # udev's ID_SERIAL of the disks that hold the root file system
+    system_uuid: str = ""  # of the physical volume, array or file system on them; it identifies the installation
     mounts: tuple[Mount, ...] = ()
     other_mounts: tuple[str, ...] = ()  # those that the first boot cannot restore
     zfs_hostid: str = ""
@@ -88,13 +89,19 @@ def is_restorable(layout: Layout, name: str) -> bool:
 
 
 def system_disks(disks: Sequence[BlockDevice]) -> list[str]:
-    return [disk["name"] for disk in disks if any("/" in each["mountpoints"] for each in _stack(disk))]
+    """One disk or a mirror. Empty if the root file system spans several disks, which may also hold guests' data."""
+    found = [disk for disk in disks if _holds_root(disk)]
+    arrays = [
+        {each["name"] for each in _stack(disk) if each["type"] == "raid1" and _holds_root(each)} for disk in found
+    ]
+    is_mirror = len(found) == 2 and arrays[0] & arrays[1]
+    return [disk["name"] for disk in found] if len(found) == 1 or is_mirror else []
 
 
 def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) -> Disks:
-    """The file systems on data disks that hold a directory storage."""
-    system, mounts, others = system_disks(disks), set(), set()
-    for disk in (each for each in disks if each["name"] not in system):
+    """The file systems on data disks that hold a directory storage, and the UUID that sets the system apart."""
+    mounts, others = set(), set()
+    for disk in (each for each in disks if not _holds_root(each)):
         is_encrypted = any(each["type"] == "crypt" for each in _stack(disk))
         for device in _stack(disk):
             for path, root in zip(device["mountpoints"], device["fsroots"], strict=False):
@@ -104,7 +111,22 @@ def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) ->
                     mounts.add(mount)
                 else:
                     others.add(path)
-    return Disks(mounts=tuple(sorted(mounts, key=lambda each: each.path)), other_mounts=tuple(sorted(others)))
+    return Disks(
+        system_uuid=_system_uuid(disks),
+        mounts=tuple(sorted(mounts, key=lambda each: each.path)),
+        other_mounts=tuple(sorted(others)),
+    )
+
+
+def _system_uuid(disks: Sequence[BlockDevice]) -> str:
+    """The outermost one, which the installer can read without activating anything. A mirror's disks share it."""
+    system = system_disks(disks)
+    devices = (each for disk in disks if disk["name"] in system for each in _stack(disk))
+    return next((each["uuid"] for each in devices if each["uuid"] and _holds_root(each)), "")
+
+
+def _holds_root(device: BlockDevice) -> bool:
+    return any("/" in each["mountpoints"] for each in _stack(device))
 
 
 def _mount(device: BlockDevice, path: str) -> Mount | None:

@@ -8,7 +8,7 @@ from typing import Any
 
 
 def render(sections: Mapping[str, Mapping[str, Any]]) -> str:
-    """Keys must be bare words. Empty values are omitted."""
+    """Keys must be bare words or quoted. Empty values are omitted."""
     lines = []
     for name, table in sections.items():
         arrays = {key: value for key, value in table.items() if _is_array_of_tables(value)}

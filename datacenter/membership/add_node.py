@@ -100,7 +100,8 @@ def _fields(name: str, defaults: Defaults) -> Iterator[Field]:
     file_systems = (("ext4", "ext4"), ("xfs", "XFS"))
     yield Field("filesystem", _("File system"), "choice", choices=file_systems, layout=ADVANCED_INLINE)
     yield Field("hours", _("Valid for (hours)"), "number", value=24, optional=True, layout=ADVANCED_INLINE)
-    yield Field("overwrite", _("Erase the system disk even if it holds data"), "check", layout=ADVANCED)
+    hint = _("Requires serial numbers. Never erases another installation from the Quire image.")
+    yield Field("overwrite", _("Erase the system disk even if it holds data"), "check", hint=hint, layout=ADVANCED)
 
 
 def _subnet_hint(subnet: str) -> str:

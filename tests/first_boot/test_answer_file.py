@@ -20,7 +20,8 @@ AGAIN = CreateAnswerFile("alpha", Secret(), reinstall=True)
 def generated(request, former=MEMBER):
     former = record.decode(record.encode(former)) if request.reinstall else None
     draft = answer_file.draft(request, MEMBER, former, {"10.1.0.12": "beta"})
-    return answer.parse(draft.render(hashed("password"), Secret(JOIN), replaces=request.reinstall).encode())
+    text = draft.render(hashed("password"), Secret(JOIN), replaces=request.reinstall, expires_s=1)
+    return answer.parse(text.encode())
 
 
 def network_after(parsed, *nics):
@@ -39,7 +40,7 @@ def test_a_new_node_gets_the_dns_time_and_link_settings_of_the_cluster():
     parsed = generated(NEW)
     assert (parsed.fqdn, parsed.timezone) == ("delta.example.com", "Europe/Berlin")
     assert vars(parsed.network.static) == {"cidr": "192.0.2.14/24", "gateway": "192.0.2.1", "dns": MEMBER.dns_servers}
-    assert (parsed.disks.names, parsed.disks.overwrite, parsed.cluster.mounts) == (("sda",), "", ())
+    assert (parsed.disks.names, parsed.disks.overwrite, parsed.cluster.mounts) == (("sda",), False, ())
     assert parsed.cluster.links == {0: "192.0.2.14", 1: "10.1.0.14"}
     assert parsed.network.filter == {"ID_NET_NAME": ("eno1",)}
     assert parsed.cluster.time_servers == MEMBER.time_servers
@@ -59,12 +60,17 @@ def test_a_reinstalled_node_gets_its_former_settings_even_if_its_nics_are_rename
     parsed = generated(AGAIN)
     assert (parsed.cluster.interfaces, parsed.cluster.mounts) == (MEMBER.interfaces, MEMBER.disks.mounts)
     assert parsed.disks.filter["ID_SERIAL"] == ("SSD_1", "SSD_2")
-    assert parsed.cluster.replace and parsed.disks.mirror and parsed.disks.overwrite == "installation"
+    assert parsed.cluster.replace and parsed.disks.mirror and not parsed.disks.overwrite
     assert parsed.network.filter == {"ID_NET_NAME_MAC": ("*020000000001",)}
     after = network_after(parsed, nic("eno3", 1), nic("eno2", 9), nic("eno1", 3))
     assert after.keys() == {"eno1", "eno2", "eno3", "eno1.50", "bond0", "lan"}
     assert (after["bond0"].ports, after["bond0"].bond_primary, after["eno1"].mtu) == (("eno2", "eno3"), "eno3", 9000)
     assert after["lan"].ipv4 == MEMBER.layout["lan"].ipv4
+
+
+def test_a_vlan_on_a_renamed_nic_gets_a_name_that_the_kernel_accepts():
+    after = network_after(generated(AGAIN), nic("eno1", 1), nic("eno2", 2), nic("enp129s0f1np1", 3))
+    assert after["vlan50"].vlan_parent == "enp129s0f1np1"
 
 
 def test_interfaces_that_cannot_be_restored_are_named():
@@ -84,6 +90,7 @@ def test_interfaces_that_cannot_be_restored_are_named():
         ("domain", {"domain": 'a"\n[b]'}),
         ("dns", {"dns": "dns.example.com"}),
         ("nic", {"nic": "en*"}),
+        ("disks", {"overwrite": True}),
         ("disks", {"reinstall": True, "overwrite": True}),
     ],
 )

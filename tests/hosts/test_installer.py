@@ -32,7 +32,7 @@ interface-name-pinning.enabled = true
 filesystem = "ext4"
 filter.ID_SERIAL = "system*"
 mdadm.raid = "raid1"
-overwrite = "installation"
+overwrite = true
 [first-boot]
 source = "from-iso"
 """
@@ -63,22 +63,29 @@ def new_server(tmp_path):
     switch.delete()
 
 
-def install(server, image, cluster):
-    """With Secure Boot the answer file is in the image; with BIOS it is on a USB drive. Returns the disk."""
-    disk = server.new_disk("system")
-    answers = server.answer_file(
+def written_answers(server):
+    return server.answer_file(
         f'[network]\nsource = "from-answer"\ncidr = "{server.address}/24"\ngateway = "{dhcp.GATEWAY}"\n'
-        f'[disk-setup]\nfilesystem = "ext4"\ndisk-list = ["vda"]\n[cluster]\n{cluster}\n'
+        f'dns = "{dhcp.GATEWAY}"\ninterface-name-pinning.enabled = true\n'
+        '[disk-setup]\nfilesystem = "ext4"\ndisk-list = ["vda"]\n[cluster]\ncreate = "office"\n'
     )
+
+
+def generated_answers(member, server, **settings):
+    created = member.api.post("/cluster/config/answer-file", name=server.name, password=PASSWORD, **settings)
+    return server.with_ssh_key(created["content"])
+
+
+def install(server, image, disks, answers):
+    """With Secure Boot the answer file is in the image; with BIOS it is on a USB drive."""
     if server.secure_boot:
-        server.boot([disk], cdrom=server.prepared(image, "--fetch-from", "iso", "--answer-file", answers))
+        server.boot(disks, cdrom=server.prepared(image, "--fetch-from", "iso", "--answer-file", answers))
     else:
         package.run("mkfs.vfat", "-C", "-n", "PROXMOX-AIS", drive := server.folder / "answers.img", 2048)
         package.run("mcopy", "-i", drive, answers, "::")
-        server.boot([disk], cdrom=image, usb=drive)
+        server.boot(disks, cdrom=image, usb=drive)
     assert PASSWORD not in server.expect("The installation is complete")
     server.wait_until_off()
-    return disk
 
 
 def first_boot(server, disks, **options):
@@ -89,7 +96,7 @@ def first_boot(server, disks, **options):
     certificates = server.api.get(f"/nodes/{server.name}/certificates/info")
     assert any(each["fingerprint"] in re.sub(r"\s", "", banner) for each in certificates)
     storages = server.api.get(f"/nodes/{server.name}/storage")
-    assert {each["storage"] for each in storages if each["active"]} == {"local", "local-lvm"}
+    assert {each["storage"] for each in storages if each["active"]} >= {"local", "local-lvm"}
 
 
 def assert_healthy(server):
@@ -110,6 +117,7 @@ def run_vm(server, vmid):
     server.task(f"/qemu/{vmid}/status/start")
     first = server.counter(vmid)
     wait_for("the VM counts", lambda: server.counter(vmid) > first)
+    server.task(f"/qemu/{vmid}/status/stop")
 
 
 def identities(server):
@@ -117,26 +125,58 @@ def identities(server):
     return set(server.shell(f"sha256sum {IDENTITIES} {keys} | cut -c-64; blkid -o value -s UUID").split())
 
 
-def join_key(member):
-    return f"join = {json.dumps(member.api.post('/cluster/config/tokens', name='beta')['invitation'])}"
+def recorded(member, name):
+    return json.loads(member.run("cat", f"/etc/pve/nodes/{name}/host-settings.json"))
 
 
-def test_two_empty_servers_form_a_cluster_from_their_answer_files(image, new_server):
+def test_two_empty_servers_form_a_cluster_and_one_is_reinstalled(image, new_server):
     alpha, beta = servers = new_server("alpha", secure_boot=False), new_server("beta", secure_boot=True)
-    for server in servers:
-        disk = install(server, image, 'create = "office"' if server is alpha else join_key(alpha))
-        first_boot(server, [disk])
+    install(alpha, image, disks := [alpha.new_disk("system")], written_answers(alpha))
+    first_boot(alpha, disks)
+    system, data = disks = [beta.new_disk("system"), beta.new_disk("data")]
+    install(beta, image, disks, generated_answers(alpha, beta, cidr=beta.address, disks="system"))
+    first_boot(beta, disks)
     wait_until_online(servers)
     for vmid, server in enumerate(servers, 100):
         run_vm(server, vmid)
         assert_healthy(server)
     assert identities(alpha) & identities(beta) == set()
 
+    add_bridge_and_data(alpha, beta)
+    reinstall(alpha, beta, image, system, data)
+    assert beta.shell("mountpoint -q /mnt/pve/data; cat /mnt/pve/data/kept") == "guest data"
+    assert beta.api.get("/nodes/beta/storage/data/status")["active"]
+    assert "203.0.113.2/24" in beta.run("ip", "address", "show", "vmbr1")
+    assert beta.run("ls", "/sys/class/net/vmbr0/brif").split() == ["nic0"]
+    assert_healthy(beta)
+
+
+def add_bridge_and_data(member, server):
+    path = f"/nodes/{server.name}/network"
+    server.api.post(path, iface="vmbr1", type="bridge", cidr="203.0.113.2/24", autostart=1)
+    server.finish(server.api.put(path))
+    server.task("/disks/directory", name="data", device="/dev/vdb", add_storage=1)
+    server.shell("printf 'guest data' >/mnt/pve/data/kept; sync")
+    wait_for("the mount is recorded", lambda: recorded(member, server.name)["disks"].get("mounts"))
+
+
+def reinstall(member, server, image, system, data):
+    server.power_off()
+    before = package.run("cksum", data)
+    wait_for(f"{server.name} is offline", lambda: len(member.api.online()) == 1)
+    answers = generated_answers(member, server, reinstall=1, gone=1)
+    install(server, image, [data, system], answers)  # the data disk now has the system disk's former name
+    assert package.run("cksum", data) == before
+    first_boot(server, [system, data])
+    wait_until_online([member, server])
+
 
 def test_the_dialog_installs_a_mirror_that_boots_from_either_disk(image, new_server):
     server = new_server("alpha", secure_boot=False)
     disks = [server.new_disk("first"), server.new_disk("second")]
     server.boot(disks, usb=image)
+    server.expect("executed automatically")
+    server.screenshot("menu")
     server.reply("Press Enter to begin", "")
     server.reply("Keyboard layout.*: ", "cancel")
     server.reply("No disk was changed.\nPress Enter for options", "")
@@ -190,13 +230,14 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
 
         before = package.run("cksum", *disks)
         server.boot(disks, usb=prepared)
-        assert "Quire is already installed on vda" in server.expect("No disk was changed")
+        assert "Quire is already installed on vda" in (refusal := server.expect("No disk was changed"))
         server.power_off()
         assert package.run("cksum", *disks) == before and data.read_bytes() == untouched
     for disk in reversed(mirror):
         first_boot(server, [disk], discard_writes=True)
         assert_healthy(server)
         assert server.shell("ls /sys/class/net/vmbr0/brif; cat /root/hook").split() == ["nic0", "ran"]
+        assert recorded(server, "beta")["disks"]["system_uuid"] in refusal
         assert server.api.get("/access/users/root@pam")["email"] == "admin@example.com"
 
 
@@ -204,7 +245,7 @@ def test_figures(image, new_server):
     """The benchmark; -s shows its result. Under emulation the clock counts instructions, so load does not matter."""
     server = new_server("alpha", secure_boot=False)
     server.realtime = False
-    install(server, image, "")
+    install(server, image, [server.new_disk("system")], written_answers(server))
     steps_s = {title: float(seconds) for title, seconds in re.findall(r"(.*)\n +done in (\S+) s", server.console())}
     ratio = sum(steps_s.values()) / steps_s["[3/5] Copying the system"]  # this step is one run of unsquashfs
     print(f"\n{steps_s}\n{ratio:.2f} times unsquashfs; image of {image.stat().st_size / 1e6:.0f} MB")

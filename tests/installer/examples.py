@@ -19,6 +19,8 @@ dns = "192.0.2.2"
 filesystem = "ext4"
 disk-list = ["sda"]
 """
+NOW_S = 1_800_000_000
+OLD, NEWER = "kQ3xOd-5Zc1-Vb0e-Tn7w-Hy2m-Lp9a-Rs4uJf", "7d1c02aa-93be-41f0-8c55-6e0b7a3d9f12"
 LEASE = Lease(Addressing("192.0.2.100/24", "192.0.2.1", ("192.0.2.2",)), "leased", "example.net")
 
 
@@ -26,8 +28,9 @@ def disk(name, *regions, gib=480, **options):
     return Disk(name, gib * 1024, options.pop("udev", {"ID_SERIAL_SHORT": f"S-{name}"}), regions, **options)
 
 
-def installed(name, marker="", *more):
-    return disk(name, Region(), Region(("vfat",)), Region(("LVM2_member",), group="pve", name=marker), *more)
+def installed(name, state="quire-system", *more, uuid=OLD):
+    """Without `state`, it is an installation of Proxmox VE."""
+    return disk(name, Region(), Region(("vfat",)), Region(("LVM2_member",), group="pve", name=state, uuid=uuid), *more)
 
 
 def nic(name="eno1", carrier=True, lease=LEASE):
@@ -35,7 +38,7 @@ def nic(name="eno1", carrier=True, lease=LEASE):
 
 
 def machine(*disks, nics=None):
-    return Machine(disks or (disk("sda"),), nics or (nic(),), 65536, uefi=False)
+    return Machine(disks or (disk("sda"),), nics or (nic(),), 65536, uefi=False, time_s=NOW_S)
 
 
 def plan(text, *disks, nics=None, seed=b"seed", **options):

@@ -41,6 +41,8 @@ MISTAKES = {
     "disk-setup.filter: The filter needs": ANSWER.replace('disk-list = ["sda"]', "filter = {}"),
     "disk-setup.filesystem: ZFS is not supported": ANSWER.replace("ext4", "zfs"),
     "disk-setup.zfs: These options do not apply": ANSWER + 'zfs.raid = "raid1"',
+    "disk-setup.overwrite-uuid: Expected": ANSWER + 'overwrite-uuid = "*"',
+    "disk-setup.overwrite-until: Expected": ANSWER + 'overwrite-until = "2027-01-31T12:00:00"',
     "disk-setup.overwrite: Expected true": ANSWER + 'overwrite = "false"',
     "disk-setup.lvm.hdsize: Expected a size": ANSWER + "lvm.hdsize = nan",
     "disk-setup.lvm: These sizes leave": ANSWER + "lvm.hdsize = 20\nlvm.minfree = 15",

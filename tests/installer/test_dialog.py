@@ -7,7 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 from installer.console import Console
 from installer.dialog import Dialog
 from installer.model import Addressing, Region
-from tests.installer.examples import PASSWORD, disk, machine
+from tests.installer.examples import PASSWORD, disk, installed, machine
 
 CONVERSATION = [
     ("Press Enter.", ""),
@@ -50,7 +50,7 @@ def reply(terminal, prompt, text):
 def test_mistakes_are_explained_and_going_back_keeps_the_settings(tmp_path):
     screen, serial = os.openpty(), os.openpty()
     console = Console([os.ttyname(screen[1]), str(tmp_path / "absent"), os.ttyname(serial[1])])
-    server = machine(disk("sda"), disk("sdb", Region(("ext4",), "old\x1b[2J")), disk("sdc", remote=True))
+    server = machine(installed("sda"), disk("sdb", Region(("ext4",), "old\x1b[2J")), disk("sdc", remote=True))
 
     def converse():
         console.claim("Press Enter.")

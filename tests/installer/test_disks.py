@@ -7,10 +7,10 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import InvalidInput
-from installer import disk_choice, disk_inventory, executor, sources
+from cluster.errors import InvalidInput, Unavailable
+from installer import disk_choice, disk_inventory, executor, programs, sources
 from installer.programs import run
-from tests.installer.examples import ANSWER, plan
+from tests.installer.examples import ANSWER, disk, plan
 
 pytestmark = [
     pytest.mark.slow,
@@ -53,7 +53,28 @@ def test_an_installation_may_be_repeated_only_until_it_is_complete(loop, tmp_pat
         assert disk_choice.contents(read(loop)) == "an incomplete installation"
     run(*next(each.words for each in planned.steps[-1].actions if each.words[0] == "sfdisk"))
     with pytest.raises(InvalidInput, match="already installed"):
-        plan_for(loop)
+        plan_for(loop, "overwrite = true")
+    uuid = run("blkid", "--probe", "--output=value", "--match-tag=UUID", f"{loop}p3").strip()
+    assert plan_for(loop, f'overwrite-uuid = "{uuid}"')
+
+
+@pytest.mark.parametrize(
+    ("failing", "reason"), [("pvs", "may have a volume group pve"), ("p1", "already has a volume group pve")]
+)
+def test_a_failed_probe_does_not_hide_another_installation(loop, monkeypatch, failing, reason):
+    def run_or_fail(*words):
+        if {failing, loop + failing} & {*words}:
+            raise Unavailable("Input/output error")
+        return run(*words)
+
+    run("sfdisk", loop, given="label: gpt\nsize=8MiB\nsize=64MiB\n")
+    run("partx", "--update", loop)
+    create_group("pve", f"{loop}p2")
+    monkeypatch.setattr(programs, "run", run_or_fail)
+    with pytest.raises(InvalidInput, match=reason):
+        plan(ANSWER, disk("sda"), read(loop))
+    with pytest.raises(InvalidInput, match="cannot be read"):
+        plan_for(loop, "overwrite = true")
 
 
 @pytest.mark.parametrize(

@@ -10,9 +10,10 @@ from installer import executor, layout, planner
 from installer.actions import File
 from installer.disk_choice import INCOMPLETE
 from installer.model import Region
-from tests.installer.examples import ANSWER, PASSWORD, disk, installed, nic, plan
+from tests.installer.examples import ANSWER, NEWER, OLD, PASSWORD, disk, installed, nic, plan
 
-OVERWRITE, REINSTALL = ANSWER + "overwrite = true\n", ANSWER + 'overwrite = "installation"\n'
+OVERWRITE, REINSTALL = ANSWER + "overwrite = true\n", ANSWER + f'overwrite-uuid = "{OLD}"\n'
+BOTH = REINSTALL + "overwrite = true\n"
 DHCP = re.sub("(cidr|gateway|dns) = .*", "", ANSWER).replace("from-answer", "from-dhcp")
 DATA = Region(("zfs_member",), "tank")
 
@@ -37,7 +38,7 @@ def files(planned, root):
         ("holds a VMFS", [disk("sda", Region(("VMFS_volume_member",)))]),
         ("smaller than 12 GiB", [disk("sda", gib=8)]),
         ("BIOS cannot boot", [disk("sda", sector_bytes=4096)]),
-        ("sdb already has a volume group pve", [disk("sda"), installed("sdb")]),
+        ("sdb already has a volume group pve", [disk("sda"), installed("sdb", "")]),
     ],
 )
 def test_overwrite_does_not_permit_a_dangerous_disk(reason, disks):
@@ -61,7 +62,10 @@ def test_a_mirror_uses_only_its_disks_and_fits_the_smaller_one():
     ("target", "permitted"),
     [
         (installed("sda", INCOMPLETE), [ANSWER, REINSTALL, OVERWRITE]),
-        (installed("sda"), [REINSTALL, OVERWRITE]),
+        (installed("sda"), [REINSTALL]),
+        (installed("sda", "quire-system", DATA), []),
+        (installed("sda", ""), [REINSTALL, OVERWRITE]),
+        (installed("sda", "", uuid=NEWER), [OVERWRITE]),
         (installed("sda", "", DATA), [OVERWRITE]),
         (disk("sda", DATA), [OVERWRITE]),
         (disk("sda", Region()), [OVERWRITE]),
@@ -69,25 +73,36 @@ def test_a_mirror_uses_only_its_disks_and_fits_the_smaller_one():
     ],
 )
 def test_a_used_disk_needs_the_matching_permission(target, permitted):
-    for text in permitted:
+    for text in (*permitted, BOTH):
         assert plan(text, target).system.disks == [target]
-    for text in {ANSWER, REINSTALL} - {*permitted}:
-        with pytest.raises(InvalidInput, match="disk-setup.overwrite: sda holds"):
+    for text in {ANSWER, REINSTALL, OVERWRITE} - {*permitted}:
+        with pytest.raises(InvalidInput, match="disk-setup.overwrite.*(sda holds|installed on sda)"):
             plan(text, target)
 
 
-@pytest.mark.parametrize("text", [ANSWER, REINSTALL, OVERWRITE], ids=["plain", "installation", "any"])
-def test_answers_never_erase_their_own_installation(text):
-    result = installed("sda", plan(text).marker)
-    with pytest.raises(InvalidInput, match="already installed on sda"):
-        plan(text, result, seed=b"next boot")
-    assert plan(ANSWER + 'overwrite = "installation:2"', result)
+@pytest.mark.parametrize("text", [ANSWER, REINSTALL, OVERWRITE, BOTH], ids=["plain", "uuid", "overwrite", "both"])
+def test_answers_never_erase_an_installation_that_they_do_not_name(text):
+    for disks in ([installed("sda", uuid=NEWER)], [disk("sda"), installed("sdb", uuid=NEWER)]):
+        with pytest.raises(InvalidInput, match=f"already installed on .*{NEWER}"):
+            plan(text, *disks)
 
 
-def test_a_server_that_generates_its_answers_causes_no_loop():
-    result = installed("sda", plan(OVERWRITE, served=True).marker)
+def test_an_installation_with_a_renamed_group_is_protected_but_may_stay_connected():
+    renamed = Region(("LVM2_member",), group="old", name="quire-system", uuid=OLD)
+    assert plan(ANSWER, disk("sda"), disk("sdb", renamed))
     with pytest.raises(InvalidInput, match="already installed"):
-        plan(OVERWRITE.replace("alpha", "beta"), result, served=True)
+        plan(OVERWRITE, disk("sda", renamed))
+
+
+def test_an_unreadable_disk_without_a_sign_of_lvm_causes_a_warning():
+    planned = plan(ANSWER, disk("sda"), disk("sdb", Region(error="Input/output error")))
+    assert "Warning: sdb cannot be read" in planner.summary(planned)
+
+
+@pytest.mark.parametrize("keys", ['type = "eth"', 'type = "bridge"\nports = ["eno9"]'], ids=["nic", "port"])
+def test_interfaces_that_the_first_boot_would_refuse_stop_the_installer(keys):
+    with pytest.raises(InvalidInput, match="cluster.interface: .*(no NIC lan|needs the interface eno9)"):
+        plan(f'{ANSWER}[[cluster.interface]]\nname = "lan"\n{keys}')
 
 
 @pytest.mark.parametrize("gib", [12, 16, 48, 480, 30000])

@@ -1,0 +1,94 @@
+"""What the installer does with the files from Add node and Reinstall."""
+
+import pytest
+from msgspec.structs import replace
+
+from cluster.control.installation_requests import CreateAnswerFile
+from cluster.errors import InvalidInput
+from cluster.first_boot import answer_file, record
+from cluster.first_boot.record import Disks
+from cluster.secret import Secret
+from installer.model import Nic, Region
+from tests.first_boot.samples import JOIN, MEMBER
+from tests.installer.examples import NEWER, NOW_S, OLD, disk, installed, plan
+
+NODE = replace(MEMBER, disks=Disks(system=("S-sda",), system_uuid=OLD))
+ADD = CreateAnswerFile("delta", Secret(), cidr="192.0.2.14", links={1: "10.1.0.14"}, disks="S-sda")
+REINSTALL = CreateAnswerFile("alpha", Secret(), reinstall=True)
+DATA = disk("sda", Region(("zfs_member",)))
+
+
+def nics(*numbers):
+    def udev(number):
+        return {"ID_NET_NAME": f"eno{number}", "ID_NET_NAME_MAC": f"enx02000000000{number}"}
+
+    return tuple(Nic(f"eno{each}", f"02:00:00:00:00:0{each}", True, udev(each)) for each in numbers)
+
+
+def planned(request, *disks, node=NODE, recorded=True, hours=24, present=(1, 2, 3)):
+    draft = answer_file.draft(request, node, node if request.reinstall and recorded else None, {})
+    text = draft.render(f"$6$s${'x' * 86}", Secret(JOIN), replaces=request.reinstall, expires_s=NOW_S + hours * 3600)
+    return plan(text, *disks, nics=nics(*present))
+
+
+def with_names(*names):
+    data = record.encode(NODE).decode()
+    for number, name in enumerate(names, 1):
+        data = data.replace(f"eno{number}", name)
+    return record.decode(data.encode())
+
+
+@pytest.mark.parametrize("overwrite", [False, True])
+def test_only_the_recorded_installation_is_erased(overwrite):
+    assert planned(replace(REINSTALL, overwrite=overwrite), installed("sda"))
+    for request in (ADD, REINSTALL):
+        with pytest.raises(InvalidInput, match="already installed"):
+            planned(replace(request, overwrite=overwrite), installed("sda", uuid=NEWER))
+
+
+@pytest.mark.parametrize("target", [installed("sda"), installed("sda", "")], ids=["quire", "proxmox"])
+def test_without_a_record_no_installation_is_erased(target):
+    with pytest.raises(InvalidInput, match="disk-setup.overwrite"):
+        planned(replace(ADD, reinstall=True, disks="sda"), target, recorded=False)
+
+
+@pytest.mark.parametrize(("hours", "reason"), [(-1, "expired"), (24 * 365, "more than 31 days")])
+def test_nothing_is_erased_after_the_expiry_or_with_a_clock_that_was_reset(hours, reason):
+    for request, target in ((REINSTALL, installed("sda")), (replace(ADD, overwrite=True), DATA)):
+        assert planned(request, target, hours=720) and planned(request, disk("sda"), hours=hours)
+        with pytest.raises(InvalidInput, match=f"overwrite-until: .*{reason}"):
+            planned(request, target, hours=hours)
+
+
+def test_a_disk_that_was_added_to_the_volume_group_is_kept():
+    added = disk("sdb", Region(("LVM2_member",), group="pve", uuid=NEWER))
+    for disks in ("", "S-sda S-sdb"):
+        with pytest.raises(InvalidInput, match="sdb (holds|already has)"):
+            planned(replace(REINSTALL, disks=disks), installed("sda"), added)
+
+
+def test_a_missing_nic_stops_the_installer():
+    with pytest.raises(InvalidInput, match="cluster.interface: This host has no NIC eno3"):
+        planned(REINSTALL, installed("sda"), present=(1, 2))
+
+
+def test_a_reinstalled_node_keeps_its_pinned_names():
+    node = with_names("mgmt", "nic7", "nic0")
+    host = planned(REINSTALL, node=node).host
+    assert [host.pinned.get(each.mac) for each in nics(1, 2, 3)] == ["mgmt", "nic7", "nic0"]
+    assert planned(replace(REINSTALL, nic="02:00:00:00:00:09"), node=node, present=(2, 3, 9)).host.port == "mgmt"
+    assert planned(REINSTALL).host.pinned == {}
+
+
+@pytest.mark.parametrize("nic", ["", "eno4", "nic0", "02:00:00:00:00:04"])
+@pytest.mark.parametrize("interface", ["", ",interface=eno6.50", ",interface=nic2.50"])
+def test_a_new_node_is_pinned_like_the_member(nic, interface):
+    request = replace(ADD, nic=nic, links={1: f"10.1.0.14{interface}"})
+    result = planned(request, node=with_names("nic0", "nic1", "nic2"), present=(4, 5, 6))
+    assert (result.host.nic.name, result.host.port) == ("eno4", "nic0")
+    assert result.answer.cluster.interfaces[0].name == "nic2.50"
+
+
+def test_custom_names_of_the_member_cause_a_warning():
+    warnings = answer_file.draft(ADD, with_names("mgmt", "nic0", "ring"), None, {}).warnings
+    assert any("mgmt, ring" in each for each in warnings)
