@@ -38,7 +38,8 @@ class NodePlan(NodeUpdates):
 
 class Turn(msgspec.Struct, frozen=True):
     """A node's progress. `stays` are the guests that the plan named as unable to migrate, and `stopped` those that the
-    reboot shuts down. `storages` and `ceph` were working before the update. `tasks` has a UPID for some steps."""
+    reboot shuts down. `storages` and `ceph` were working before the update. `tasks` has a UPID for some steps.
+    `warning` is set if the package sources failed, so that only an uploaded release was considered."""
 
     node: str
     step: Step = "waiting"
@@ -49,10 +50,12 @@ class Turn(msgspec.Struct, frozen=True):
     was_in_maintenance: bool = False
     boot_id: str = ""
     tasks: dict[str, str] = {}
+    warning: str = ""
 
 
 class RollingUpdate(msgspec.Struct, frozen=True):
-    """A rolling update. `start` and `changed` are Unix times. `message` is the reason for a failure or a wait."""
+    """A rolling update. `start` and `changed` are Unix times. `message` is the reason for a failure or a wait.
+    `has_release` is set once any node is known to have an uploaded release."""
 
     id: str
     user: str
@@ -64,6 +67,7 @@ class RollingUpdate(msgspec.Struct, frozen=True):
     reboot: Reboot = "needed"
     restart: bool = False
     shutdown: bool = False
+    has_release: bool = False
 
     @property
     def current(self) -> Turn | None:

@@ -50,13 +50,21 @@ async def context(request: Any) -> dict[str, Any]:
         "actions": [bind_action(each, privs, {}) for each in actions],
         "address": reverse("updates"),
         "turns": [_row(each, level) for each in run.nodes] if run else [],
+        "warnings": _warnings(run) if run else [],
     }
 
 
+def _warnings(run: RollingUpdate) -> list[tuple[str, list[str]]]:
+    """Each warning once, with its nodes."""
+    texts = dict.fromkeys(each.warning for each in run.nodes if each.warning)
+    return [(text, [each.node for each in run.nodes if each.warning == text]) for text in texts]
+
+
 def _row(turn: Turn, level: str) -> dict[str, Any]:
+    finished = "warning" if turn.warning else "good"
     return {
         "node": turn.node,
-        "level": {"waiting": "plain", "done": "good", "skipped": "good"}.get(turn.step, level),
-        "label": STEPS[turn.step],
+        "level": {"waiting": "plain", "done": finished, "skipped": finished}.get(turn.step, level),
+        "label": _("Skipped") if turn.warning and turn.step == "skipped" else STEPS[turn.step],
         "tasks": [(label, turn.tasks[step]) for step, label in STEPS.items() if step in turn.tasks],
     }

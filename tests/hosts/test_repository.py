@@ -10,6 +10,7 @@ from tests.packages.publisher import changed, publishing
 from tests.packages.test_debian import repacked
 
 NEWER = f"{VERSION}+repository"  # sorts after the installed +hosts
+UNREACHABLE = "http://127.0.0.1:9/debian"
 SERVER = ("python3", "-m", "http.server", "--bind", "127.0.0.1", "--directory", "/srv/quire", "8080")
 
 
@@ -79,12 +80,14 @@ def test_a_cluster_is_upgraded_from_the_repository_while_a_vm_keeps_running(lab,
     assert beta.counter(100) > count and notes(beta, "/mnt/pve/nas", 100) == (1, 0)
 
 
-def test_an_uploaded_release_is_installed_and_then_removed(lab, tmp_path):
+def test_an_uploaded_release_is_installed_without_a_mirror_and_then_removed(lab, tmp_path):
     alpha = lab.node()
     publish([alpha], tmp_path, "--archive", tmp_path / "repository/release.tar")
+    alpha.write("/etc/apt/sources.list", f"deb {UNREACHABLE} stable main\n")
     before = daemon(alpha)
     alpha.run("pvenode", "release", "upload", "/srv/quire/release.tar")
     alpha.api.post(ROLLING, reboot="never")
-    assert update_ends([alpha])["state"] == "done"
+    run = update_ends([alpha])
+    assert (run["state"], run["message"]) == ("done", "") and UNREACHABLE in run["nodes"][0]["warning"]
     assert version(alpha) == NEWER and daemon(alpha) != before
     assert alpha.run("ls", "/var/lib/quire-release") == ""

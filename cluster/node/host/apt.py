@@ -9,6 +9,7 @@ import asyncio
 import fcntl
 import os
 import re
+import shlex
 import struct
 import time
 from collections import deque
@@ -31,16 +32,28 @@ ENVIRONMENT = {
     "NEEDRESTART_MODE": "l",
     "UCF_FORCE_CONFFOLD": "1",
 }
-REFRESH = "apt-get -q --error-on=any update"
+REFRESH = 'apt-get "$@" -q --error-on=any update'  # `with_fallback` sets the arguments
+FALLING_BACK = "Continuing without the configured package sources."
 # dpkg's own failure is not final: the upgrade may bring the fixed package.
 UPGRADE = (
     f"dpkg --force-confdef --force-confold --configure --pending; {REFRESH} && "
-    "apt-get -q -y --no-remove --fix-broken -o DPkg::Lock::Timeout=60 -o Dpkg::Use-Pty=0 "
+    'apt-get "$@" -q -y --no-remove --fix-broken -o DPkg::Lock::Timeout=60 -o Dpkg::Use-Pty=0 '
     "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold dist-upgrade"
 )
 _FAILED_PACKAGE = re.compile(r"dpkg: error processing (?:package |archive \S*/(?:\d+-)?)([^\s_]+)")
 _BAD_SIGNATURE = ("W: GPG error", "W: OpenPGP signature", "W: An error occurred during the signature")
 _FLOCK = struct.Struct("hhqqi4x")
+
+
+def with_fallback(script: str, source: Path) -> str:
+    """If the refresh fails, the rest of the script sees only `source`, which need not exist.
+
+    Ignoring the failure would not be enough: the old lists may offer packages that cannot be downloaded.
+    """
+    options = f"-o Dir::Etc::SourceList={shlex.quote(str(source))} -o Dir::Etc::SourceParts=/dev/null"
+    options += " -o APT::Get::List-Cleanup=0"
+    fallback = f"echo '{FALLING_BACK}'; set -- {options}; {REFRESH}"
+    return script.replace(REFRESH, f"{{ {REFRESH} || {{ {fallback}; }}; }}")
 
 
 class Apt:
@@ -62,8 +75,11 @@ class Apt:
             pass
         return False
 
-    async def run(self, script: str, owner: str, log: Callable[[str], None]) -> None:
-        """Follows the owner's earlier job, if there is one. Canceling does not stop apt. Raises Busy, TaskFailed."""
+    async def run(self, script: str, owner: str, log: Callable[[str], None]) -> str:
+        """Follows the owner's earlier job, if there is one. Canceling does not stop apt. Raises Busy, TaskFailed.
+
+        Returns the failure that made the script use its fallback, if any.
+        """
         is_new = not owner or owner != self.owner()
         if self._is_followed or (is_new and self.is_running()):
             raise Busy(Message("apt is already running on this node. Wait until it has finished."))
@@ -71,7 +87,7 @@ class Apt:
         try:
             if is_new:
                 await self._start(script, owner)
-            errors = await self._follow(log)
+            errors, tolerated = await self._follow(log)
             self._owner.unlink(missing_ok=True)
         except OSError as error:
             raise TaskFailed(Message("apt failed: {reason}", reason=error)) from None
@@ -79,13 +95,14 @@ class Apt:
             self._is_followed = False
         if text_of(self._status).strip() != "0":
             raise TaskFailed(describe_failure(errors))
+        return tolerated
 
     async def _start(self, script: str, owner: str) -> None:
         self._folder.mkdir(mode=0o700, exist_ok=True)
         for file in (self._owner, self._status, self._log):
             file.unlink(missing_ok=True)
         scope = ("systemd-run", "--scope", "--collect", "--quiet") if self._has_systemd else ()
-        (job := self._folder / "job").write_text(f'{script}\necho $? >"$1"\n')
+        (job := self._folder / "job").write_text(f'status=$1; shift\n{script}\necho $? >"$status"\n')
         with self._log.open("ab") as output:
             fcntl.flock(output, fcntl.LOCK_EX)
             self._owner.write_text(owner)
@@ -97,8 +114,9 @@ class Apt:
                 umask=0o022,
             )
 
-    async def _follow(self, log: Callable[[str], None]) -> Iterable[str]:
-        """Returns the error lines."""
+    async def _follow(self, log: Callable[[str], None]) -> tuple[Iterable[str], str]:
+        """Returns the error lines, and the failure before a fallback."""
+        tolerated = ""
         errors, rest, end_s = deque[str](maxlen=ERRORS_KEPT), b"", time.monotonic() + JOB_S
         with self._log.open("rb") as output:
             while time.monotonic() < end_s:
@@ -111,8 +129,11 @@ class Apt:
                         log(line)
                     if line.startswith(("E: ", "dpkg: error processing", *_BAD_SIGNATURE)):
                         errors.append(line)
+                    elif line == FALLING_BACK:
+                        tolerated = describe_failure(errors)
+                        errors.clear()
                 if has_ended:
-                    return errors
+                    return errors, tolerated
                 await asyncio.sleep(0 if len(data) == READ_BYTES else POLL_S)
         raise TaskFailed(Message("apt is still running after four hours. Check it in the node's shell."))
 

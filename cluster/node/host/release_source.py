@@ -30,7 +30,7 @@ class ReleaseSource:
     def __init__(self, root: Path) -> None:
         self.keyring = root / release.KEYRING
         self._folder = root / "var/lib/quire-release"  # the user _apt cannot enter the state directory
-        self._source = root / "etc/apt/sources.list.d/quire-release.sources"
+        self.file = root / "etc/apt/sources.list.d/quire-release.sources"
 
     def index(self) -> str:
         """Empty without a release."""
@@ -51,13 +51,13 @@ class ReleaseSource:
                 os.fsync(descriptor)
             finally:
                 os.close(descriptor)
-        self._source.parent.mkdir(parents=True, exist_ok=True)
-        write_durably(self._source, SOURCE.format(folder=self._folder / upload, keyring=self.keyring).encode(), 0o644)
+        self.file.parent.mkdir(parents=True, exist_ok=True)
+        write_durably(self.file, SOURCE.format(folder=self._folder / upload, keyring=self.keyring).encode(), 0o644)
         self.prune()
 
     def remove(self) -> None:
         active = self._active()
-        self._source.unlink(missing_ok=True)
+        self.file.unlink(missing_ok=True)
         if active:
             shutil.rmtree(self._folder / active, ignore_errors=True)
 
@@ -67,5 +67,5 @@ class ReleaseSource:
                 shutil.rmtree(folder, ignore_errors=True)
 
     def _active(self) -> str:
-        found = re.search(r"^URIs: .*/([0-9a-f]+)$", text_of(self._source), re.MULTILINE)
+        found = re.search(r"^URIs: .*/([0-9a-f]+)$", text_of(self.file), re.MULTILINE)
         return found[1] if found else ""

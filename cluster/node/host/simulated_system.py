@@ -68,10 +68,11 @@ class SimulatedSystem:
     def apt_obstacle(self) -> str:
         return ""
 
-    async def refresh(self, log: Log) -> None:
+    async def refresh(self, log: Log, *, for_release: bool) -> str:
         log("Reading package lists (simulated)...")
+        return ""
 
-    async def upgrade(self, owner: str, log: Log) -> None:
+    async def upgrade(self, owner: str, log: Log, *, for_release: bool) -> str:
         for row in await self.updates():
             log(f"Setting up {row['Package']} ({row['Version']}) (simulated) ...")
             await asyncio.sleep(PACKAGE_S)
@@ -79,6 +80,7 @@ class SimulatedSystem:
                 self._version.write_text(row["Version"])
             else:
                 self._upgraded_in.write_text(self._boot_id)
+        return ""
 
     def upgrade_owner(self) -> str:
         return ""

@@ -40,10 +40,11 @@ class System(Protocol):
     def apt_obstacle(self) -> str:
         """Why apt cannot start now, if so."""
 
-    async def refresh(self, log: Log) -> None: ...
+    async def refresh(self, log: Log, *, for_release: bool) -> str:
+        """With `for_release`, a failure of the other sources is returned, and only the uploaded release is used."""
 
-    async def upgrade(self, owner: str, log: Log) -> None:
-        """It outlives the daemon. A later call with the same `owner` continues to follow it."""
+    async def upgrade(self, owner: str, log: Log, *, for_release: bool) -> str:
+        """Refreshes first, and outlives the daemon. A later call with the same `owner` continues to follow it."""
 
     def upgrade_owner(self) -> str:
         """Of an upgrade that was not followed to its end."""
@@ -106,12 +107,16 @@ class RealSystem:
     def apt_obstacle(self) -> str:
         return Message("apt is running.") if self._apt.is_running() else apt.held_lock()
 
-    async def refresh(self, log: Log) -> None:
-        await self._apt.run(apt.REFRESH, "", log)
+    async def refresh(self, log: Log, *, for_release: bool) -> str:
+        failure = await self._apt.run(self._script(apt.REFRESH, for_release), "", log)
         packages.clear_cache()
+        return failure
 
-    async def upgrade(self, owner: str, log: Log) -> None:
-        await self._apt.run(apt.UPGRADE, owner, log)
+    async def upgrade(self, owner: str, log: Log, *, for_release: bool) -> str:
+        return await self._apt.run(self._script(apt.UPGRADE, for_release), owner, log)
+
+    def _script(self, script: str, for_release: bool) -> str:
+        return apt.with_fallback(script, self.release_source.file) if for_release else script
 
     def upgrade_owner(self) -> str:
         return self._apt.owner()

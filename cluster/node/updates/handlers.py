@@ -92,6 +92,7 @@ class UpdateHandlers:
             reboot=request.reboot,
             restart=request.restart,
             shutdown=request.shutdown,
+            has_release=any(each["release"] for each in plans),
         )
         await self.updates.record.create(run)
         self.cluster_log.write("rolling update: start", user=request.user)

@@ -6,7 +6,7 @@ import asyncio
 import secrets
 
 from cluster.control.update_requests import NodePlan
-from cluster.message import Message, joined
+from cluster.message import Message, clipped, joined
 from cluster.node.guests.tasks import Task
 from cluster.node.host import ceph_daemons, packages
 from cluster.node.host.system import System
@@ -15,8 +15,12 @@ from cluster.node.migration.maintenance import Maintenance, Selection
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.messages import DescribeUpdates
 from cluster.node.updates.releases.local import LocalRelease
+from cluster.updates.release import PACKAGE
 
 MANUAL = "manual"
+SOURCES_FAILED = Message(
+    "A package source failed. Apart from an uploaded release, all updates are skipped, including security updates."
+)
 
 
 class LocalUpdates(NodeService):
@@ -25,6 +29,7 @@ class LocalUpdates(NodeService):
     ) -> None:
         self._node, self._system, self._tasks, self._maintenance = node, system, tasks, maintenance
         self.release, self.is_exiting = release, False
+        self.sources_warning = ""  # of the last task that succeeded
 
     async def describe(self, request: DescribeUpdates) -> NodePlan:
         system = self._system
@@ -42,17 +47,23 @@ class LocalUpdates(NodeService):
             "guests": await self._maintenance.preview(Selection(restart=request.restart)) if request.plan else [],
         }
 
-    def refresh(self, user: str) -> str:
+    def refresh(self, user: str, *, for_release: bool = False) -> str:
+        """`for_release` tolerates failing sources even if this node has already installed the uploaded release."""
+        for_release = for_release or bool(self.release.version())
+
         async def work(task: Task) -> None:
             await self.release.remove_if_installed()
-            await self._system.refresh(task.log)
+            self._report_sources(task, await self._system.refresh(task.log, for_release=for_release))
 
         return self._tasks.start("aptupdate", "", user, work)
 
-    def upgrade(self, user: str, owner: str = "") -> str:
+    def upgrade(self, user: str, owner: str = "", *, for_release: bool = False) -> str:
+        owner = owner or f"{MANUAL} {user} {secrets.token_hex(4)}"
+        for_release = for_release or bool(self.release.version())
+
         async def work(task: Task) -> None:
             try:
-                await self._system.upgrade(owner or f"{MANUAL} {user} {secrets.token_hex(4)}", task.log)
+                self._report_sources(task, await self._system.upgrade(owner, task.log, for_release=for_release))
                 await self.release.remove_if_installed()
                 await self._check_result(task)
             except asyncio.CancelledError:
@@ -63,8 +74,16 @@ class LocalUpdates(NodeService):
 
         return self._tasks.start("aptupgrade", "", user, work)
 
+    def _report_sources(self, task: Task, failure: str) -> None:
+        self.sources_warning = failure and joined([SOURCES_FAILED, clipped(failure, 400)])
+        if failure:
+            task.warn(self.sources_warning)
+
     async def _check_result(self, task: Task) -> None:
-        if kept := [each["Package"] for each in await self._system.updates()]:
+        kept = [each["Package"] for each in await self._system.updates()]
+        if self.sources_warning:  # apt did not see the other packages
+            kept = [name for name in kept if name.startswith(PACKAGE) and self.release.version()]
+        if kept:
             task.warn(
                 Message(
                     "apt kept back these packages: {packages}. To see why, run apt install with their names.",

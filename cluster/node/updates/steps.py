@@ -70,9 +70,11 @@ class Steps:
 
     async def _refresh(self, run: RollingUpdate, turn: Turn) -> Turn:
         await self._wait(run, self._apt_obstacle)
-        turn = await self._follow(run, turn, self.local.refresh(run.user))
+        upid = self.local.refresh(run.user, for_release=await self._note_release(run))
+        turn = replace(await self._follow(run, turn, upid), warning=self.local.sources_warning)
         system = self.system
-        if not (await system.updates() or await system.has_unfinished_packages() or await self._reboots(run)):
+        has_updates = bool(self.local.release.version() if turn.warning else await system.updates())
+        if not (has_updates or await system.has_unfinished_packages() or await self._reboots(run)):
             self._require_release_installed()
             return replace(turn, step="skipped")
         return replace(
@@ -89,9 +91,11 @@ class Steps:
         return replace(await self._follow(run, turn, upid), step="upgrade")
 
     async def _upgrade(self, run: RollingUpdate, turn: Turn) -> Turn:
+        for_release = await self._note_release(run)
         if self.system.upgrade_owner() != run.id:
             await self._wait(run, self._stop_obstacle)  # packages restart corosync and Ceph
-        turn = await self._follow(run, turn, self.local.upgrade(run.user, run.id))
+        upid = self.local.upgrade(run.user, run.id, for_release=for_release)
+        turn = replace(await self._follow(run, turn, upid), warning=self.local.sources_warning)
         self._require_release_installed()
         return replace(turn, step="reboot" if await self._reboots(run) else "health", boot_id=self.system.boot_id())
 
@@ -172,6 +176,13 @@ class Steps:
 
     async def _reboots(self, run: RollingUpdate) -> bool:
         return run.reboot == "always" or (run.reboot == "needed" and await self.system.is_reboot_required())
+
+    async def _note_release(self, run: RollingUpdate) -> bool:
+        """Whether the run installs an uploaded release. A repeated step needs the record: the files may be gone."""
+        if not run.has_release and self.local.release.version():  # it was uploaded after the run was created
+            await self.record.change(run, partial(replace, has_release=True))
+            return True
+        return run.has_release
 
     def _require_release_installed(self) -> None:
         """apt succeeds even if it leaves a package out."""

@@ -2,6 +2,8 @@
 
 import gzip
 import re
+import socket
+import subprocess
 from pathlib import Path
 
 import pytest
@@ -14,7 +16,7 @@ from cluster.node.host.system import RealSystem
 from cluster.node.polling import until
 from cluster.updates import release
 from tests.node.alone import alone
-from tests.node.host.test_apt import install, root  # noqa: F401
+from tests.node.host.test_apt import install, offer, root  # noqa: F401
 from tests.packages.publisher import PAST, changed, members, packed, publishing
 
 pytestmark = pytest.mark.slow
@@ -46,6 +48,26 @@ def host(root, publisher, files, monkeypatch):  # noqa: F811
     install(publisher.package("1.4.0"))
     install(publisher.home / "repository/quire-archive-keyring.deb")
     return root
+
+
+@pytest.fixture
+def offline(host):
+    """The mirror refuses connections, and its last package list offers an update."""
+    offer(host, "tool", "2")
+    subprocess.run(["apt-get", "update"], check=True, capture_output=True)
+    with socket.socket() as closed, (host / "apt.conf").open("a", buffering=1) as config:
+        config.write('Acquire::Retries "0";\nAcquire::http::Proxy "DIRECT";\n')
+        closed.bind(("127.0.0.1", 0))
+        mirror = f"127.0.0.1:{closed.getsockname()[1]}"
+        for file in list(host.glob("var/lib/apt/lists/*_dists_*")):
+            file.rename(file.with_name(f"{mirror}_dists_{file.name.partition('_dists_')[2]}"))
+        (host / "etc/apt/sources.list").write_text(f"deb [trusted=yes arch=all] http://{mirror} lab main\n")
+        assert pending() == ["tool"]
+        yield mirror
+
+
+def pending():
+    return [each["Package"] for each in packages.updates()]
 
 
 async def upload(node, data):
@@ -161,3 +183,55 @@ async def test_a_package_that_is_modified_after_the_upload_is_not_installed(host
         await node.ask(requests.StartUpdate(reboot="never"))
         assert "Hash Sum mismatch" in (await update_ends(node)).message
     assert packages.installed_versions()["quire"] == "1.4.0"
+
+
+async def test_without_a_mirror_only_the_release_is_installed_with_a_warning(host, files, offline):
+    try:
+        async with alone(host / "node") as node:
+            await node.ask(requests.StartUpdate(reboot="never"))
+            assert offline in (await update_ends(node)).message  # there is no release yet
+            assert await upload(node, packed(files)) == "OK"
+            await node.ask(requests.ControlUpdate("resume"))
+            read = node.daemon.updates.record.read
+            await until(lambda: (host / "began").exists() or read().state == "failed", 120, "nothing was installed")
+            assert read().message == ""
+        async with alone(host / "node") as node:
+            (host / "go").touch()
+            run = await update_ends(node)
+            assert (await node.daemon.tasks.wait(run.nodes[0].tasks["upgrade"], 120)).status == "WARNINGS: 1"
+    finally:
+        (host / "go").touch()
+    assert run.state == "done" and offline in run.nodes[0].warning and "are skipped" in run.nodes[0].warning
+    assert packages.installed_versions()["quire"] == "1.5.0" and pending() == ["tool"] and stored(host) == set()
+
+
+async def test_without_a_mirror_a_node_that_has_the_release_does_not_stop_the_update(host, publisher, offline):
+    async with alone(host / "node") as node:
+        assert await upload(node, publisher.release("1.4.0").read_bytes()) == "OK"
+        await node.ask(requests.StartUpdate(reboot="never"))
+        run = await update_ends(node)
+    assert (run.state, run.nodes[0].step) == ("done", "skipped") and offline in run.nodes[0].warning
+
+
+async def test_without_a_mirror_a_modified_package_is_refused_and_the_step_can_be_repeated(host, files, offline):
+    (host / "go").touch()
+    async with alone(host / "node") as node:
+        assert await upload(node, packed(files)) == "OK"
+        (package := next(host.glob(f"var/lib/quire-release/*/{PACKAGE}"))).write_bytes(changed(files[PACKAGE]))
+        await node.ask(requests.StartUpdate(reboot="never"))
+        assert "Hash Sum mismatch" in (await update_ends(node)).message
+        package.write_bytes(files[PACKAGE])
+        assert (await node.daemon.tasks.wait(await node.ask(requests.UpgradePackages()), 120)).status == "WARNINGS: 1"
+    assert packages.installed_versions()["quire"] == "1.5.0" and stored(host) == set()
+    async with alone(host / "node") as node:
+        await node.ask(requests.ControlUpdate("resume"))
+        assert (await update_ends(node)).state == "done"
+
+
+async def test_with_a_mirror_its_updates_are_installed_together_with_the_release(host, files):
+    (host / "go").touch()
+    offer(host, "tool", "2")
+    async with alone(host / "node") as node:
+        assert await upload(node, packed(files)) == "OK"
+        assert (await node.daemon.tasks.wait(await node.ask(requests.UpgradePackages()), 120)).status == "OK"
+    assert packages.installed_versions().items() >= {("quire", "1.5.0"), ("tool", "2")}
