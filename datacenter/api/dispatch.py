@@ -12,6 +12,7 @@ import traceback
 from typing import Any
 
 from django.http import HttpResponse, HttpResponseBase
+from django.utils import translation
 from django.views.decorators.csrf import csrf_exempt
 
 from cluster.errors import QuireError
@@ -25,6 +26,8 @@ from datacenter.api.hosts import releases
 from datacenter.api.permission import PUBLIC, require
 from datacenter.api.storage import uploads
 from datacenter.api.table import ENDPOINTS
+from datacenter.language.middleware import known
+from datacenter.language.translation import translate
 from datacenter.web.uploads import UPLOAD
 
 WHO_MAY = "/access/"
@@ -80,6 +83,12 @@ async def _refuse_strangers(request: Any) -> HttpResponse | None:
     return None
 
 
+def _translated_failure(form: str, error: QuireError, status: int, language: str) -> HttpResponse:
+    with translation.override(known(language)):
+        fields = {name: translate(text) for name, text in error.fields.items()}
+        return envelope.refusal(form, status, translate(error.message), fields)
+
+
 async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str, str]) -> HttpResponseBase:
     call, messages = Call.of(request), envelope.MESSAGES_HEADER in request.headers
     try:
@@ -102,7 +111,10 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
         if endpoint.method != "GET" and endpoint.path.startswith(WHO_MAY) and endpoint.permission != PUBLIC:
             tickets.forget_all()  # who has just given a right or a token uses it with the next call
     except QuireError as error:
-        return envelope.failure(form, error, messages=messages, status=await status_for(call, endpoint, error))
+        status = await status_for(call, endpoint, error)
+        if language := request.headers.get(envelope.LANGUAGE_HEADER):
+            return _translated_failure(form, error, status, language)
+        return envelope.failure(form, error, messages=messages, status=status)
     except parameters.WrongBody as error:
         return envelope.refusal(form, error.status, error.reason)
     except asyncio.CancelledError:

@@ -34,6 +34,7 @@ CONTENT_TYPE = "application/json;charset=UTF-8"
 SERVER = "pve-api-daemon/3.0"
 REASON_HEADER = "X-Quire-Reason"
 MESSAGES_HEADER = "X-Quire-Messages"  # a page on another node requests the templates of the messages, to translate them
+LANGUAGE_HEADER = "X-Quire-Language"  # a page's script requests errors in the language of the page
 REASON_LENGTH_MAX = 500
 FORMATS = ("json", "extjs")
 

@@ -30,6 +30,7 @@ export function begin(dialog) {
     request.open("POST", form.dataset.url);
     Object.assign(request, { responseType: "json", timeout: UPLOAD_MS });
     for (const header of Object.entries(JSON.parse(document.body.getAttribute("hx-headers")))) request.setRequestHeader(...header);
+    request.setRequestHeader("X-Quire-Language", document.documentElement.lang);
     request.send(new FormData(form));
   });
   button.disabled = false;
