@@ -5,10 +5,12 @@ from __future__ import annotations
 
 import contextlib
 import http.client
+import os
 import re
 import socket
 import subprocess
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 
 import pytest
@@ -19,8 +21,10 @@ from demo.visitor import Visited, eventually
 from tests.browser.conftest import Visitor, browser, visitor
 from tests.browser.test_account_page import sign_out
 from tests.datacenter.served import trusting, write_certificate
+from tests.packages.publisher import publishing, upload
 from tests.places import own_port
 from tests.scenarios.conftest import demo_of
+from tests.scenarios.test_release_upload import root_of
 
 __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -31,7 +35,7 @@ STARTS_S = 20.0
 
 @pytest.fixture(scope="module")
 def node() -> Iterator[Visited]:
-    with demo_of("loopback", 1) as visit:
+    with demo_of("loopback", 1, hypervisor="simulated") as visit:
         yield visit.first
 
 
@@ -111,6 +115,14 @@ def test_who_asks_through_a_proxy_on_the_node_reads_no_metrics_without_a_token(
         at = url.removeprefix("https://")
         assert b"takes an API token" in metrics(at, at)
         assert b"quire_" not in metrics(at, own)
+
+
+@pytest.mark.parametrize("program", ["nginx", "caddy", "haproxy"])
+def test_a_release_is_uploaded_through_a_proxy(program: str, node: Visited, tmp_path: Path) -> None:
+    with publishing() as publisher, proxy(program, node, tmp_path) as url:
+        archive = publisher.release(files={"data": os.urandom(3 << 20).hex()})
+        publisher.install_keyring(root_of(node))
+        assert upload(replace(node, url=url, headers={}).sign_in(), archive.read_bytes()) == "OK"
 
 
 def metrics(at: str, asked: str) -> bytes:
