@@ -21,6 +21,7 @@ ROOT = Path(__file__).resolve().parents[2]
 pytestmark = [pytest.mark.corosync, pytest.mark.timeout(900)]
 EXPOSURE_MAX = 2.5
 START_S = 180.0
+ONLY_THEIR_OWN_CODE = {"psutil", "zope_interface"}  # the other compiled libraries embed third-party code
 UNITS = ("quire-node.service", "quire-web.service")
 AMONG_THE_NODE_S_PROCESSES = """
 sleep 600 &
@@ -114,6 +115,10 @@ def test_the_copyright_file_covers_every_bundled_library(made: tuple[Path, Debia
     libraries = {each.name for each in tmp_path.glob("usr/lib/quire/lib/*/site-packages/*.dist-info")}
     wanted = (*libraries, "@novnc/novnc", "Mozilla Public License", "@xterm/xterm", "uplot", "Idiomorph")
     assert libraries and [name for name in wanted if name not in text] == []
+    records = tmp_path.glob("usr/lib/quire/lib/*/site-packages/*.dist-info/RECORD")
+    compiled = {each.parent.name.partition("-")[0] for each in records if ".so," in each.read_text()}
+    reviewed = (ROOT / "packaging/debian/copyright.bundled").read_text().lower().replace("-", "_")
+    assert {name for name in compiled if name not in reviewed} == ONLY_THEIR_OWN_CODE
 
 
 @pytest.mark.exhaustive
