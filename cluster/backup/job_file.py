@@ -127,6 +127,8 @@ def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None)
     if values is None:
         return sections.replaced(data, kind, name, None)
     properties = dict(values)
+    if RECIPIENTS in values and is_true(values.get(STORE, "0")):
+        del properties[STORE]  # 0.3.0 ignores the recipients, and would write an unencrypted backup
     if "comment" in values:
         properties["comment"] = quote(values["comment"], safe=_PLAIN, errors="replace")
     if _SEVERAL in values:
@@ -210,6 +212,8 @@ def _check(key: str, value: str) -> None:
 
 def _values(section: Section) -> dict[str, str]:
     values = {key: value for key, value in section.properties.items() if not key.startswith(f"{_SEVERAL}/")}
+    if values.get(RECIPIENTS):
+        values.setdefault(STORE, "1")
     if several := [value for key, value in section.properties.items() if key not in values]:
         values[_SEVERAL] = "\n".join(several)
     return values | ({"comment": unquote(values["comment"])} if "comment" in values else {})

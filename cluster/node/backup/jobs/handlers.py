@@ -56,7 +56,7 @@ class JobHandlers:
     async def _check_encryption(self, values: Mapping[str, str]) -> None:
         if not (recipients := values.get(RECIPIENTS, "").strip()):
             return
-        # An older node would ignore the keys, and write its backup unencrypted.
+        # An older node would no longer back up the configuration.
         nodes = state.nodes if (state := self.state()) else ()
         if older := ", ".join(each.name for each in nodes if is_before(each.version, ENCRYPTS_CONFIG_BACKUPS)):
             raise wrong_field(RECIPIENTS, Message("Upgrade Quire on {names} first.", names=older))

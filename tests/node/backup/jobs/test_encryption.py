@@ -8,6 +8,7 @@ from dataclasses import replace
 
 import pytest
 
+from cluster.backup import job_file
 from cluster.backup.config_backups import put
 from cluster.backup.job_file import RECIPIENTS
 from cluster.control.job_requests import AddBackupJob, ChangeBackupJob, RunBackupJob
@@ -98,3 +99,10 @@ def test_retention_counts_plain_and_encrypted_backups_together(tmp_path):
     for day, suffix in enumerate(("", ".age", ".age", ".age"), 20_000):
         put(tmp_path, "alpha", day * 86400, b"backup", {"keep-last": 2}, suffix)
     assert [each.suffix for each in tmp_path.iterdir()] == [".age", ".age"]
+
+
+def test_an_encrypted_job_lacks_the_key_for_which_0_3_0_writes_a_plain_backup():
+    data = job_file.written(b"", job_file.JOB, "daily", values := JOB | {RECIPIENTS: "age1"})
+    assert b"cluster-store " not in data and job_file.read(data).jobs["daily"].values == values
+    plain = job_file.changed(values, {RECIPIENTS: ""})
+    assert b"cluster-store 1" in job_file.written(data, job_file.JOB, "daily", plain)
