@@ -9,7 +9,7 @@ from cluster.message import Message
 from cluster.model import ClusterState, NodeState
 
 DECLARES_GONE = "0.2.0"  # the first release that can continue without a node that was declared permanently lost
-REPLACES_NODES = ROTATES_KEYS = ENCRYPTS_CONFIG_BACKUPS = "0.4.0"
+REPLACES_NODES = ROTATES_KEYS = BINDS_TOKENS = ENCRYPTS_CONFIG_BACKUPS = "0.4.0"
 
 
 def release(version: str) -> tuple[int, ...]:

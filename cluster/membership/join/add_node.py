@@ -55,7 +55,7 @@ class Additions:
         self._pending = PendingMembers(path)
         self._turn = asyncio.Lock()
         self._queue = Queue(clock)
-        self.tokens = JoinTokens(host, clock)
+        self.tokens = JoinTokens(host, clock, self._pending)
 
     @property
     def pending(self) -> tuple[str, ...]:
@@ -95,8 +95,6 @@ class Additions:
                 raise Conflict(f"The replacement of {name} is unfinished. Repeat it, or undo the removal of {name}.")
             if not dry_run:
                 self._queue.check(name, self.pending)
-            if token is not None:
-                await self.tokens.reserve(token, name)
             chosen = given or (self._single_link(document, new_node_ip),)
             warnings = await self._verified(document)
             earlier = self._pending.get(name)
@@ -118,7 +116,7 @@ class Additions:
             if key is None:
                 raise Unavailable("This node's corosync key cannot be read.")
             undo_token = secrets.token_urlsafe(32)
-            await self._commit_pending(name, undo_token, base.node(name), changed, digest)
+            await self._commit_pending(name, undo_token, base.node(name), changed, digest, token)
             await self._host.cluster_log(f"adding node {name} to cluster, by {user}")
             self._queue.drop(name)
             uuid = await self._host.cluster_uuid()
@@ -229,21 +227,32 @@ class Additions:
         return verification.warnings
 
     async def _commit_pending(
-        self, name: str, token: str, former: Node | None, changed: bytes, expected_digest: str
+        self, name: str, undo_token: str, former: Node | None, changed: bytes, digest: str, token: JoinToken | None
     ) -> None:
-        """Writes the record first, because a listed node without one could never be withdrawn."""
+        """Writes the record first, because without it a listed node and its use of the token could not be withdrawn."""
         earlier = self._pending.get(name)
         member = PendingMember(
             name,
-            token_digest(token),
+            token_digest(undo_token),
             self._clock.unix_s() + PENDING_S,
             await self._certificate_digest(name),
             former=_entry(former) if former is not None else None,
         )
+        is_retry, took_use = token is not None and self._pending.join_token(name) == token.id, False
+        if not is_retry:
+            await self.tokens.release(name)
         self._pending.put(member)
         try:
-            await self._host.write_configuration(changed, expected_digest)
-        except (Conflict, NoQuorum, InvalidInput, Busy):  # not written; other errors leave that uncertain
+            if token:
+                self._pending.set_join_token(name, token.id)
+                await self.tokens.reserve(token, name, is_retry=is_retry)
+                took_use = not is_retry
+            await self._host.write_configuration(changed, digest)
+        except (Conflict, NoQuorum, InvalidInput, Busy, TokenRefused):  # not written; other errors leave that uncertain
+            if took_use:
+                await self.tokens.release(name)  # if this fails, the record stays until `check` withdraws it
+            elif not is_retry:
+                self._pending.set_join_token(name, "")
             if earlier is not None:
                 self._pending.put(earlier)
             else:
@@ -257,8 +266,10 @@ class Additions:
             withdrawn = member.node if member.former is None else ""
             await self._host.write_configuration(conf.render(without).encode(), digest, withdrawn)
             await self._host.cluster_log(f"node {member.node} withdrawn from the cluster: {reason}")
-        self._pending.drop(member.node)
+        member.seen_online = False  # so that `check` retries if the release fails
+        self._pending.put(member)
         await self.tokens.release(member.node)
+        self._pending.drop(member.node)
 
     async def _wait_until_gone(self, node: str) -> None:
         end_s = self._clock.monotonic_s() + GONE_S

@@ -39,6 +39,9 @@ class PendingMembers:
         self._path = path
         members = read_record(path, list[PendingMember], "nodes being added") or []
         self._members = {member.node: member for member in members}
+        # A separate file, because 0.3.0 rejects unknown fields in the other after a downgrade.
+        self._join_tokens_path = path.with_suffix(".tokens.json")
+        self._join_tokens = read_record(self._join_tokens_path, dict[str, str], "join tokens in use") or {}
 
     def all(self) -> tuple[PendingMember, ...]:
         return tuple(self._members.values())
@@ -46,12 +49,23 @@ class PendingMembers:
     def get(self, node: str) -> PendingMember | None:
         return self._members.get(node)
 
+    def join_token(self, node: str) -> str:
+        """The ID of the token with which the pending node was added, or ""."""
+        return self._join_tokens.get(node, "") if node in self._members else ""
+
+    def set_join_token(self, node: str, token_id: str) -> None:
+        tokens = {name: each for name, each in (self._join_tokens | {node: token_id}).items() if each}
+        if tokens != self._join_tokens:
+            replace_durably(self._join_tokens_path, codec.to_json(tokens))
+            self._join_tokens = tokens
+
     def put(self, member: PendingMember) -> None:
         self._save({**self._members, member.node: member})
 
     def drop(self, node: str) -> None:
         if node in self._members:
             self._save({name: member for name, member in self._members.items() if name != node})
+        self.set_join_token(node, "")
 
     def _save(self, members: dict[str, PendingMember]) -> None:
         replace_durably(self._path, codec.to_json(list(members.values())))

@@ -1,7 +1,7 @@
 """Join tokens, which let a limited number of nodes join without a password until they expire.
 
 The store holds only the SHA-256 of a token's secret. A use is reserved when a node is added, and released if its join
-fails."""
+fails. Only while that addition is pending can the node repeat it without another use."""
 
 from __future__ import annotations
 
@@ -16,6 +16,7 @@ from msgspec.structs import replace
 
 from cluster import codec
 from cluster.conflicts import read_modify_write
+from cluster.corosync import conf
 from cluster.errors import (
     Busy,
     Conflict,
@@ -29,7 +30,10 @@ from cluster.errors import (
     TokenUsedUp,
     Unavailable,
 )
+from cluster.health.releases import BINDS_TOKENS
+from cluster.membership.configuration import read_configuration
 from cluster.membership.host import Host
+from cluster.membership.join.pending import PendingMembers
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.workflow.clock import Clock
 from cluster.message import Message
@@ -71,8 +75,8 @@ class JoinToken(msgspec.Struct, frozen=True):
 
 
 class JoinTokens:
-    def __init__(self, host: Host, clock: Clock) -> None:
-        self._host, self._clock = host, clock
+    def __init__(self, host: Host, clock: Clock, pending: PendingMembers) -> None:
+        self._host, self._clock, self._pending = host, clock, pending
 
     async def list(self) -> tuple[JoinToken, ...]:
         return (await self._read())[0]
@@ -84,9 +88,13 @@ class JoinTokens:
 
         Raises InvalidInput, Conflict, NoQuorum."""
         _check(name, uses, hours)
+        if node and (older := ", ".join(await self._host.members_before(BINDS_TOKENS))):
+            raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
         now_s, secret = int(self._clock.unix_s()), secrets.token_urlsafe(32)
-        token = JoinToken(secrets.token_hex(6), name, _hash(secret), uses, now_s, now_s + int(hours * 3600), user)
-        token = replace(token, node=node, replaces=replaces)
+        digest, expires_s = _hash(secret, node, replaces), now_s + int(hours * 3600)
+        token = JoinToken(
+            secrets.token_hex(6), name, digest, uses, now_s, expires_s, user, node=node, replaces=replaces
+        )
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
             tokens = tuple(
@@ -120,12 +128,27 @@ class JoinTokens:
         await self._change(revoked)
         await self._host.cluster_log(f"join token {name} revoked by {user}")
 
+    async def revoke_obsolete(self) -> None:
+        """Revokes the tokens that would replace an installation which is online again. Raises NoQuorum."""
+        now_s = int(self._clock.unix_s())
+        if not (waiting := [one for one in await self.list() if one.replaces and one.state(now_s) == "good"]):
+            return
+        online, nodes = await self._host.online_nodes(), conf.parse((await read_configuration(self._host)).data).nodes()
+        for token in waiting:
+            if any(each.node_id == token.replaces and each.name in online for each in nodes):
+                await self._update(token.id, lambda one: replace(one, revoked_s=one.revoked_s or now_s))
+                await self._host.cluster_log(f"join token {token.name} revoked: {token.node} is online again")
+
     async def check(self, text: str, cluster_uuid: str, peer_time_s: float, node: str = "") -> JoinToken:
-        """A `node` that has reserved a use may retry with a used-up token. Raises TokenRefused."""
+        """A used-up token is accepted while the join of `node`, or without it of any node, is pending with it.
+
+        Raises TokenRefused."""
         now_s = self._clock.unix_s()
         parts = TOKEN.fullmatch(text)
         found = next((one for one in await self.list() if parts and one.id == parts["id"]), None)
-        valid = found and parts and hmac.compare_digest(found.sha256, _hash(parts["secret"]))
+        valid = (
+            found and parts and hmac.compare_digest(found.sha256, _hash(parts["secret"], found.node, found.replaces))
+        )
         if found is None or not valid or cluster_uuid not in ("", await self._host.cluster_uuid()):
             raise TokenForeign(FOREIGN)
         if abs(peer_time_s - now_s) > CLOCK_S:
@@ -136,30 +159,35 @@ class JoinTokens:
                     minutes=minutes,
                 )
             )
-        _raise_unless_good(found, now_s, node)
+        is_retry = any(node in ("", each) and self._pending.join_token(each) == found.id for each in found.used_by)
+        _raise_unless_good(found, now_s, node, is_retry=is_retry)
         return found
 
-    async def reserve(self, token: JoinToken, node: str) -> None:
+    async def reserve(self, token: JoinToken, node: str, *, is_retry: bool = False) -> None:
         """Raises TokenRefused."""
 
-        def used(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:
-            for one in tokens:
-                if one.id == token.id:
-                    _raise_unless_good(one, self._clock.unix_s(), node)
-            return tuple(
-                replace(one, used_by=tuple(dict.fromkeys((*one.used_by, node)))) if one.id == token.id else one
-                for one in tokens
-            )
+        def used(one: JoinToken) -> JoinToken:
+            has_use = is_retry and node in one.used_by
+            _raise_unless_good(one, self._clock.unix_s(), node, is_retry=has_use)
+            return one if has_use else replace(one, used_by=(*one.used_by, node))
 
-        await self._change(used)
+        await self._update(token.id, used)
 
     async def release(self, node: str) -> None:
-        if any(node in one.used_by for one in await self.list()):
-            await self._change(
-                lambda tokens: tuple(
-                    replace(one, used_by=tuple(each for each in one.used_by if each != node)) for one in tokens
-                )
-            )
+        """Returns the use of this pending node, but not those of earlier joins under its name."""
+
+        def unused(one: JoinToken) -> JoinToken:
+            names = [*one.used_by]
+            if node in names:
+                names.remove(node)
+            return replace(one, used_by=tuple(names))
+
+        if token_id := self._pending.join_token(node):
+            await self._update(token_id, unused)
+        self._pending.set_join_token(node, "")
+
+    async def _update(self, token_id: str, edit: Callable[[JoinToken], JoinToken]) -> None:
+        await self._change(lambda tokens: tuple(edit(one) if one.id == token_id else one for one in tokens))
 
     async def _read(self) -> tuple[tuple[JoinToken, ...], str]:
         stored = await self._host.store_read(PATH)
@@ -182,7 +210,7 @@ class JoinTokens:
         await read_modify_write(attempt, tries=ATTEMPTS, is_conflict=lambda error: isinstance(error, Conflict))
 
 
-def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
+def _raise_unless_good(token: JoinToken, now_s: float, node: str, *, is_retry: bool) -> None:
     state, name = token.state(now_s), token.name
     if node and token.node not in ("", node):
         raise TokenRefused(f"The join token {name} is only valid for the node {token.node}.")
@@ -190,7 +218,7 @@ def _raise_unless_good(token: JoinToken, now_s: float, node: str) -> None:
         raise TokenRevoked(f"The join token {name} was revoked. Ask for a new one.")
     if state == "expired":
         raise TokenExpired(f"The join token {name} has expired. Create a new one on a member.")
-    if state == "used-up" and node not in token.used_by:
+    if state == "used-up" and not is_retry:
         raise TokenUsedUp(f"The join token {name} is used up ({token.uses} of {token.uses} uses).")
 
 
@@ -206,5 +234,6 @@ def _check(name: str, uses: int, hours: float) -> None:
         raise InvalidInput(next(iter(faults.values())), fields=faults)
 
 
-def _hash(secret: str) -> str:
-    return hashlib.sha256(secret.encode()).hexdigest()
+def _hash(secret: str, node: str, replaces: int) -> str:
+    """Covers the binding, which 0.3.0 would ignore, and drops when it rewrites the file. The token is then refused."""
+    return hashlib.sha256((f"{secret}/{node}/{replaces}" if node else secret).encode()).hexdigest()
