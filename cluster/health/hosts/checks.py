@@ -8,6 +8,7 @@ from collections.abc import Mapping
 from cluster.health.hosts.facts import HostFacts, Platform
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.guest_support import check_guest_support
+from cluster.health.hosts.raid import check_array
 from cluster.health.hosts.zfs import check_arc
 from cluster.message import Message
 
@@ -22,6 +23,7 @@ def check_host(facts: HostFacts) -> list[HostFinding]:
     )
     if facts.guests and facts.arc:
         found.append(check_arc(facts.name, facts.arc))
+    found += [check_array(facts.name, each) for each in facts.arrays]
     return [*found, _clock(facts), _host_name(facts)]
 
 

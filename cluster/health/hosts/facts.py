@@ -71,6 +71,21 @@ class ArcLimit:
 
 
 @dataclass(frozen=True, slots=True)
+class RaidArray:
+    """A redundant Linux software RAID array. `recovery` is the progress of a rebuild, like "12.6"."""
+
+    device: str
+    disks: int
+    working: int
+    members: tuple[str, ...]
+    recovery: str = ""
+
+    @property
+    def is_degraded(self) -> bool:
+        return self.working < self.disks
+
+
+@dataclass(frozen=True, slots=True)
 class HostFacts:
     """`resolved` are the addresses of the node's name, and `in_hosts_file` those of them that /etc/hosts assigns to it.
     `synchronized` is None if the kernel does not report it. `guests` is None on a node that runs no guests."""
@@ -84,3 +99,4 @@ class HostFacts:
     synchronized: bool | None = True
     guests: GuestSupport | None = GuestSupport()
     arc: ArcLimit | None = None
+    arrays: tuple[RaidArray, ...] = ()

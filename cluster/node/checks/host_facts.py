@@ -36,6 +36,7 @@ from cluster.node.checks.surveyor import time_source
 from cluster.node.host.clock import synchronised
 from cluster.node.host.facts import read_facts
 from cluster.node.host.memory import read_memory
+from cluster.node.host.raid import read_arrays
 from cluster.node.options import Options
 from cluster.process import aio
 from cluster.storage.definition import Storage
@@ -206,6 +207,7 @@ class HostCollector:
                 synchronized=synchronised(),
                 guests=guests,
                 arc=self._files.arc_limit(),
+                arrays=read_arrays(self._files.root),
             )
         )
 
