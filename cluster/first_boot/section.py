@@ -13,6 +13,7 @@ from cluster import codec
 from cluster.corosync import names
 from cluster.errors import InvalidInput
 from cluster.first_boot import interfaces
+from cluster.first_boot.custom import FormerFile, hosts_entry
 from cluster.membership.join import invitation
 from cluster.model import LINKS_MAX
 from cluster.network.host.model import Interface
@@ -40,8 +41,10 @@ class ClusterSection(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=Tr
     time_servers: tuple[str, ...] = ()
     root_email: Annotated[str, msgspec.Meta(pattern=r"\A[^\s@:]+@[^\s@:]+\Z", max_length=254)] = ""
     zfs_hostid: Annotated[str, msgspec.Meta(pattern=r"\A[0-9a-f]{8}\Z")] = ""
+    hosts: tuple[str, ...] = ()
     interfaces: tuple[Interface, ...] = msgspec.field(default=(), name="interface")
     mounts: tuple[Mount, ...] = msgspec.field(default=(), name="mount")
+    former_files: tuple[FormerFile, ...] = msgspec.field(default=(), name="former-file")
 
 
 _FIELDS = {each.encode_name: each for each in msgspec.structs.fields(ClusterSection) if each.name != "links"}
@@ -92,6 +95,8 @@ def _value(key: str, given: object) -> object:
     value = msgspec.convert(given, _FIELDS[key].type, dec_hook=hidden)
     if key == "create":
         return names.cluster_name(value)
+    if key == "hosts":
+        return tuple(map(hosts_entry, value))
     if key == "time-servers":
         return tuple(names.link_address(each) for each in value)
     if key == "join" and not invitation.decode(value.reveal()).token:

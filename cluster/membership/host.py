@@ -14,7 +14,7 @@ from typing import Protocol
 
 from cluster.engine.base import EngineStatus
 from cluster.membership.tree_change import NOTHING, TreeChange
-from cluster.model import StoreState
+from cluster.model import Node, StoreState
 
 
 @dataclass(frozen=True, slots=True)
@@ -65,6 +65,9 @@ class Host(BaseHost, Protocol):
 
     async def answering_nodes(self) -> Mapping[str, tuple[str, ...]]:
         """The offline nodes that still respond, with the addresses at which they do."""
+
+    async def addresses_with_certificate(self, node: Node) -> tuple[str, ...]:
+        """The addresses of an offline node at which its certificate is still served."""
 
     async def read_local_configuration(self) -> bytes | None: ...
 

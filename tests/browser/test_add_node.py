@@ -1,28 +1,23 @@
 """From Add node to the console's banner, on real daemons. The tests build on each other."""
 
-import shutil
 import subprocess
-import sys
 import time
-import tomllib
 
 import pytest
 from msgspec.structs import replace
 from playwright.sync_api import expect
 
 from cluster.first_boot import section
-from cluster.membership.join import invitation
 from demo import pages
 from demo.partitions import accepts_write
 from demo.visitor import PVECM, Refused, eventually
 from tests.browser.life import SOON_MS, from_menu, look, opened
+from tests.first_boot.demo_nodes import PASSWORD, address_of, boot, lose, new_file, settings_in, token_of
 from tests.first_boot.samples import MEMBER
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(600)]
-PASSWORD = "correct horse"
 WITH_POOLS = {"QUIRE_SIMULATED_HARDWARE": "1"}
-ANSWER_FILE = "/cluster/config/answer-file"
 
 
 @pytest.fixture(scope="module")
@@ -37,40 +32,6 @@ def cluster():
         yield cluster
 
 
-def boot(cluster, name, settings=None):
-    """Runs the unit's command, and returns the banner."""
-    path, banner = cluster.state / "first-boot.json", cluster.state / "banner"
-    if settings is not None:
-        path.write_bytes(section.encode(settings))
-    options = ("--socket", cluster[name].socket, "--settings", path, "--banner", banner)
-    ran = subprocess.run([sys.executable, "-m", "cluster.first_boot", *options], capture_output=True, timeout=300)
-    assert not path.exists() and b"Traceback" not in ran.stderr, ran
-    if settings and settings.join:
-        logs = [
-            each.read_bytes() for each in (cluster.state / name).rglob("*") if each.is_file() and "tasks" in each.parts
-        ]
-        for secret in settings.join.reveal(), token_of(settings):
-            assert secret.encode() not in b"".join([ran.stdout, ran.stderr, *logs])
-    cluster[name].sign_in()
-    return " ".join(banner.read_text().split())
-
-
-def settings_in(text):
-    return section.parse(tomllib.loads(text)["cluster"], allow_loopback=True)
-
-
-def token_of(settings):
-    return invitation.decode(settings.join.reveal()).token
-
-
-def address_of(node):
-    return node.url.split("/")[2].partition(":")[0]
-
-
-def new_file(cluster, name, **params):
-    return settings_in(cluster.first.sign_in().post(ANSWER_FILE, name=name, password=PASSWORD, **params)["content"])
-
-
 def submit(dialog):
     dialog.get_by_label("Root password").fill(PASSWORD)
     dialog.get_by_role("button", name="Create answer file").click()
@@ -82,14 +43,6 @@ def download(page):
     assert started.value.suggested_filename == "answer.toml"
     assert PASSWORD not in (text := started.value.path().read_text())
     return settings_in(text)
-
-
-def lose(cluster, name):
-    cluster[name].kill()
-    for pattern in "store*", "tls", "*.json", "corosync", "simulated-root/etc":
-        for path in (cluster.state / name).glob(pattern):
-            shutil.rmtree(path) if path.is_dir() else path.unlink()
-    eventually("it is offline", lambda: name not in cluster.first.sign_in().online(), 90)
 
 
 def test_add_node_shows_the_node_arriving(cluster, visitor):
@@ -175,5 +128,5 @@ def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
     eventually("quorum", lambda: accepts_write(alpha), 90)
     shown = {"token": token_of(settings), "time": int(time.time()), "link0": address_of(beta)}
     for path, params in {"beta": {"force": 1}, "beta/retire": {"address": address_of(beta)}}.items():
-        with pytest.raises(Refused, match="cannot replace this installation"):
+        with pytest.raises(Refused, match="is used up"):
             alpha.post(f"/cluster/config/tokens/nodes/{path}", **shown, **params)

@@ -32,7 +32,7 @@ async def boot(node, data):
     started = await node.ask(StartFirstBoot(Secret(data.decode())))
     await node.daemon.tasks.wait(started["upid"], 100)
     state = await node.ask(FirstBootState())
-    assert state["status"] == "failed" and state["detail"].endswith("This node is standalone.")
+    assert state["status"] == "failed" and "This node is standalone." in state["detail"]
     return state["detail"], clock.waited_s
 
 
@@ -46,3 +46,18 @@ async def test_the_node_stays_standalone_and_reports_why(tmp_path):
         reason, waited_s = await boot(node, b'{"create": "office", "link0": "192.0.2.77"}')
         assert "192.0.2.77" in reason and waited_s == 80
         assert "is damaged" in (await boot(node, b'{"create'))[0]
+
+
+async def test_a_failed_network_change_discards_no_setting(tmp_path):
+    table = {"interface": [{"name": "eno99", "type": "eth"}], "time-servers": ["ntp.example.com"]}
+    async with alone(tmp_path / "node") as node:
+        reason, _ = await boot(node, section.encode(section.parse(table)))
+        assert str(copy := tmp_path / "node/not-restored/interfaces.toml") in reason and "eno99" in copy.read_text()
+        assert node.daemon.first_boot.host.time_servers() == ("ntp.example.com",)
+        assert str(copy) in node.daemon.first_boot.notes()[1].sentence
+
+
+async def test_the_recorded_settings_do_not_count_as_a_configuration(tmp_path):
+    async with alone(tmp_path / "node") as node:
+        assert await node.daemon.host_recorder.save()
+        assert await node.daemon.host.store_is_pristine()

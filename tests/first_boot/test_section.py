@@ -1,6 +1,7 @@
 """The `[cluster]` section."""
 
 import tomllib
+from pathlib import Path
 
 import pytest
 
@@ -48,3 +49,8 @@ def test_the_first_boot_reads_what_the_installer_wrote(table):
     parsed = section.parse(table)
     assert section.table_of(section.decode(section.encode(parsed))) == table
     assert JOIN[:30] not in repr(parsed)
+
+
+def test_the_example_in_the_manual_is_valid():
+    page = (Path(__file__).parents[2] / "docs/tasks/add-node.md").read_text()
+    assert section.parse(tomllib.loads(page.split("```toml")[1].split("```")[0])["cluster"]).create == "office"

@@ -16,7 +16,7 @@ from tests.manual.pages import MANUAL, ROOT, blocks
 from tests.manual.tutorial import PAGE as TUTORIAL
 from tests.scenarios.conftest import demo_of
 
-KINDS = {"console", "text", "yaml", "nginx", "caddy", "haproxy"}
+KINDS = {"console", "text", "toml", "yaml", "nginx", "caddy", "haproxy"}
 # What is not typed into the cluster of this module, and where it is run.
 ELSEWHERE = {
     "script/setup": ".ci/run",

@@ -205,6 +205,9 @@ class FakeHost:
     async def answering_nodes(self) -> Mapping[str, tuple[str, ...]]:
         return self.answering
 
+    async def addresses_with_certificate(self, node) -> tuple[str, ...]:
+        return ()
+
     # --- the store ----------------------------------------------------------------------------------------------------
 
     async def store_read(self, path: str) -> StoredFile | None:

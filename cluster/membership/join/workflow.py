@@ -6,7 +6,7 @@ from __future__ import annotations
 
 import asyncio
 from collections import Counter
-from collections.abc import Mapping
+from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
 from typing import Any
 
@@ -44,6 +44,8 @@ SYNCHRONISED_S = 120.0
 
 ADDITION_S = QUEUE_S + 2 * ANSWER_S
 
+Prepare = Callable[[], Awaitable[None]]
+
 _IMPORT_ADVICE = "Its previous configuration is in the backup."
 _CERTIFICATE_ADVICE = "The daemon retries automatically; the join is complete."
 _NETWORK_ADVICE = Message(
@@ -52,10 +54,19 @@ _NETWORK_ADVICE = Message(
 
 
 async def join(
-    host: Host, plan: JoinPlan, peers: Peers, memory: JoinMemory, journal: Journal, task: TaskLog, clock: Clock
+    host: Host,
+    plan: JoinPlan,
+    peers: Peers,
+    memory: JoinMemory,
+    journal: Journal,
+    task: TaskLog,
+    clock: Clock,
+    prepare: Prepare | None = None,
 ) -> None:
-    """On failure, raises TaskFailed; this node is then standalone and the cluster no longer lists it."""
-    await run(_Joining(host, plan, peers, clock, memory).workflow(), journal, task)
+    """On failure, raises TaskFailed; this node is then standalone and the cluster no longer lists it.
+
+    `prepare` runs before the addition, unless the cluster lists an installation of this name, which may be alive."""
+    await run(_Joining(host, plan, peers, clock, memory, prepare).workflow(), journal, task)
 
 
 async def preview_join(host: Host, plan: JoinPlan, peers: Peers, user: str, clock: Clock) -> Preview:
@@ -98,9 +109,17 @@ def undo_steps(host: Host, peers: Peers, *, at_start: bool = False) -> dict[str,
 
 
 class _Joining:
-    def __init__(self, host: Host, plan: JoinPlan, peers: Peers, clock: Clock, memory: JoinMemory | None = None):
+    def __init__(
+        self,
+        host: Host,
+        plan: JoinPlan,
+        peers: Peers,
+        clock: Clock,
+        memory: JoinMemory | None = None,
+        prepare: Prepare | None = None,
+    ):
         self._host, self._plan, self._peers, self._memory, self._clock = host, plan, peers, memory, clock
-        self._links = plan.links
+        self._links, self._prepare = plan.links, prepare
         self._session: PeerSession
         self._cluster: peer_response.PeerCluster
         self._reply: Any = None
@@ -284,6 +303,8 @@ class _Joining:
 
     async def _request(self, run: Run) -> None:
         plan = self._plan
+        if self._prepare and (plan.replaces or self._host.name not in self._cluster.nodes):
+            await self._prepare()
         params: dict[str, Any] = {f"link{link.number}": _link_string(link) for link in self._links}
         force = plan.force or plan.replaces
         params |= {"nodeid": plan.node_id, "votes": plan.votes, "force": force or None, "apiversion": API_VERSION}

@@ -39,6 +39,7 @@ async def retire_node(
     links: Mapping[int, str],
     address: str,
     dry_run: bool,
+    may_declare_lost: bool,
 ) -> None:
     """`links` and `address` are the successor's. Idempotent. Raises InvalidInput, NotFound, Conflict, NoQuorum."""
     new_links = names.links(links, allow_loopback=host.engine_name != "corosync")
@@ -61,7 +62,7 @@ async def retire_node(
         changed = conf.render(remaining).encode()
         await host.check_configuration(changed)
         state = await waiting.settled(host, clock)
-        if not state.writable and not await host.may_go_on_without(node.node_id):
+        if not state.writable and not (may_declare_lost and await host.may_go_on_without(node.node_id)):
             raise NoQuorum(Message("{name} cannot be replaced now: {reason}", name=name, reason=state.reason))
         if dry_run:
             return None
@@ -84,6 +85,14 @@ async def check_dead(host: Host, node: Node, successor: Collection[str]) -> None
         raise Conflict(
             Message(
                 "{name} still responds at {addresses}. Power off the old installation first.",
+                name=node.name,
+                addresses=", ".join(addresses),
+            )
+        )
+    if addresses := list(await host.addresses_with_certificate(node)):  # the successor's addresses are only a claim
+        raise Conflict(
+            Message(
+                "{name} still serves its certificate at {addresses}. Power off the old installation first.",
                 name=node.name,
                 addresses=", ".join(addresses),
             )

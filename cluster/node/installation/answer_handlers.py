@@ -3,22 +3,23 @@
 from __future__ import annotations
 
 import asyncio
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
+
+import msgspec
 
 from cluster.control import installation_requests as requests
 from cluster.control.membership_requests import JoinInfo, JoinInformation, RetireNode
 from cluster.corosync import names
 from cluster.errors import Conflict, NoQuorum, NotFound
-from cluster.first_boot import answer_file, record
+from cluster.first_boot import answer_file, custom, record
 from cluster.first_boot.answer_network import located
 from cluster.first_boot.record import HostRecord
-from cluster.health.releases import REPLACES_NODES
+from cluster.health.releases import BINDS_TOKENS
 from cluster.membership.host import Host
 from cluster.membership.join import invitation
 from cluster.membership.join.tokens import HOURS_MAX
 from cluster.membership.removal.rescue import ASIDE
 from cluster.membership.removal.retire import check_dead
-from cluster.membership.removal.retired import predecessor
 from cluster.message import Message
 from cluster.network.host.values import number, refused
 from cluster.node.access import require
@@ -63,12 +64,16 @@ class AnswerFileHandlers:
     async def create(self, request: requests.CreateAnswerFile) -> requests.AnswerFile:
         name = names.node_name(request.name, "name")
         replaces = await self._installation_to_replace(name, request.reinstall)
+        if older := ", ".join(await self.host.members_before(BINDS_TOKENS)):
+            raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
         number("hours", str(request.hours), 1, HOURS_MAX)
         if request.gone and not replaces:
             raise refused("gone", "Only a node that is reinstalled can be declared lost.")
         information = await self.joins.join_information(JoinInfo())
         former = self._former(name) if request.reinstall else None
         draft = answer_file.draft(request, await self.recorder.current(), former, _addresses(information, name))
+        if request.reinstall:
+            draft = _with_custom(draft, custom.decode(self._recorded(custom.path_of(name))))
         if request.dry_run:
             await self._ensure_quorum(request)
             return {"content": "", "token": name, "expires_s": 0, "warnings": draft.warnings}
@@ -86,7 +91,7 @@ class AnswerFileHandlers:
                 Message("The cluster's links use host names, which the node must be able to resolve in DNS.")
             )
         return {
-            "content": draft.render(hashed, text, replaces=bool(replaces)),
+            "content": draft.render(hashed, text, replaces=bool(replaces), expires_s=token.expires_s),
             "token": token.name,
             "expires_s": token.expires_s,
             "warnings": warnings,
@@ -96,7 +101,7 @@ class AnswerFileHandlers:
         """Its node ID; 0 for a new node, or for one whose cluster was lost and rescued."""
         document = cluster_document(self.store)
         names.check_distinct(name, (each.name for each in document.nodes()), "name")
-        if (old := document.node(name) or await predecessor(self.host, name)) is None:
+        if not (node_id := await self.workflows.installation_id(name)):
             if reinstall and self._former(name) is None:
                 raise NotFound(Message("No node named {name} is part of the cluster.", name=name))
             return 0
@@ -104,9 +109,7 @@ class AnswerFileHandlers:
             raise refused("name", Message("The cluster already has a node named {name}.", name=name))
         if name in await self.host.online_nodes():
             raise Conflict(Message("{name} is online. Only a node that is powered off can be replaced.", name=name))
-        if older := ", ".join(await self.host.members_before(REPLACES_NODES)):
-            raise Conflict(Message("Upgrade Quire on {names} first.", names=older))
-        return old.node_id
+        return node_id
 
     async def _ensure_quorum(self, request: requests.CreateAnswerFile) -> None:
         """The token needs a write. So the survivor of two nodes must retire the other now, not at its first boot."""
@@ -119,11 +122,23 @@ class AnswerFileHandlers:
             raise refused("gone", Message("The cluster has no quorum unless you declare {name} lost.", name=name))
         await check_dead(self.host, node, successor=())
         links = {each.number: each.address for each in node.links}
-        await self.workflows.retire_node(RetireNode(name, node.links[0].address, links, request.dry_run, request.user))
+        retirement = RetireNode(name, node.links[0].address, links, request.dry_run, request.user)
+        await self.workflows.retire_node(retirement, may_declare_lost=True)
 
     def _former(self, name: str) -> HostRecord | None:
-        path = record.path_of(name)
-        return record.decode(self.store.tree.read(path) or self.store.tree.read(f"{ASIDE}/{path}"))
+        return record.decode(self._recorded(record.path_of(name)))
+
+    def _recorded(self, path: str) -> bytes | None:
+        return self.store.tree.read(path) or self.store.tree.read(f"{ASIDE}/{path}")
+
+
+def _with_custom(draft: answer_file.Draft, settings: custom.CustomSettings) -> answer_file.Draft:
+    warning = Message(
+        "Custom settings in these files must be restored manually, from copies on the new installation: {paths}.",
+        paths=", ".join(each.path for each in settings.files),
+    )
+    cluster = msgspec.structs.replace(draft.cluster, hosts=settings.hosts, former_files=settings.files)
+    return replace(draft, cluster=cluster, warnings=[*draft.warnings, warning] if settings.files else draft.warnings)
 
 
 def _addresses(information: JoinInformation, without: str) -> dict[str, str]:

@@ -64,8 +64,10 @@ class Enrolment:
         end_s, logged = self.clock.monotonic_s() + PEER_S, ""
         while True:
             try:
+                is_settled = not self.workflows.has_unfinished  # otherwise the peer may still list an interrupted join
                 members = (await session.get("/cluster/config/join"))["nodelist"]
-                break
+                if is_settled or self.clock.monotonic_s() > end_s:
+                    break
             except PeerError as error:
                 if _is_final(error) or self.clock.monotonic_s() > end_s:
                     raise

@@ -16,7 +16,6 @@ from cluster.access.names import ROOT
 from cluster.errors import QuireError, Unavailable
 from cluster.first_boot import network, section
 from cluster.first_boot.section import ClusterSection
-from cluster.host_disks.facts import is_installed
 from cluster.membership.workflow.journal import replace_durably
 from cluster.message import Message
 from cluster.model import HostNote
@@ -27,6 +26,7 @@ from cluster.node.host_network.assembly import HostNetwork
 from cluster.node.installation.enrolment import Enrolment, await_subtask
 from cluster.node.installation.host import InstalledHost
 from cluster.node.installation.recorder import HostRecorder
+from cluster.node.installation.remaining import RemainingSteps
 from cluster.node.options import Options
 from cluster.node.polling import until
 from cluster.node.store.local_store import LocalStore
@@ -55,6 +55,7 @@ class FirstBoot:
     host: InstalledHost
     enrolment: Enrolment
     recorder: HostRecorder
+    remaining: RemainingSteps
     running: str = field(default="", init=False)  # the task's UPID
 
     def start(self, settings: Secret, user: str) -> str:
@@ -70,19 +71,25 @@ class FirstBoot:
             return None
 
     def notes(self) -> tuple[HostNote, ...]:
-        if (outcome := self.outcome()) is None or not outcome.failure:
+        if (outcome := self.outcome()) is None:
             return ()
+        title = Message("The setup of {name} is incomplete", name=self.options.name)
+        steps = tuple(HostNote("first-boot-step", title, each) for each in self.remaining.instructions())
+        if not outcome.failure:
+            return steps
         title = Message("The first boot of {name} failed", name=self.options.name)
         text = Message("The first boot of {name} failed: {reason}", name=self.options.name, reason=outcome.failure)
-        return (HostNote("first-boot", title, text),)
+        return (HostNote("first-boot", title, text), *steps)
 
     async def after_entering(self, task: TaskContext, has_joined: bool) -> None:
         """A later creation or join resolves a failure. A join also replaces this node's list of storages."""
         if self.outcome() is not None:
             with _warning_on_error(task, "The result of the first boot was not reset"):
                 self._save(Outcome())
+            await self.attach_disks(task)
             if has_joined:
                 await self._add_storage(task)
+            self._report_remaining(task)
 
     @property
     def _path(self) -> Path:
@@ -100,6 +107,7 @@ class FirstBoot:
             except QuireError as error:
                 failure = error
             await self._add_storage(task)
+            self._report_remaining(task)
             with _warning_on_error(task, "The host settings were not recorded"):
                 await self.recorder.save()
             self._save(Outcome(failure.message if failure else "", task.warnings))
@@ -112,17 +120,21 @@ class FirstBoot:
         if self.store.document() is not None:
             task.log("This node is already in a cluster.")
             return
+        self.remaining.keep(settings)
+        if settings.hosts:
+            with _warning_on_error(task, "/etc/hosts was not restored"):
+                await self.host.add_hosts(settings.hosts)
+        if settings.root_email:
+            await self.directory.change(partial(_set_root_email, settings.root_email), user=task.user)
+        await self._set_time_servers(settings, task)  # first, so that a failed network change does not discard them
         if (change := network.change_to(await self.network.applies.layout(), settings.interfaces)).names:
             task.log(f"Configuring {', '.join(change.names)}.")
             await self.network.changes.apply_alone(run := Run(change), task.user, await self.network.users.usage(""))
             await await_subtask(self.tasks, run.upid, task)
-        if settings.root_email:
-            await self.directory.change(partial(_set_root_email, settings.root_email), user=task.user)
-        if settings.time_servers:
-            with _warning_on_error(task, "The time servers were not set"):
-                await self.host.set_time_servers(settings.time_servers)
+            await self._set_time_servers(settings, task)  # their names may not have resolved until now
+        self.remaining.drop_interfaces()
         if not (settings.create or settings.join):
-            await self._attach_disks(settings, task)
+            await self.attach_disks(task)
             return
         task.log("Waiting for the clock to be synchronized.")
         try:
@@ -130,18 +142,24 @@ class FirstBoot:
         except Unavailable as error:
             task.log(error.message)  # a site may have none, and the join compares the clocks
         task.log("Joining the cluster." if settings.join else "Creating the cluster.")
-        await self.enrolment.run(settings, task, partial(self._attach_disks, settings, task))
+        await self.enrolment.run(settings, task, partial(self.attach_disks, task))
 
-    async def _attach_disks(self, settings: ClusterSection, task: TaskContext) -> None:
+    async def _set_time_servers(self, settings: ClusterSection, task: TaskContext) -> None:
+        if settings.time_servers:
+            with _warning_on_error(task, "The time servers were not set"):
+                await self.host.set_time_servers(settings.time_servers)
+
+    async def attach_disks(self, task: TaskContext) -> None:
         """Before the join, after which storages would use the empty mount points. LVM needs no step."""
-        for mount in settings.mounts:
-            with _warning_on_error(task, f"{mount.path} was not mounted"):
-                await self.host.mount(mount)
-        if settings.zfs_hostid:
-            with _warning_on_error(task, "The ZFS host ID was not set"):
-                await self.host.set_zfs_hostid(settings.zfs_hostid)
-            if not is_installed("zpool"):
-                task.warn("Install ZFS on this node. Its pools are then imported automatically.")
+        with _warning_on_error(task, "The data disks were not attached"):
+            await self.remaining.attach_disks(task.warn)
+
+    def _report_remaining(self, task: TaskContext) -> None:
+        with _warning_on_error(task, "The remaining steps were not recorded"):
+            if any(each.kind == "zfspool" for each in self.recorder.storages.enabled()):
+                self.remaining.require_zfs()
+        for instruction in self.remaining.instructions():
+            task.warn(instruction)
 
     async def _add_storage(self, task: TaskContext) -> None:
         def add(draft: Draft) -> None:

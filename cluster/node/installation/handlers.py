@@ -34,6 +34,7 @@ class FirstBootHandlers:
             return {**state, "status": "in progress" if self.first_boot.running else ""}
         document = self.store.document()
         detail = f"This node is in the cluster {document.cluster_name}." if document else "This node is standalone."
+        detail = " ".join([detail, *self.first_boot.remaining.instructions()])
         if outcome.failure:
             return {**state, "status": "failed", "detail": f"{outcome.failure} {detail}"}
         warnings = ' See the warnings of the task "First boot".' if outcome.warnings else ""

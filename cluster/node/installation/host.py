@@ -1,4 +1,4 @@
-"""The host's time service and disks, as far as the first boot and the record of its settings need them."""
+"""The host's time service, files and disks, as far as the first boot and the record of its settings need them."""
 
 from __future__ import annotations
 
@@ -11,14 +11,14 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from cluster.first_boot import record
-from cluster.first_boot.record import Disks
+from cluster.first_boot import custom, record
+from cluster.first_boot.record import Disks, HostRecord
 from cluster.first_boot.section import Mount
 from cluster.host_disks import commands, facts, pools
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.host import clock
 from cluster.node.host.files import text_of
-from cluster.node.installation import time_servers
+from cluster.node.installation import custom_files, time_servers
 from cluster.node.power import systemd
 from cluster.storage import fstab
 from cluster.storage.definition import Storage
@@ -59,6 +59,16 @@ class InstalledHost:
             system=tuple(sorted(serials)) if all(serials) else (),
             zfs_hostid=self._hostid() if any(each.kind == "zfspool" for each in storages) else "",
         )
+
+    async def custom_settings(self, name: str, recorded: HostRecord) -> custom.CustomSettings:
+        return await asyncio.to_thread(custom_files.read, self._root, name, recorded)
+
+    async def add_hosts(self, entries: Sequence[str]) -> None:
+        path = self._root / "etc/hosts"
+        await self._write(path, custom.with_hosts(text_of(path), entries).encode())
+
+    def has_zfs(self) -> bool:
+        return any((self._root / each).exists() for each in ("usr/sbin/zpool", "usr/bin/zpool", "usr/local/sbin/zpool"))
 
     async def mount(self, mount: Mount) -> None:
         unit = self._root / fstab.unit_file(mount.path).relative_to("/")

@@ -7,10 +7,11 @@ import logging
 from dataclasses import dataclass, field
 from ipaddress import ip_address
 
+from cluster import codec
 from cluster.corosync.names import is_literal
 from cluster.deadline import wait_for_event
 from cluster.errors import QuireError
-from cluster.first_boot import record
+from cluster.first_boot import custom, record
 from cluster.first_boot.record import HostRecord
 from cluster.model import TaskState
 from cluster.node.host.system import System
@@ -21,7 +22,7 @@ from cluster.node.proposals import propose
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.operations import Write
+from cluster.node.store.operations import writes
 
 INTERVAL_S, RETRY_S = 600.0, 30.0
 _CHANGING_TASKS = ("srvreload", "cluster", "dir", "zfs")  # prefixes of task types
@@ -64,10 +65,17 @@ class HostRecorder(NodeService):
         """Returns False while a change is in progress, because it may be rolled back."""
         if not self._is_settled():
             return False
-        path, data = record.path_of(self.name), record.encode(await self.current())
+        current = await self.current()
+        files = {
+            record.path_of(self.name): record.encode(current),
+            custom.path_of(self.name): codec.to_json(await self.host.custom_settings(self.name, current)),
+        }
         if not self._is_settled():
             return False
-        await propose(ApiStore(self.store), lambda: [] if self.store.tree.read(path) == data else [Write(path, data)])
+        await propose(
+            ApiStore(self.store),
+            lambda: writes({path: data for path, data in files.items() if self.store.tree.read(path) != data}),
+        )
         return True
 
     async def current(self) -> HostRecord:

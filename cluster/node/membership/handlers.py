@@ -19,7 +19,6 @@ from cluster.errors import NoQuorum, QuireError, TokenRefused, wrong_field
 from cluster.membership.host import Host
 from cluster.membership.removal.plan import check_plan
 from cluster.membership.removal.remove_node import read_plan
-from cluster.membership.removal.retired import predecessor
 from cluster.membership.removal.tombstone import UNDO_S
 from cluster.membership.removal.undo import preview_undo, removed_nodes
 from cluster.membership.workflow.clock import SystemClock
@@ -73,22 +72,25 @@ class MembershipHandlers:
     @handles(requests.RetireNode, require.root)
     async def retire_node(self, request: requests.RetireNode) -> None:
         check_clustered(self.store)
-        await self.workflows.retire_node(request)
+        await self._retire(request, may_declare_lost=True)
+
+    async def _retire(self, request: requests.RetireNode, *, may_declare_lost: bool) -> None:
+        await self.workflows.retire_node(request, may_declare_lost=may_declare_lost)
         if not request.dry_run:
             await self.rotation.after_removal()
 
     @handles(TokenRetire, require.no_user)
     async def retire_with_token(self, request: TokenRetire) -> None:
-        name, document = request.node, cluster_document(self.store)
+        cluster_document(self.store)
+        name = request.node
         token = await self.workflows.tokens.check(request.token.reveal(), request.cluster, request.time, name)
         if not token.replaces:
             raise TokenRefused(Message("Replacing a node needs the password of root@pam, not a join token."))
-        is_retired = document.node(name) is None or name in self.workflows.pending_additions
-        old = await predecessor(self.host, name) if is_retired else document.node(name)
-        if old is None or old.node_id != token.replaces:
+        if await self.workflows.installation_id(name) != token.replaces:
             raise TokenRefused(f"The join token {token.name} cannot replace this installation of {name}.")
         user = f"join token {token.name}"
-        await self.retire_node(requests.RetireNode(name, request.address, request.links, request.dry_run, user))
+        retirement = requests.RetireNode(name, request.address, request.links, request.dry_run, user)
+        await self._retire(retirement, may_declare_lost=False)
 
     @handles(requests.FormerStores, require.no_user)
     async def state_before_join(self, request: requests.FormerStores) -> requests.StateBeforeJoin:

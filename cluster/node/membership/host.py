@@ -16,6 +16,7 @@ from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
 from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, StoreRefusal
+from cluster.first_boot import custom, record
 from cluster.formats.addresses import resolved
 from cluster.health.releases import is_before
 from cluster.membership.configuration import CHANGED_MEANWHILE
@@ -23,14 +24,14 @@ from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
 from cluster.membership.removal import tombstone
 from cluster.membership.tree_change import NOTHING, TreeChange
-from cluster.model import StoreState
+from cluster.model import Node, StoreState
 from cluster.node.access.tickets import FormerKeys, TicketKeys
 from cluster.node.certificates import first_start
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.connection import GROUPS
 from cluster.node.engine.corosync_files import LocalFiles
 from cluster.node.host.interfaces import local_networks, own_loopback
-from cluster.node.membership.reachability import answering
+from cluster.node.membership.reachability import answering, serving_certificate
 from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.polling import until
@@ -117,6 +118,9 @@ class NodeHost:
         absent = [node for node in self._local_store.nodes() if node.name not in online]
         return await answering(absent, self._board, self._options, self._local_store.tree)
 
+    async def addresses_with_certificate(self, node: Node) -> tuple[str, ...]:
+        return await serving_certificate(node, self._board, self._options, self._local_store.tree)
+
     async def read_local_configuration(self) -> bytes | None:
         return _read(self._options.configuration)
 
@@ -164,7 +168,7 @@ class NodeHost:
         await self._local_store.driver.propose(writes(files), user="root@pam", door="workflow")
 
     async def store_is_pristine(self) -> bool:
-        paths = set(await self.store_paths())
+        paths = set(await self.store_paths()) - {record.path_of(self.name), custom.path_of(self.name)}
         if self._local_store.tree.read(definition.PATH) == definition.DEFAULT_FILE:
             paths.remove(definition.PATH)
         return first_start.is_pristine(paths, self.name)

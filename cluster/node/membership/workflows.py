@@ -30,7 +30,9 @@ from cluster.control.membership_requests import (
 )
 from cluster.control.peer import Peer
 from cluster.control.token_requests import TokenAdd
+from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum, NotInCluster, QuireError
+from cluster.membership.configuration import read_configuration
 from cluster.membership.create import CreatePlan, create, plan_create, preview_create
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
@@ -42,6 +44,7 @@ from cluster.membership.links.move_node import Move, move_node
 from cluster.membership.removal.leave import leave, preview_leave, undo_join
 from cluster.membership.removal.remove_node import read_plan, remove_node
 from cluster.membership.removal.retire import retire_node
+from cluster.membership.removal.retired import predecessor
 from cluster.membership.removal.undo import undo_removal
 from cluster.membership.rename.workflow import plan_rename, preview_rename, rename
 from cluster.membership.resume import resume_or_undo
@@ -79,11 +82,17 @@ class Workflows(NodeService):
         self._additions = Additions(host, options.state_dir / "pending.json", self._clock)
         self._replacing = options.state_dir / "replacing"  # exists until a replacement's disks are checked
         self.after_replacement: list[Callable[[TaskContext], Awaitable[None]]] = []
+        self.joining: AsyncSignal[[TaskContext]] = AsyncSignal()  # the checks of a join have passed
         self.entered: AsyncSignal[[TaskContext, bool]] = AsyncSignal()  # True after a join, False after a creation
 
     @property
     def busy(self) -> bool:
         return self._running.is_set()
+
+    @property
+    def has_unfinished(self) -> bool:
+        """Whether a workflow is running, or its rollback has yet to reach the peer."""
+        return self._journal.read() is not None
 
     def create(self, request: CreateCluster) -> str:
         plan = self._checked_create(request)
@@ -100,7 +109,8 @@ class Workflows(NodeService):
         async def work(context: TaskContext, clock: Clock) -> None:
             if plan.replaces:
                 replace_durably(self._replacing, b"")
-            await join(self._host, plan, self.peer, self._memory, self._journal, context, clock)
+            prepare = partial(self.joining.emit, context)
+            await join(self._host, plan, self.peer, self._memory, self._journal, context, clock, prepare)
             await self.entered.emit(context, True)
             if plan.replaces:
                 await self._finish_replacement(context, clock)
@@ -227,7 +237,7 @@ class Workflows(NodeService):
         await rotate_keys()
         return {"warnings": list(warnings)}
 
-    async def retire_node(self, request: RetireNode) -> None:
+    async def retire_node(self, request: RetireNode, *, may_declare_lost: bool) -> None:
         if self.busy:
             raise Conflict(BUSY)
         await retire_node(
@@ -239,6 +249,7 @@ class Workflows(NodeService):
             links=request.links,
             address=request.address,
             dry_run=request.dry_run,
+            may_declare_lost=may_declare_lost,
         )
 
     def move(self, move: Move, user: str) -> str:
@@ -268,9 +279,13 @@ class Workflows(NodeService):
             dry_run=dry_run,
         )
 
-    @property
-    def pending_additions(self) -> tuple[str, ...]:
-        return self._additions.pending
+    async def installation_id(self, name: str) -> int:
+        """The node ID that a replacement of `name` succeeds, or 0. A successor that is still joining does not count."""
+        await self._additions.check()
+        node = conf.parse((await read_configuration(self._host)).data).node(name)
+        if (node is None or name in self._additions.pending) and (retired := await predecessor(self._host, name)):
+            return retired.node_id
+        return node.node_id if node else 0
 
     @property
     def tokens(self) -> JoinTokens:
@@ -285,11 +300,14 @@ class Workflows(NodeService):
         self._tasks.abandon_interrupted()
 
     async def watch(self) -> None:
-        """Tracks pending additions, and retries notifying the peer of a failed join."""
+        """Tracks pending additions and reinstallation tokens, and retries notifying the peer of a failed join."""
         again_s = 0.0
         while True:
             await asyncio.sleep(WATCH_EVERY_S)
             await self._additions.check()
+            if not self.busy:
+                with contextlib.suppress(QuireError):  # retried
+                    await self.tokens.revoke_obsolete()
             if not self.busy and self._journal.read() is not None and self._clock.monotonic_s() >= again_s:
                 again_s = self._clock.monotonic_s() + RESUME_AGAIN_S
                 await self._resume()

@@ -36,6 +36,7 @@ from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.config.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
+from cluster.node.host.raid import RaidWatch
 from cluster.node.host.simulated_system import SimulatedSystem
 from cluster.node.host.system import RealSystem, System
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
@@ -44,6 +45,7 @@ from cluster.node.installation.enrolment import Enrolment
 from cluster.node.installation.first_boot import FirstBoot
 from cluster.node.installation.host import InstalledHost, SimulatedInstalledHost
 from cluster.node.installation.recorder import HostRecorder
+from cluster.node.installation.remaining import RemainingSteps
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
 from cluster.node.links.changes import LinkChanges
@@ -165,6 +167,7 @@ class Services:
             self.witness,
             self.renaming,
             self.host_notes,
+            self.raid,
             self.host_recorder,
             self.mounts,
             self.task_board,
@@ -465,6 +468,8 @@ class Services:
             lost=lambda: lost_link_addresses(options, store),
             changed=self.refresh.soon,
         )
+        is_real = isinstance(self.system, RealSystem)
+        self.raid = RaidWatch(options.name, Path("/") if is_real else options.state_dir / "simulated-root")
         self.alerting = Alerting(
             options,
             store,
@@ -482,6 +487,7 @@ class Services:
                 self.availability.conditions,
                 self.updates.driver.conditions,
                 self.acme.conditions,
+                self.raid.conditions,
             ),
         )
         self.tasks.state_changed.connect(self.alerting.task)
@@ -527,6 +533,8 @@ class Services:
             host=host,
             enrolment=Enrolment(options.name, self.workflows, self.tasks, SystemClock()),
             recorder=self.host_recorder,
+            remaining=RemainingSteps(options.state_dir, host),
         )
+        self.workflows.joining.connect(self.first_boot.attach_disks)
         self.workflows.entered.connect(self.first_boot.after_entering)
         self.host_notes.sources.append(self.first_boot.notes)
