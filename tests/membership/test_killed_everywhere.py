@@ -18,6 +18,7 @@ from cluster.errors import Conflict, NotFound, TaskFailed, Unavailable
 from cluster.membership.host import Host
 from cluster.membership.removal.leave import leave
 from cluster.membership.removal.remove_node import remove_node
+from cluster.membership.removal.retire import retire_node
 from cluster.membership.removal.tombstone import stone_path
 from cluster.membership.removal.undo import undo_removal
 from tests.membership.fake_host import FakeHost, Killed
@@ -184,6 +185,23 @@ class RemovingTheDead(Removing):
     alive = False
 
 
+class Retiring(RemovingTheDead):
+    """alpha retires the dead gamma for a replacement; alpha's daemon dies."""
+
+    async def act(self, world: World) -> None:
+        address = world.gamma.address
+        options = {"links": {0: address}, "address": address, "dry_run": False, "may_declare_lost": False}
+        await retire_node(world.alpha, world.additions["alpha"], world.clock, "gamma", "root@pam", **options)
+
+    async def holds(self, world: World) -> None:
+        files = world.alpha.disk.store.files
+        assert (stone_path("gamma") in files) is ("gamma" not in listed(world.alpha))
+        await self.act(world)
+        assert listed(world.alpha) == listed(world.beta) == ["alpha", "beta"] and b"gamma" in files["storage.cfg"]
+        calls = [call for call in world.alpha.calls if call in ("commit_removal", "activate_configuration")]
+        assert calls[-1] == "activate_configuration"
+
+
 class DeclaringGone(Flow):
     """Of alpha and beta, beta never comes back and is declared gone for good; alpha's daemon dies."""
 
@@ -280,8 +298,14 @@ def no_disk_to_wait_for(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(os, "fsync", lambda descriptor: None)
 
 
+@pytest.fixture(autouse=True)
+def no_key_rotation_to_wait_for(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Fake hosts rotate no key, and every poll would be another moment to test."""
+    monkeypatch.setattr("cluster.membership.removal.retire.KEY_S", 0.0)
+
+
 FLOWS = [Creating, Joining, Adding, JoiningInVain, AddingInVain, Removing, RemovingTheDead, DeclaringGone,
-         BeingRemoved, TakingBack, Leaving, Separating]  # fmt: skip
+         Retiring, BeingRemoved, TakingBack, Leaving, Separating]  # fmt: skip
 
 
 @dataclass

@@ -72,10 +72,8 @@ class HostRecorder(NodeService):
         }
         if not self._is_settled():
             return False
-        await propose(
-            ApiStore(self.store),
-            lambda: writes({path: data for path, data in files.items() if self.store.tree.read(path) != data}),
-        )
+        if any(self.store.tree.read(path) != data for path, data in files.items()):
+            await propose(ApiStore(self.store), lambda: writes(files))
         return True
 
     async def current(self) -> HostRecord:
