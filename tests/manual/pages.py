@@ -9,6 +9,7 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
+from textwrap import dedent
 
 ROOT = Path(__file__).resolve().parents[2]
 MANUAL = [ROOT / "README.md", *sorted((ROOT / "docs").rglob("*.md"))]
@@ -38,4 +39,4 @@ class Block:
 def blocks(page: Path) -> Iterator[Block]:
     text, name = page.read_text(encoding="utf-8"), page.relative_to(ROOT).as_posix()
     for found in FENCE.finditer(text):
-        yield Block(name, text.count("\n", 0, found.start()) + 1, tuple(found[2].split()), found[3])
+        yield Block(name, text.count("\n", 0, found.start()) + 1, tuple(found[2].split()), dedent(found[3]))
