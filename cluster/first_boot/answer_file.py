@@ -35,7 +35,7 @@ class Draft:
     cluster: ClusterSection
     warnings: list[str]
 
-    def render(self, password_hash: str, invitation: Secret, *, replaces: bool, expires_s: int = 0) -> str:
+    def render(self, password_hash: str, invitation: Secret, *, replaces: bool, expires_s: int) -> str:
         until = f"{datetime.fromtimestamp(expires_s, UTC):%Y-%m-%dT%H:%M:%SZ}"
         completed = {
             "disk-setup": self.sections["disk-setup"] | {"overwrite-until": until},

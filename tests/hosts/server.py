@@ -25,7 +25,7 @@ class Server(Node):
     def __init__(self, folder, name, number, secure_boot):
         super().__init__(Image(folder, folder), folder, name, number)
         self.secure_boot, self.mac, self._seen = secure_boot, f"52:54:00:00:00:0{number}", 0
-        self.realtime = True  # with the instruction clock, GRUB's countdown takes minutes
+        self.realtime = True  # for the installer; an installed node would miss its deadlines on a busy machine
         run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", folder / "key")
         shutil.copy(OVMF / "OVMF_VARS_4M.ms.fd", folder / "nvram")
         os.mkfifo(folder / "serial.in")
@@ -77,13 +77,14 @@ class Server(Node):
             sparse = f"cache=unsafe,discard=unmap,detect-zeroes=unmap,snapshot={'on' if discard_writes else 'off'}"
             options += [f"-drive if=none,id={disk.stem},file={disk},{sparse}"]
             options += [f"-device virtio-blk-pci,drive={disk.stem},serial={disk.stem},bootindex={index}"]
-        emulation = (*qemu.EMULATION, *(() if self.realtime else qemu.INSTRUCTION_CLOCK))
+        realtime = self.realtime and (cdrom or usb)
+        emulation = (*qemu.EMULATION, *(() if realtime else qemu.INSTRUCTION_CLOCK))
         words = [word for each in options for word in each.split(" ", 1)]
         words += qemu.KVM if qemu.accelerator() == "kvm" else emulation
         self._qemu, self._seen = qemu.Qemu(["qemu-system-x86_64", "-nodefaults", "-no-reboot", "-S", *words]), 0
         switch.plug("lan", self.number)
         self.resume()
-        if not self.realtime:
+        if not realtime:  # GRUB's countdown would take minutes
             self.reply("executed automatically", "")
 
     def expect(self, pattern):

@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 
 from demo.visitor import ROOT
+from installer.actions import MEDIUM
 from lab import guest
 from lab.debian_hosts import dhcp, qemu, switch
 from lab.debian_hosts.cache import HOSTS
@@ -88,15 +89,28 @@ def install(server, image, disks, answers):
     server.wait_until_off()
 
 
-def first_boot(server, disks, **options):
+def first_boot(server, disks, member=None, **options):
+    def has_ended():
+        for each in (server, member):
+            each.set_clock()  # instruction clocks drift apart, and the join compares them
+        return re.search("First boot: (completed|failed)", server.console())
+
     server.boot(disks, **options)
+    if member:
+        wait_for("the first boot starts", lambda: "First boot: " in server.console())
+        wait_for("the first boot ends", has_ended)
     banner = server.expect("First boot: completed")
     assert f"https://{server.address}:8006/" in banner
     server.wait_for_api()
     certificates = server.api.get(f"/nodes/{server.name}/certificates/info")
     assert any(each["fingerprint"] in re.sub(r"\s", "", banner) for each in certificates)
-    storages = server.api.get(f"/nodes/{server.name}/storage")
-    assert {each["storage"] for each in storages if each["active"]} >= {"local", "local-lvm"}
+    for storage in ("local", "local-lvm"):
+        wait_for_storage(server, storage)
+
+
+def wait_for_storage(server, name):
+    """On a busy emulated host, a storage may miss its status deadline."""
+    wait_for(f"{name} is active", lambda: server.api.get(f"/nodes/{server.name}/storage/{name}/status")["active"])
 
 
 def assert_healthy(server):
@@ -135,7 +149,7 @@ def test_two_empty_servers_form_a_cluster_and_one_is_reinstalled(image, new_serv
     first_boot(alpha, disks)
     system, data = disks = [beta.new_disk("system"), beta.new_disk("data")]
     install(beta, image, disks, generated_answers(alpha, beta, cidr=beta.address, disks="system"))
-    first_boot(beta, disks)
+    first_boot(beta, disks, alpha)
     wait_until_online(servers)
     for vmid, server in enumerate(servers, 100):
         run_vm(server, vmid)
@@ -145,7 +159,7 @@ def test_two_empty_servers_form_a_cluster_and_one_is_reinstalled(image, new_serv
     add_bridge_and_data(alpha, beta)
     reinstall(alpha, beta, image, system, data)
     assert beta.shell("mountpoint -q /mnt/pve/data; cat /mnt/pve/data/kept") == "guest data"
-    assert beta.api.get("/nodes/beta/storage/data/status")["active"]
+    wait_for_storage(beta, "data")
     assert "203.0.113.2/24" in beta.run("ip", "address", "show", "vmbr1")
     assert beta.run("ls", "/sys/class/net/vmbr0/brif").split() == ["nic0"]
     assert_healthy(beta)
@@ -167,7 +181,7 @@ def reinstall(member, server, image, system, data):
     answers = generated_answers(member, server, reinstall=1, gone=1)
     install(server, image, [data, system], answers)  # the data disk now has the system disk's former name
     assert package.run("cksum", data) == before
-    first_boot(server, [system, data])
+    first_boot(server, [system, data], member)
     wait_until_online([member, server])
 
 
@@ -241,13 +255,29 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
         assert server.api.get("/access/users/root@pam")["email"] == "admin@example.com"
 
 
+def unsquashfs_s(server, image):
+    """The baseline: the same system from the same kind of drive to an empty disk, in a boot of its own."""
+    server.boot([server.new_disk("baseline")], cdrom=image)
+    for prompt, text in [
+        ("Press Enter to begin", ""),
+        ("Keyboard layout.*: ", "cancel"),
+        ("Press Enter for options", ""),
+        ("or shell: ", "shell"),
+        ("root@.*# ", "mkfs.ext4 -q /dev/vda && mount /dev/vda /mnt && echo ready=$?"),
+        ("(?s)ready=0.*# ", f"time -p unsquashfs -force -no-progress -dest /mnt {MEDIUM}/system.squashfs; echo end=$?"),
+    ]:
+        server.reply(prompt, text)
+    assert (shown := server.expect(r"end=\d")).endswith("0"), shown
+    return float(re.search(r"real (\S+)", shown)[1])
+
+
 def test_figures(image, new_server):
     """The benchmark; -s shows its result. Under emulation the clock counts instructions, so load does not matter."""
     server = new_server("alpha", secure_boot=False)
     server.realtime = False
     install(server, image, [server.new_disk("system")], written_answers(server))
     steps_s = {title: float(seconds) for title, seconds in re.findall(r"(.*)\n +done in (\S+) s", server.console())}
-    ratio = sum(steps_s.values()) / steps_s["[3/5] Copying the system"]  # this step is one run of unsquashfs
-    print(f"\n{steps_s}\n{ratio:.2f} times unsquashfs; image of {image.stat().st_size / 1e6:.0f} MB")
+    ratio = sum(steps_s.values()) / (baseline_s := unsquashfs_s(server, image))
+    print(f"\n{steps_s}\n{ratio:.2f} times unsquashfs ({baseline_s} s); image of {image.stat().st_size / 1e6:.0f} MB")
     assert image.stat().st_size <= 1.5e9
     assert ratio <= 2
