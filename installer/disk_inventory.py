@@ -8,6 +8,7 @@ from dataclasses import replace
 from pathlib import Path
 
 from cluster.errors import Unavailable
+from cluster.first_boot import identity
 from cluster.host_disks import facts, inventory, usage
 from installer import programs
 from installer.model import Disk, Region
@@ -87,26 +88,28 @@ def _probe(path: str) -> tuple[Region, bool]:
 def _with_group(region: Region, path: str) -> Region:
     try:
         if "LVM2_member" in region.signatures:
-            return replace(region, group=_group(path))
-        return replace(region, group=_group_in_array(path)) if "linux_raid_member" in region.signatures else region
+            return _read_group(region, path)
+        return _read_group_in_array(region, path) if "linux_raid_member" in region.signatures else region
     except _FAILURES as error:
         return replace(region, error=str(error))
 
 
-def _group(path: str) -> str:
+def _read_group(region: Region, path: str) -> Region:
     everything = ("--foreign", "--shared", "--config", "devices { md_component_detection=0 }")
-    return programs.run("pvs", "--readonly", *everything, "--devices", path, "--noheadings", "-o", "vg_name").strip()
+    report = programs.run("pvs", "--readonly", *everything, "--devices", path, "--noheadings", "-o", "vg_name,vg_tags")
+    group, _, tags = report.strip().partition(" ")
+    return replace(region, group=group, uuid=identity.from_tags(tags) or region.uuid)
 
 
-def _group_in_array(member: str) -> str:
+def _read_group_in_array(region: Region, member: str) -> Region:
     """Assembling the array would write to it, so read the member's data through a loop device."""
     offset = re.search(r"Data Offset : (\d+) sectors", programs.run("mdadm", "--examine", member))
     if not offset:
-        return ""
+        return region
     start = f"--offset={int(offset[1]) * inventory.SECTOR}"
     loop = programs.run("losetup", "--find", "--show", "--read-only", start, member).strip()
     try:
-        return _group(loop)
+        return _read_group(region, loop)
     finally:
         programs.run("losetup", "--detach", loop)
 

@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 
+from cluster.first_boot import identity
 from cluster.first_boot.section import ClusterSection
 from cluster.secret import Secret
 
 Filter = Mapping[str, tuple[str, ...]]  # udev property → alternative patterns
-VOLUME_GROUP = "pve"
+VOLUME_GROUP = identity.GROUP
 
 
 @dataclass(frozen=True)
@@ -68,7 +69,7 @@ class Region:
     group: str = ""
     partition_type: str = ""
     name: str = ""
-    uuid: str = ""  # of the physical volume, array or file system
+    uuid: str = ""  # see cluster/first_boot/identity.py
     error: str = ""  # why the other fields may be incomplete
 
 

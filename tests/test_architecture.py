@@ -181,7 +181,13 @@ def test_what_the_event_recorder_decides_is_pure() -> None:
 
 def test_the_installers_planner_is_pure() -> None:
     pure = {f"installer.{path.stem}": path for path in below("installer") if 'Pure."""' in path.read_text()}
-    shared = (*SHARED, "cluster.secret", "cluster.formats.text", "cluster.first_boot.section")
+    shared = (
+        *SHARED,
+        "cluster.secret",
+        "cluster.formats.text",
+        "cluster.first_boot.section",
+        "cluster.first_boot.identity",
+    )
     shared += ("cluster.first_boot.network", *(f"cluster.network.host.{x}" for x in ("model", "topology", "usage")))
 
     def forbidden(module: str) -> bool:

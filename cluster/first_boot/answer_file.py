@@ -116,7 +116,7 @@ def _disk_setup(request: CreateAnswerFile, former: Disks) -> dict[str, Any]:
 def _disk_warnings(request: CreateAnswerFile, former: HostRecord | None) -> Iterator[str]:
     if request.reinstall:
         yield Message("The installer erases the system disk, including the guest disks and backups on it.")
-    if request.overwrite or (former and former.disks.system_uuid):
+    if request.overwrite or request.gone:
         yield Message(
             "The file can erase the disk until it expires, even if you revoke its token. Delete an unused file."
         )

@@ -11,7 +11,7 @@ from msgspec.structs import replace
 
 from cluster import codec
 from cluster.errors import InvalidInput
-from cluster.first_boot import interfaces
+from cluster.first_boot import identity, interfaces
 from cluster.first_boot.section import Mount
 from cluster.network.host.model import Interface, Layout, Link, Links
 from cluster.network.host.topology import FAMILIES, addressing, beneath, has_addresses, lower, with_addressing
@@ -22,7 +22,7 @@ LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
 
 class Disks(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     system: tuple[str, ...] = ()  # udev's ID_SERIAL of the disks that hold the root file system
-    system_uuid: str = ""  # of the physical volume, array or file system on them; it identifies the installation
+    system_uuid: str = ""  # see identity.py
     mounts: tuple[Mount, ...] = ()
     other_mounts: tuple[str, ...] = ()  # those that the first boot cannot restore
     zfs_hostid: str = ""
@@ -99,7 +99,7 @@ def system_disks(disks: Sequence[BlockDevice]) -> list[str]:
 
 
 def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) -> Disks:
-    """The file systems on data disks that hold a directory storage, and the UUID that sets the system apart."""
+    """The file systems on data disks that hold a directory storage."""
     mounts, others = set(), set()
     for disk in (each for each in disks if not _holds_root(each)):
         is_encrypted = any(each["type"] == "crypt" for each in _stack(disk))
@@ -112,13 +112,16 @@ def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) ->
                 else:
                     others.add(path)
     return Disks(
-        system_uuid=_system_uuid(disks),
         mounts=tuple(sorted(mounts, key=lambda each: each.path)),
         other_mounts=tuple(sorted(others)),
     )
 
 
-def _system_uuid(disks: Sequence[BlockDevice]) -> str:
+def has_installer_layout(disks: Sequence[BlockDevice]) -> bool:
+    return any(each["name"] == identity.ROOT_DEVICE and _holds_root(each) for disk in disks for each in _stack(disk))
+
+
+def system_uuid(disks: Sequence[BlockDevice]) -> str:
     """The outermost one, which the installer can read without activating anything. A mirror's disks share it."""
     system = system_disks(disks)
     devices = (each for disk in disks if disk["name"] in system for each in _stack(disk))

@@ -61,6 +61,7 @@ _NODES = (
     _state("nodes/{node}/witness", stays_with_cluster=True),
     _state("nodes/{node}/lrm_status"),
     _state("nodes/{node}/host-settings.json", readers=Readers.NODE),
+    _state("nodes/{node}/reinstall-uuid", readers=Readers.NODE),
     _state("nodes/{node}/priv/host-files.json", readers=Readers.ROOT),
     _shared("nodes/{node}/backup-jobs.json", join=Join.IGNORE),
     _shared("nodes/{node}/ssh_known_hosts", join=Join.IGNORE),

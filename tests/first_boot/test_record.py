@@ -23,7 +23,7 @@ def test_only_data_disks_that_hold_a_storage_are_mounted_again():
         device("sde", "disk", None, device("vault", "crypt", "/vault")),
     ]
     found = record.data_mounts(disks, ["/var/lib/vz", "/srv/images", "/vault", ""])
-    assert record.system_disks(disks) == ["sda", "sdb"] and found.system_uuid == UUID
+    assert record.system_disks(disks) == ["sda", "sdb"] and record.system_uuid(disks) == UUID
     assert (found.mounts, found.other_mounts) == ((Mount("/srv", UUID, "ext4"),), ("/vault",))
 
 
@@ -36,7 +36,7 @@ def test_a_root_volume_that_spans_two_disks_is_not_a_mirror(kind):
 def test_the_installation_is_identified_by_the_partition_that_holds_the_root_volume():
     system = device("sda3", "part", None, device("root", "lvm", "/")) | {"uuid": "physical-volume"}
     disk = device("sda", "disk", None, device("sda2", "part", "/boot/efi"), system) | {"uuid": None}
-    assert record.data_mounts([disk], []).system_uuid == "physical-volume"
+    assert record.system_uuid([disk]) == "physical-volume"
 
 
 def test_the_nodes_lease_becomes_static_and_unused_nics_are_omitted():

@@ -54,6 +54,18 @@ def test_the_token_is_revoked_when_the_old_installation_returns(cluster, reinsta
     eventually("it is revoked", lambda: cluster.first.get("/cluster/config/tokens")[0]["state"] == "revoked", 30)
 
 
+def test_a_node_that_returns_changes_its_uuid_even_if_the_token_was_revoked(cluster):
+    boot(cluster, "gamma", file_for(cluster))
+    cluster["gamma"].kill()
+    eventually("gamma is offline", lambda: "gamma" not in cluster.first.online() and accepts_write(cluster.first), 90)
+    params = {"name": "gamma", "password": "correct horse", "reinstall": 1, **DNS}
+    answers = cluster.first.post("/cluster/config/answer-file", **params)["content"]
+    cluster.first.delete("/cluster/config/tokens/gamma")
+    cluster["gamma"].start_again()
+    eventually("it has a new UUID", (file := cluster.state / "gamma/simulated-root/etc/system-uuid").exists, 20)
+    assert "overwrite-uuid" in answers and file.read_text() not in answers
+
+
 def test_a_node_that_serves_its_certificate_is_not_retired(cluster, reinstallation):
     context, url = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER), urlsplit(cluster["gamma"].url)
     context.load_cert_chain(cluster.state / "gamma/tls/cert.pem", cluster.state / "gamma/tls/key.pem")

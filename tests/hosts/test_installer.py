@@ -157,6 +157,7 @@ def test_two_empty_servers_form_a_cluster_and_one_is_reinstalled(image, new_serv
     assert identities(alpha) & identities(beta) == set()
 
     add_bridge_and_data(alpha, beta)
+    change_uuid(alpha, beta)
     reinstall(alpha, beta, image, system, data)
     assert beta.shell("mountpoint -q /mnt/pve/data; cat /mnt/pve/data/kept") == "guest data"
     wait_for_storage(beta, "data")
@@ -172,6 +173,13 @@ def add_bridge_and_data(member, server):
     server.task("/disks/directory", name="data", device="/dev/vdb", add_storage=1)
     server.shell("printf 'guest data' >/mnt/pve/data/kept; sync")
     wait_for("the mount is recorded", lambda: recorded(member, server.name)["disks"].get("mounts"))
+
+
+def change_uuid(member, server):
+    """As after a repair: the node finds that a Reinstall file was created while it was offline."""
+    old = recorded(member, server.name)["disks"]["system_uuid"]
+    member.run("tee", f"/etc/pve/nodes/{server.name}/reinstall-uuid", stdin=old.encode())
+    wait_for("the new UUID is recorded", lambda: recorded(member, server.name)["disks"]["system_uuid"] != old)
 
 
 def reinstall(member, server, image, system, data):

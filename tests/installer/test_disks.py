@@ -1,5 +1,7 @@
 """The inventory, the partitioning and the answer partition, with the real programs on loop devices."""
 
+import asyncio
+import json
 import os
 import shutil
 import struct
@@ -8,10 +10,13 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.node.installation.host import InstalledHost
+from cluster.storage.scanning import Scanner
 from installer import disk_choice, disk_inventory, executor, programs, sources
 from installer.programs import run
 from tests.installer.examples import ANSWER, disk, plan
 
+ISOLATED = ("--driverloaded=n", "--config=backup { backup=0 archive=0 }")
 pytestmark = [
     pytest.mark.slow,
     pytest.mark.skipif(os.geteuid() != 0 or not shutil.which("pvs"), reason="needs root and lvm2"),
@@ -35,7 +40,7 @@ def plan_for(loop, more=""):
 
 
 def create_group(name, device):
-    run("vgcreate", "--driverloaded=n", "--config=backup { backup=0 archive=0 }", "--devices", device, name, device)
+    run("vgcreate", *ISOLATED, "--devices", device, name, device)
 
 
 def write(device, offset, data):
@@ -56,6 +61,29 @@ def test_an_installation_may_be_repeated_only_until_it_is_complete(loop, tmp_pat
         plan_for(loop, "overwrite = true")
     uuid = run("blkid", "--probe", "--output=value", "--match-tag=UUID", f"{loop}p3").strip()
     assert plan_for(loop, f'overwrite-uuid = "{uuid}"')
+
+
+def test_a_repaired_node_is_not_erased_by_its_earlier_answer_files(loop, tmp_path, monkeypatch):
+    async def on_the_loop_device(_, program, *words):
+        """The test machine does not boot from it, so only lsblk is simulated."""
+        if program != "lsblk":
+            return run(program, *ISOLATED, "--devices", f"{loop}p1", *words)
+        root = {"name": "pve-root", "type": "lvm", "uuid": None, "mountpoints": ["/"]}
+        system = {"name": "sda", "type": "disk", "uuid": uuids[0], "mountpoints": [], "children": [root]}
+        return json.dumps({"blockdevices": [system]})
+
+    run("sfdisk", loop, given=f"label: gpt\nsize=64MiB, name={disk_choice.COMPLETE}\n")
+    run("partx", "--update", loop)
+    create_group("pve", f"{loop}p1")
+    uuids = [disk_choice.installation_uuid(read(loop))]
+    monkeypatch.setattr(Scanner, "run", on_the_loop_device)
+    for _ in range(2):
+        asyncio.run(InstalledHost(tmp_path).retire_uuid(uuids[-1]))
+        with pytest.raises(InvalidInput, match="already installed"):
+            plan_for(loop, f"overwrite = true\noverwrite-uuid = {json.dumps(uuids)}")
+        uuids.append(disk_choice.installation_uuid(read(loop)))
+    asyncio.run(InstalledHost(tmp_path).retire_uuid(uuids[0]))
+    assert plan_for(loop, f'overwrite-uuid = "{uuids[-1]}"')
 
 
 @pytest.mark.parametrize(

@@ -11,7 +11,7 @@ from cluster.control import installation_requests as requests
 from cluster.control.membership_requests import JoinInfo, JoinInformation, RetireNode
 from cluster.corosync import names
 from cluster.errors import Conflict, NoQuorum, NotFound
-from cluster.first_boot import answer_file, custom, record
+from cluster.first_boot import answer_file, custom, identity, record
 from cluster.first_boot.answer_network import located
 from cluster.first_boot.record import HostRecord
 from cluster.health.releases import BINDS_TOKENS
@@ -29,7 +29,10 @@ from cluster.node.installation.recorder import HostRecorder
 from cluster.node.membership.join_handlers import JoinHandlers
 from cluster.node.membership.preconditions import cluster_document
 from cluster.node.membership.workflows import Workflows
+from cluster.node.proposals import propose
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.operations import writes
 from cluster.secret import Secret
 
 PASSWORD_MIN = 8
@@ -81,6 +84,9 @@ class AnswerFileHandlers:
             raise refused("password", Message("Enter at least {count} characters.", count=PASSWORD_MIN))
         hashed = await asyncio.to_thread(password_hash.hashed, request.password.reveal())
         await self._ensure_quorum(request)
+        if former and former.disks.system_uuid and cluster_document(self.store).node(name):
+            released = {identity.released_path(name): f"{former.disks.system_uuid}\n".encode()}
+            await propose(ApiStore(self.store), lambda: writes(released), request.user)
         token, secret = await self.workflows.tokens.create(
             name, 1, request.hours, request.user, node=name, replaces=replaces
         )

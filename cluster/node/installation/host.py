@@ -6,13 +6,14 @@ import asyncio
 import json
 import re
 import sys
+import uuid
 from collections.abc import Sequence
 from pathlib import Path
 
 from msgspec.structs import replace
 
-from cluster.first_boot import custom, record
-from cluster.first_boot.record import Disks, HostRecord
+from cluster.first_boot import custom, identity, record
+from cluster.first_boot.record import BlockDevice, Disks, HostRecord
 from cluster.first_boot.section import Mount
 from cluster.host_disks import commands, facts, pools
 from cluster.node.engine.corosync_files import write_durably
@@ -49,16 +50,23 @@ class InstalledHost:
         return any((each["vg"], each["lv"]) == (group, name) for each in pools.thin_pools(report))
 
     async def disks(self, storages: Sequence[Storage]) -> Disks:
-        listed = json.loads(await self._scanner.run("lsblk", "--json", "--output", record.LSBLK_COLUMNS))
-        disks = [each for each in listed["blockdevices"] if each["type"] == "disk"]
+        disks = await self._block_devices()
         serials = [
             facts.read_device(facts.BLOCK / name).udev.get("ID_SERIAL", "") for name in record.system_disks(disks)
         ]
         return replace(
             record.data_mounts(disks, [each.properties.get("path", "") for each in storages]),
             system=tuple(sorted(serials)) if all(serials) else (),
+            system_uuid=await self._uuid(disks),
             zfs_hostid=self._hostid() if any(each.kind == "zfspool" for each in storages) else "",
         )
+
+    async def retire_uuid(self, old: str) -> None:
+        """Gives the installation a new UUID if it has this one. Other layouts are erased only with `overwrite`."""
+        disks = await self._block_devices()
+        if record.has_installer_layout(disks) and await self._uuid(disks) == old:
+            tags = (f"--deltag={identity.TAG_PREFIX}{old}", f"--addtag={identity.TAG_PREFIX}{uuid.uuid4()}")
+            await self._scanner.run("vgchange", *tags, identity.GROUP)
 
     async def custom_settings(self, name: str, recorded: HostRecord) -> custom.CustomSettings:
         return await asyncio.to_thread(custom_files.read, self._root, name, recorded)
@@ -78,6 +86,15 @@ class InstalledHost:
     async def set_zfs_hostid(self, hostid: str) -> None:
         """With its former ID, the host imports its own pools without the force that would also take another's."""
         await self._write(self._root / "etc/hostid", int(hostid, 16).to_bytes(4, sys.byteorder))
+
+    async def _block_devices(self) -> list[BlockDevice]:
+        listed = json.loads(await self._scanner.run("lsblk", "--json", "--output", record.LSBLK_COLUMNS))
+        return [each for each in listed["blockdevices"] if each["type"] == "disk"]
+
+    async def _uuid(self, disks: Sequence[BlockDevice]) -> str:
+        command = ("vgs", "--noheadings", "--options=vg_tags", identity.GROUP)
+        tags = await self._scanner.run(*command) if record.has_installer_layout(disks) else ""
+        return identity.from_tags(tags) or record.system_uuid(disks)
 
     def _hostid(self) -> str:
         path = self._root / "etc/hostid"
@@ -105,7 +122,14 @@ class SimulatedInstalledHost(InstalledHost):
         return self._simulates_pools
 
     async def disks(self, storages: Sequence[Storage]) -> Disks:
-        return Disks(system=("SIMULATED_0001",), zfs_hostid=self._hostid())
+        return Disks(system=("SIMULATED_0001",), system_uuid=await self._uuid(()), zfs_hostid=self._hostid())
+
+    async def retire_uuid(self, old: str) -> None:
+        if await self._uuid(()) == old:
+            await self._write(self._root / "etc/system-uuid", str(uuid.uuid4()).encode())
+
+    async def _uuid(self, disks: Sequence[BlockDevice]) -> str:
+        return text_of(self._root / "etc/system-uuid") or str(uuid.uuid5(uuid.NAMESPACE_URL, str(self._root)))
 
     async def _systemctl(self, *arguments: str) -> None:
         """There are no services."""

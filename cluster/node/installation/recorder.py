@@ -46,7 +46,10 @@ class HostRecorder(NodeService):
 
     def on_task(self, task: TaskState) -> None:
         if task.end_time_s is not None and task.type.startswith(_CHANGING_TASKS):
-            self._due.set()
+            self.request()
+
+    def request(self) -> None:
+        self._due.set()
 
     async def watch(self) -> None:
         wait_s, logged = RETRY_S, ""

@@ -45,6 +45,7 @@ from cluster.node.installation.enrolment import Enrolment
 from cluster.node.installation.first_boot import FirstBoot
 from cluster.node.installation.host import InstalledHost, SimulatedInstalledHost
 from cluster.node.installation.recorder import HostRecorder
+from cluster.node.installation.reinstall_guard import ReinstallGuard
 from cluster.node.installation.remaining import RemainingSteps
 from cluster.node.interpreter import Interpreter
 from cluster.node.lifecycle import NodeService, Supervisor
@@ -169,6 +170,7 @@ class Services:
             self.host_notes,
             self.raid,
             self.host_recorder,
+            self.reinstall_guard,
             self.mounts,
             self.task_board,
             self.tasks,
@@ -523,6 +525,8 @@ class Services:
             options.name, store, network, self.system, host, self.storages, self.workflow_running, owns_host=is_real
         )
         self.tasks.state_changed.connect(self.host_recorder.on_task)
+        self.reinstall_guard = ReinstallGuard(options.name, store, host, self.host_recorder)
+        store.committed.connect(lambda _changes, _whole: self.reinstall_guard.committed())
         self.first_boot = FirstBoot(
             options=options,
             store=store,
