@@ -97,7 +97,9 @@ def _network(table: Table) -> Network:
         if key in table and not static:
             table.refuse(key, 'This key needs source = "from-answer".')
     pinning = _pinning(table.table("interface-name-pinning", "enabled mapping"))
-    search = table.text("search", lambda text: " ".join(values.domain(each.rstrip(".")) for each in text.split()))
+    search = table.text(
+        "search", lambda text: " ".join(values.search_domain(each.rstrip(".")) for each in text.split())
+    )
     return Network(static, _filter(table), search, pinning)
 
 

@@ -98,7 +98,8 @@ def contents(disk: Disk) -> str:
 
 
 def describe(disk: Disk) -> str:
-    serial = f"serial {disk.udev.get('ID_SERIAL_SHORT') or 'unknown'}"
+    numbers = dict.fromkeys(filter(None, map(disk.udev.get, ("ID_SERIAL_SHORT", "ID_SCSI_SERIAL"))))
+    serial = f"serial {' or '.join(numbers) or 'unknown'}"
     return "  ".join(filter(None, (disk.name, f"{disk.size_mib / GIB:.1f} GiB", disk.udev.get("ID_MODEL"), serial)))
 
 
@@ -162,7 +163,8 @@ def _is_same_device(one: Disk, other: Disk) -> bool:
 
 def _protected(region: Region) -> str:
     kind = region.partition_type
-    if "ceph_bluestore" in region.signatures or region.group.startswith("ceph") or kind.startswith(_CEPH_TYPE_PREFIXES):
+    on_lvm = region.group.startswith("ceph") or any(each.startswith("ceph.") for each in region.volume_tags)
+    if "ceph_bluestore" in region.signatures or on_lvm or kind.startswith(_CEPH_TYPE_PREFIXES):
         return "a Ceph OSD"
     if kind in _VMFS_TYPES or any(each.startswith("VMFS") for each in region.signatures):
         return "a VMFS datastore"

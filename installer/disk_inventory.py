@@ -96,9 +96,12 @@ def _with_group(region: Region, path: str) -> Region:
 
 def _read_group(region: Region, path: str) -> Region:
     everything = ("--foreign", "--shared", "--config", "devices { md_component_detection=0 }")
-    report = programs.run("pvs", "--readonly", *everything, "--devices", path, "--noheadings", "-o", "vg_name,vg_tags")
-    group, _, tags = report.strip().partition(" ")
-    return replace(region, group=group, uuid=identity.from_tags(tags) or region.uuid)
+    columns = ("--noheadings", "--separator=|", "--options=vg_name,vg_tags,lv_tags")
+    report = programs.run("pvs", "--readonly", *everything, "--devices", path, *columns)
+    segments = [line.strip().split("|") for line in report.splitlines()]
+    group, group_tags, _ = segments[0] if segments else ("", "", "")
+    tags = tuple(tag for *_, listed in segments for tag in listed.split(",") if tag)
+    return replace(region, group=group, uuid=identity.from_tags(group_tags) or region.uuid, volume_tags=tags)
 
 
 def _read_group_in_array(region: Region, member: str) -> Region:

@@ -70,6 +70,7 @@ class Region:
     partition_type: str = ""
     name: str = ""
     uuid: str = ""  # see cluster/first_boot/identity.py
+    volume_tags: tuple[str, ...] = ()  # of the logical volumes on it
     error: str = ""  # why the other fields may be incomplete
 
 

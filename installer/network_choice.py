@@ -71,7 +71,10 @@ def _port(network: Network, nics: Sequence[Nic], pinned: Mapping[str, str]) -> t
         for nic, lease in leased(matching):
             return nic, lease.addressing
         refuse("network.source", f'No DHCP server responded. Check the cable, or use "from-answer".\n\n{listing}')
+    by_mac = {key: patterns for key, patterns in network.filter.items() if key == "ID_NET_NAME_MAC"}
+    matching = [nic for nic in matching if filters.matches(by_mac, nic.udev)] or matching
     connected = [nic for nic in matching if nic.carrier] or matching
+    connected = [nic for nic in connected if nic.udev.get("ID_BUS") != "usb"] or connected  # a BMC's is always up
     if len(connected) > 1:
         refuse("network.filter", f"Several interfaces match. Select one with filter.ID_NET_NAME.\n\n{listing}")
     return connected[0], network.static

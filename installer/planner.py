@@ -47,7 +47,8 @@ def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"") ->
         Step("Configuring the system", configuration),
         Step("Installing the boot loader", [*system.boot_loader(), *system.finish(machine.uefi)]),
     ]
-    return Plan(answer, system, host, [*disk_choice.warnings(machine.disks), *host.warnings, *notes(answer)], steps)
+    network_warnings = [*host.warnings, *cluster_interfaces.warnings(answer.cluster, host)]
+    return Plan(answer, system, host, [*disk_choice.warnings(machine.disks), *network_warnings, *notes(answer)], steps)
 
 
 def check_hook(answer: Answer, hook: bytes) -> None:

@@ -47,6 +47,7 @@ keyboard = choice(*sorted(KEYBOARDS))
 country = matching("[A-Za-z]{2}", "a two-letter country code")
 email = matching(rf"(?=.{{1,254}}$)\w[\w.+~-]*@{_LABEL}(\.{_LABEL})*", "an email address")
 domain = matching(rf"(?=.{{1,253}}$){_LABEL}(\.{_LABEL})*", "a DNS name of letters, digits, hyphens and dots")
+search_domain = matching(r"[\w-][\w.-]{0,252}", "a DNS domain")
 mac = matching("(?i)[0-9a-f]{2}(:[0-9a-f]{2}){5}", "a MAC address")
 ssh_key = matching(r"(.* )?(ssh|ecdsa|sk)-\S+ AAAA[\w+/=]+( .*)?", "an OpenSSH public key on one line")
 password_hash = matching(

@@ -188,7 +188,7 @@ def test_the_installers_planner_is_pure() -> None:
         "cluster.first_boot.section",
         "cluster.first_boot.identity",
     )
-    shared += ("cluster.first_boot.network", *(f"cluster.network.host.{x}" for x in ("model", "topology", "usage")))
+    shared += ("cluster.first_boot.network", "cluster.network.host.topology", "cluster.corosync.names")
 
     def forbidden(module: str) -> bool:
         if top(module) in ("cluster", "installer"):

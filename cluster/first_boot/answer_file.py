@@ -14,8 +14,9 @@ from cluster.control.installation_requests import CreateAnswerFile
 from cluster.corosync import names
 from cluster.first_boot import answer_network, answer_pinning, section, toml_text
 from cluster.first_boot.answer_network import Network
+from cluster.first_boot.custom import FormerFile
 from cluster.first_boot.interfaces import MAC
-from cluster.first_boot.record import Disks, HostRecord
+from cluster.first_boot.record import Disks, HostRecord, is_dns_server
 from cluster.first_boot.section import ClusterSection
 from cluster.host_disks.inventory import DISK_NAME
 from cluster.message import Message
@@ -24,6 +25,9 @@ from cluster.network.host.values import refused
 from cluster.secret import Secret
 
 HEADER = "# Answer file for the Quire installer. Keep it secret: its join token grants the cluster's keys.\n"
+SKIPPED_INTERFACES = "/etc/network/skipped.toml"
+_PARTITION = re.compile(rf"(?:{DISK_NAME.pattern})p?\d{{1,2}}")
+_SERIAL_PROPERTIES = ("ID_SERIAL", "ID_SERIAL_SHORT", "ID_SCSI_SERIAL")  # a SAS disk's label shows the last
 _SERIAL = re.compile(r"[\w#+.:=@-]{1,200}", re.ASCII)  # without the wildcards of the installer's filters
 
 
@@ -34,6 +38,7 @@ class Draft:
     sections: dict[str, dict[str, Any]]
     cluster: ClusterSection
     warnings: list[str]
+    addresses: tuple[str, ...]
 
     def render(self, password_hash: str, invitation: Secret, *, replaces: bool, expires_s: int) -> str:
         until = f"{datetime.fromtimestamp(expires_s, UTC):%Y-%m-%dT%H:%M:%SZ}"
@@ -72,10 +77,16 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
         mounts=disks.mounts,
         zfs_hostid=disks.zfs_hostid,
     )
-    return Draft(sections, cluster, [*network.warnings, *name_warnings, *_disk_warnings(request, former)])
+    if network.skipped:
+        text = section.toml_of(ClusterSection(interfaces=network.skipped))
+        cluster = replace(cluster, former_files=(FormerFile(SKIPPED_INTERFACES, text),))
+    warnings = [*network.warnings, *name_warnings, *_disk_warnings(request, former)]
+    return Draft(sections, cluster, warnings, tuple(addresses.values()))
 
 
 def _fqdn(request: CreateAnswerFile, source: HostRecord) -> str:
+    if request.name.isdigit() or request.name.lower() == "localhost":
+        raise refused("name", Message("The host name cannot be a number or localhost."))
     if not (domain := (request.domain or next(iter(source.dns_search), "")).strip(".")):
         raise refused("domain", Message("Enter the node's DNS domain, like example.com."))
     return names.link_address(f"{request.name}.{domain}", "domain", allow_loopback=True)
@@ -85,25 +96,35 @@ def _network(request: CreateAnswerFile, source: HostRecord, network: Network) ->
     servers = [values.address("dns", each, 6 if ":" in each else 4) for each in values.words(request.dns)]
     if not 1 <= len(servers or source.dns_servers) <= 3:
         raise refused("dns", Message("Enter one to three DNS servers."))
-    nic = network.nic
+    if local := [each for each in servers if not is_dns_server(each)]:
+        raise refused("dns", Message("{address} is not a host address.", address=local[0]))
     return {
         "source": "from-answer",
         "cidr": str(network.address),
         "gateway": network.gateway,
         "dns": servers or source.dns_servers,
         "search": "" if request.domain else " ".join(source.dns_search),
-        "filter": {"ID_NET_NAME_MAC": "*" + nic.replace(":", "")} if MAC.fullmatch(nic) else {"ID_NET_NAME": nic},
+        "filter": _nic_filter(network, is_recorded=not request.nic),
     }
+
+
+def _nic_filter(network: Network, *, is_recorded: bool) -> dict[str, str]:
+    """The installer prefers the MAC address. The name finds the NIC of a replaced mainboard."""
+    if not MAC.fullmatch(nic := network.nic):
+        return {"ID_NET_NAME": nic}
+    name = next((each.name for each in network.interfaces if each.type == "eth" and each.mac == nic), "")
+    return {"ID_NET_NAME_MAC": "*" + nic.replace(":", ""), "ID_NET_NAME": name if is_recorded else ""}
 
 
 def _disk_setup(request: CreateAnswerFile, former: Disks) -> dict[str, Any]:
     disks = values.words(request.disks.replace("/dev/", "")) or list(former.system)
     by_name = {bool(DISK_NAME.fullmatch(each)) for each in disks}
-    if len(by_name) != 1 or len(disks) > 2 or not all(map(_SERIAL.fullmatch, disks)):
+    has_partition = not all(by_name) and any(map(_PARTITION.fullmatch, disks))
+    if len(by_name) != 1 or len(disks) > 2 or has_partition or not all(map(_SERIAL.fullmatch, disks)):
         raise refused("disks", Message("Enter one or two device names, like sda, or one or two serial numbers."))
     if request.overwrite and all(by_name):
         raise refused("disks", Message("A device name may change to that of a data disk. Enter serial numbers."))
-    by_serial = {"filter-match": "any", "filter": {"ID_SERIAL": disks, "ID_SERIAL_SHORT": disks}}
+    by_serial = {"filter-match": "any", "filter": dict.fromkeys(_SERIAL_PROPERTIES, disks)}
     return {
         "filesystem": request.filesystem,
         **({"disk-list": disks} if all(by_name) else by_serial),
@@ -126,6 +147,8 @@ def _disk_warnings(request: CreateAnswerFile, former: HostRecord | None) -> Iter
         )
     if request.reinstall and former is None:
         yield Message("The node's settings are not recorded. Recreate its bridges and mounts after the installation.")
+    if former and former.disks.mirrored and len(values.words(request.disks) or former.disks.system) < 2:
+        yield Message("The system disk was mirrored. To keep a mirror, enter the serial numbers of both disks.")
     if former and former.disks.zfs_hostid:
         yield Message("The image has no ZFS. The node imports its pools once you have installed ZFS on it.")
     if former and former.disks.other_mounts:

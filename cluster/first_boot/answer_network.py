@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from ipaddress import IPv4Interface, IPv6Interface, ip_address, ip_interface
 
@@ -10,6 +10,7 @@ from msgspec.structs import replace
 
 from cluster.control.installation_requests import CreateAnswerFile
 from cluster.first_boot.interfaces import MAC, NAME
+from cluster.first_boot.network import management_bridge, refusal
 from cluster.first_boot.record import HostRecord, is_restorable
 from cluster.message import Message
 from cluster.network.host import topology, values
@@ -17,6 +18,7 @@ from cluster.network.host.model import Addressing, Interface
 from cluster.network.host.values import refused
 
 Address = IPv4Interface | IPv6Interface
+_ANY_NIC = "uplink"  # in checks, the port that the installer will choose
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +31,7 @@ class Network:
     links: dict[int, str]
     interfaces: tuple[Interface, ...]
     warnings: tuple[str, ...] = ()
+    skipped: tuple[Interface, ...] = ()
 
 
 def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
@@ -39,14 +42,16 @@ def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
         raise refused("cidr", Message("To change the gateway or a link, also enter the node's address."))
     uplink = next((each for each in topology.beneath(layout, holder.name) if each.type == "eth"), None)
     nic = _nic(request.nic) or (uplink.mac or uplink.name if uplink else "")
-    kept = [each for each in former.interfaces if is_restorable(layout, each.name)]
-    skipped = ", ".join(each.name for each in former.interfaces if each not in kept)
+    gateway = _gateway_of(holder, address)
+    kept = _restorable(former, management_bridge(uplink.name if uplink else _ANY_NIC, str(address), gateway))
+    skipped = tuple(each for each in former.interfaces if each not in kept)
     if request.nic and uplink in kept:
         if not MAC.fullmatch(nic) and nic != uplink.name:
             raise refused("nic", Message("Enter the MAC address of the NIC that replaces {name}.", name=uplink.name))
         kept[kept.index(uplink)] = replace(uplink, mac=nic if MAC.fullmatch(nic) else "")
-    warnings = (Message("These interfaces must be set up manually: {names}.", names=skipped),) if skipped else ()
-    return Network(address, _gateway_of(holder, address), nic, former.links, tuple(kept), warnings)
+    names = ", ".join(each.name for each in skipped)
+    warnings = (Message("These interfaces must be set up manually: {names}.", names=names),) if skipped else ()
+    return Network(address, gateway, nic, former.links, tuple(kept), warnings, skipped)
 
 
 def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
@@ -62,6 +67,7 @@ def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
     if unknown := request.links.keys() - member.links.keys():
         raise refused(f"link{min(unknown)}", Message("The cluster does not use this link."))
     links, added = dict[int, str](), dict[str, Interface]()
+    bridge = management_bridge(_ANY_NIC, str(address), gateway)
     for number, peer in member.links.items():
         field, (text, _, name) = f"link{number}", request.links.get(number, "").partition(",interface=")
         peer_address, peer_holder = located(member, peer)
@@ -71,13 +77,22 @@ def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
         links[number] = str(link.ip)
         if link.ip != address.ip:
             added |= _link_interfaces(field, link, name, member, peer_holder, added)
+            if reason := _refusal(bridge, [*added.values()]):
+                raise refused(field, reason)
     stack = topology.beneath(member.layout, holder.name) if holder else []
-    warning = Message("The new node's address is on one untagged NIC, although this node uses a bond or VLAN.")
-    warnings = (warning,) if any(each.type in ("bond", "vlan") for each in stack) else ()
-    # With a separate link, several NICs are connected, and the installer could not choose.
-    nic = _nic(request.nic) or next((each.name for each in stack if added and each.type == "eth"), "")
+    copied = _with_bridge_settings(bridge, member, stack)
+    # With a separate link, several NICs are connected, and a bridge in the file must name its port.
+    needs_name = added or copied != bridge
+    nic = _nic(request.nic) or next((each.name for each in stack if needs_name and each.type == "eth"), "")
     if nic in added and topology.has_addresses(added[nic]):
         raise refused("nic", Message("{name} is already a port of {master}.", name=nic, master="vmbr0"))
+    if copied != bridge:
+        mac = nic if MAC.fullmatch(nic) else ""
+        port = Interface(name=f"enx{mac.replace(':', '')}" if mac else nic, type="eth", mac=mac, mtu=copied.mtu)
+        added |= {port.name: port, copied.name: replace(copied, ports=(port.name,))}
+        if reason := _refusal(replace(bridge, ports=(port.name,)), [*added.values()]):
+            raise refused("nic", reason)
+    warnings = tuple(_differences(member, stack, {copied.name, *added}))
     return Network(address, gateway, nic, links, tuple(added.values()), warnings)
 
 
@@ -86,6 +101,49 @@ def located(record: HostRecord, address: str) -> tuple[Address, Interface] | tup
     if (holder := record.layout.get(topology.holders(record.layout).get(address, ""))) is None:
         return None, None
     return next(each for each in topology.held(holder) if str(each.ip) == address), holder
+
+
+def _refusal(bridge: Interface, wanted: Sequence[Interface]) -> str:
+    """On a server that has every NIC that the file names."""
+    unlisted = {name for each in (bridge, *wanted) for name in topology.lower(each)} - {each.name for each in wanted}
+    nics = dict.fromkeys(unlisted, "") | {each.name: each.mac for each in wanted if each.type == "eth"}
+    return refusal(bridge, nics, wanted)
+
+
+def _restorable(former: HostRecord, bridge: Interface) -> list[Interface]:
+    """A host may have a layout that Quire would not create, such as a routed mesh. The cluster's addresses win."""
+    layout = former.layout
+    candidates = [each for each in former.interfaces if is_restorable(layout, each.name)]
+    if not _refusal(bridge, candidates):
+        return candidates
+    holders, kept = topology.holders(layout), list[Interface]()
+    for name in (*(holders[each] for each in (former.address, *former.links.values()) if each in holders), *layout):
+        names = {each.name for each in (*kept, *topology.beneath(layout, name))}
+        if not _refusal(bridge, more := [each for each in candidates if each.name in names]):
+            kept = more
+    return kept
+
+
+def _with_bridge_settings(bridge: Interface, member: HostRecord, stack: Sequence[Interface]) -> Interface:
+    """Guests name their bridge, and need the same VLANs and MTU on every node."""
+    if not any(each.type == "eth" for each in stack):
+        return bridge
+    model = next((each for each in stack if each.type == "bridge"), bridge)
+    mtu = topology.mtu_of(member.layout, stack[0].name)
+    bridge = replace(bridge, name=model.name, vlan_aware=model.vlan_aware, vlan_ids=model.vlan_ids)
+    return bridge if mtu == topology.DEFAULT_MTU else replace(bridge, mtu=mtu)
+
+
+def _differences(member: HostRecord, stack: Sequence[Interface], created: set[str]) -> Iterator[str]:
+    if any(each.type in ("bond", "vlan") for each in stack):
+        yield Message("The new node's address is on one untagged NIC, although this node uses a bond or VLAN.")
+    bridges = {each.name for each in member.interfaces if each.type == "bridge" and not each.read_only}
+    if missing := ", ".join(sorted(bridges - created)):
+        yield Message("After the installation, create these bridges on the new node: {names}.", names=missing)
+    if "vmbr0" in bridges & created and stack and not any(each.name == "vmbr0" for each in stack):
+        yield Message(
+            "vmbr0 of the new node may be on another network than that of this node. Check it before a migration."
+        )
 
 
 def _link_interfaces(
@@ -124,7 +182,8 @@ def _address(field: str, text: str, neighbour: Address | None) -> Address:
         pass  # it has its own prefix length, or is refused below
     address = ip_interface(values.cidr(field, text, 6 if ":" in text else 4))
     network = address.network
-    if address.is_multicast or (network.num_addresses > 2 and address.ip in (network[0], network[-1])):
+    is_reserved = network.num_addresses > 2 and address.ip in (network[0], network[-1])
+    if address.is_multicast or is_reserved or (field == "cidr" and address.ip.is_link_local):
         raise refused(field, Message("{address} is not a host address.", address=address))
     return address
 

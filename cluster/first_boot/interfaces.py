@@ -99,6 +99,7 @@ def _with_field_names(value: object, struct: type[msgspec.Struct]) -> object:
     if not isinstance(value, dict):
         return value
     fields = {name.replace("_", "-"): name for name in struct.__struct_fields__ if name not in _NOT_SETTINGS}
+    fields |= {name: name for key, name in fields.items() if key not in value}
     if unknown := value.keys() - fields.keys():
         raise InvalidInput(f"Unknown key {min(unknown)[:40]!r}.")
     return {

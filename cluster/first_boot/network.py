@@ -6,12 +6,32 @@ from collections.abc import Mapping, Sequence
 
 from msgspec.structs import replace
 
-from cluster.errors import NotFound
+from cluster.errors import NotFound, QuireError
 from cluster.first_boot.interfaces import NAME
 from cluster.message import Message
-from cluster.network.host import pending
-from cluster.network.host.model import Change, Interface, Layout
-from cluster.network.host.topology import held, holders
+from cluster.network.host import pending, usage
+from cluster.network.host.model import Addressing, Change, Interface, Layout
+from cluster.network.host.topology import held, holders, with_addressing
+
+
+def management_bridge(port: str, cidr: str, gateway: str) -> Interface:
+    """As the installer creates it."""
+    return with_addressing(
+        Interface(name="vmbr0", type="bridge", ports=(port,)),
+        "ipv6" if ":" in cidr else "ipv4",
+        Addressing(method="static", addresses=(cidr,), gateway=gateway),
+    )
+
+
+def refusal(bridge: Interface, nics: Mapping[str, str], wanted: Sequence[Interface]) -> str:
+    """Why the first boot would refuse `wanted` on a new installation. `nics` has the MAC address of each NIC."""
+    host = {name: Interface(name=name, type="eth", mac=mac) for name, mac in nics.items()}
+    host[bridge.name] = replace(bridge, mac=nics.get(bridge.ports[0], ""))
+    try:
+        problems = usage.problems(change_to(host, wanted), usage.Usage(node_address=str(held(bridge)[0].ip)))
+    except QuireError as error:
+        return error.message
+    return problems[0].reason if problems else ""
 
 
 def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Mapping, Sequence
+from ipaddress import ip_address
 from pathlib import PurePosixPath
 from typing import Any
 
@@ -10,6 +11,7 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster import codec
+from cluster.corosync.names import is_literal
 from cluster.errors import InvalidInput
 from cluster.first_boot import identity, interfaces
 from cluster.first_boot.section import Mount
@@ -22,6 +24,7 @@ LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
 
 class Disks(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     system: tuple[str, ...] = ()  # udev's ID_SERIAL of the disks that hold the root file system
+    mirrored: bool = False  # also while one of the two disks has failed
     system_uuid: str = ""  # see identity.py
     mounts: tuple[Mount, ...] = ()
     other_mounts: tuple[str, ...] = ()  # those that the first boot cannot restore
@@ -86,6 +89,18 @@ def is_restorable(layout: Layout, name: str) -> bool:
     except InvalidInput:
         return False
     return not any(each.read_only for each in stack)
+
+
+def is_dns_server(address: str) -> bool:
+    """Whether a new installation can use it. It has no local resolver."""
+    if not is_literal(address) or "%" in address:
+        return False
+    parsed = ip_address(address)
+    return not (parsed.is_loopback or parsed.is_unspecified or parsed.is_multicast)
+
+
+def is_mirrored(disks: Sequence[BlockDevice]) -> bool:
+    return any(each["type"] == "raid1" and _holds_root(each) for disk in disks for each in _stack(disk))
 
 
 def system_disks(disks: Sequence[BlockDevice]) -> list[str]:

@@ -12,7 +12,7 @@ import msgspec
 from cluster import codec
 from cluster.corosync import names
 from cluster.errors import InvalidInput
-from cluster.first_boot import interfaces
+from cluster.first_boot import interfaces, toml_text
 from cluster.first_boot.custom import FormerFile, hosts_entry
 from cluster.membership.join import invitation
 from cluster.model import LINKS_MAX
@@ -56,8 +56,11 @@ def parse(table: object, *, allow_loopback: bool = False) -> ClusterSection:
     if not isinstance(table, dict):
         raise _refused("cluster", "This must be a section.")
     values: dict[str, Any] = {"links": {}}
-    for key, value in table.items():
-        with _errors_of(key):
+    for written, value in table.items():
+        key = written.replace("_", "-")
+        with _errors_of(written):
+            if key != written and key in table:
+                raise InvalidInput("This key is set twice, with hyphens and with underscores.")
             if key in _LINKS:
                 values["links"][_LINKS[key]] = value
                 names.links(values["links"], allow_loopback=allow_loopback)
@@ -75,6 +78,10 @@ def table_of(section: ClusterSection) -> dict[str, Any]:
     table |= {f"link{number}": link for number, link in table.pop("links", {}).items()}
     table["interface"] = [interfaces.table_of(each) for each in section.interfaces]
     return {key: value for key, value in table.items() if value}
+
+
+def toml_of(section: ClusterSection) -> str:
+    return toml_text.render({"cluster": table_of(section)})
 
 
 def encode(section: ClusterSection) -> bytes:

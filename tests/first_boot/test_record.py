@@ -24,6 +24,7 @@ def test_only_data_disks_that_hold_a_storage_are_mounted_again():
     ]
     found = record.data_mounts(disks, ["/var/lib/vz", "/srv/images", "/vault", ""])
     assert record.system_disks(disks) == ["sda", "sdb"] and record.system_uuid(disks) == UUID
+    assert record.is_mirrored(disks[:1]) and not record.is_mirrored(disks[2:])
     assert (found.mounts, found.other_mounts) == ((Mount("/srv", UUID, "ext4"),), ("/vault",))
 
 

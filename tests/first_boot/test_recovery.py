@@ -60,7 +60,7 @@ def test_a_node_that_returns_changes_its_uuid_even_if_the_token_was_revoked(clus
     eventually("gamma is offline", lambda: "gamma" not in cluster.first.online() and accepts_write(cluster.first), 90)
     params = {"name": "gamma", "password": "correct horse", "reinstall": 1, **DNS}
     answers = cluster.first.post("/cluster/config/answer-file", **params)["content"]
-    cluster.first.delete("/cluster/config/tokens/gamma")
+    cluster.first.delete("/cluster/config/tokens?name=gamma")
     cluster["gamma"].start_again()
     eventually("it has a new UUID", (file := cluster.state / "gamma/simulated-root/etc/system-uuid").exists, 20)
     assert "overwrite-uuid" in answers and file.read_text() not in answers
@@ -99,7 +99,10 @@ def test_a_token_never_declares_a_node_lost():
 
 
 def test_a_first_boot_continues_after_a_lost_response(cluster):
-    call(cluster, settings := file_for(cluster))
+    settings = file_for(cluster)
+    with pytest.raises(Refused, match="already an address of gamma"):
+        new_file(cluster, "delta", cidr=address_of(cluster["gamma"]), disks="SERIAL1", **DNS)
+    call(cluster, settings)
     assert "completed. This node is in" in boot(cluster, "gamma", settings)
 
 

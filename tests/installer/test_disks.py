@@ -43,6 +43,13 @@ def create_group(name, device):
     run("vgcreate", *ISOLATED, "--devices", device, name, device)
 
 
+def create_osd_in_own_group(device):
+    """As `ceph-volume lvm create --data fast/osd` tags it."""
+    create_group("fast", device)
+    for name, tag in ("other", "unrelated"), ("osd", "ceph.osd_id=3"):
+        run("lvcreate", *ISOLATED, "--devices", device, "-an", "-Zn", "-L8m", "-n", name, "--addtag", tag, "fast")
+
+
 def write(device, offset, data):
     with open(device, "r+b") as file:
         os.pwrite(file.fileno(), data, offset)
@@ -110,6 +117,7 @@ def test_a_failed_probe_does_not_hide_another_installation(loop, monkeypatch, fa
     [
         ("holds a Ceph OSD", lambda loop: create_group("ceph-0b7e", loop)),
         ("holds a Ceph OSD", lambda loop: write(loop, 0, b"bluestore block device\n")),
+        ("holds a Ceph OSD", create_osd_in_own_group),
         ("holds a VMFS", lambda loop: write(loop, 1 << 20, struct.pack("<II", 0xC001D00D, 5))),
         ("is the installation medium", lambda loop: run("mkfs.ext4", "-L", "QUIRE_0123ABCD", loop, "8M")),
         ("holds the answer file", lambda loop: run("mkfs.vfat", "-n", "PROXMOX-AIS", loop)),

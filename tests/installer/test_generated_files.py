@@ -1,5 +1,7 @@
 """What the installer does with the files from Add node and Reinstall."""
 
+import dataclasses
+
 import pytest
 from msgspec.structs import replace
 
@@ -7,10 +9,11 @@ from cluster.control.installation_requests import CreateAnswerFile
 from cluster.errors import InvalidInput
 from cluster.first_boot import answer_file, record
 from cluster.first_boot.record import Disks
+from cluster.network.host.model import Interface
 from cluster.secret import Secret
 from installer.model import Nic, Region
-from tests.first_boot.samples import JOIN, MEMBER
-from tests.installer.examples import NEWER, NOW_S, OLD, disk, installed, plan
+from tests.first_boot.samples import JOIN, MEMBER, nic, static
+from tests.installer.examples import ANSWER, NEWER, NOW_S, OLD, disk, installed, plan
 
 NODE = replace(MEMBER, disks=Disks(system=("S-sda",), system_uuid=OLD))
 ADD = CreateAnswerFile("delta", Secret(), cidr="192.0.2.14", links={1: "10.1.0.14"}, disks="S-sda")
@@ -92,3 +95,58 @@ def test_a_new_node_is_pinned_like_the_member(nic, interface):
 def test_custom_names_of_the_member_cause_a_warning():
     warnings = answer_file.draft(ADD, with_names("mgmt", "nic0", "ring"), None, {}).warnings
     assert any("mgmt, ring" in each for each in warnings)
+
+
+def with_interfaces(*more):
+    return replace(NODE, interfaces=(*NODE.interfaces, *more))
+
+
+@pytest.mark.parametrize(
+    "more",
+    [
+        [nic("eno4", 4, ipv4=static("10.15.0.1/24")), nic("eno5", 5, ipv4=static("10.15.0.1/24"))],
+        [nic("eno5", 5, ipv4=static("192.0.2.21/24"))],
+        [nic("eno5", 5, ipv4=static("10.2.0.2/24", gateway="10.2.0.1"))],
+    ],
+    ids=["routed mesh", "same subnet", "second gateway"],
+)
+def test_interfaces_that_the_first_boot_would_refuse_become_manual_steps(more):
+    node = with_interfaces(*more)
+    cluster = planned(REINSTALL, node=node, present=range(1, 6)).answer.cluster
+    assert cluster.interfaces == node.interfaces[:-1]
+    assert more[-1].ipv4.addresses[0] in cluster.former_files[0].text
+    assert "These interfaces must be set up manually: eno5." in answer_file.draft(REINSTALL, node, node, {}).warnings
+
+
+def test_a_search_domain_may_contain_underscores():
+    node = replace(NODE, dns_search=("example.com", "my_lab.local"))
+    assert planned(REINSTALL, node=node).answer.network.search == "example.com my_lab.local"
+
+
+def test_the_management_nic_is_found_by_its_mac_address_and_then_by_its_name():
+    for recorded, expected in (9, "eno1"), (4, "eno4"):
+        node = replace(NODE, interfaces=(nic("eno1", recorded), *NODE.interfaces[1:]))
+        assert planned(REINSTALL, node=node, present=(1, 2, 3, 4)).host.port == expected
+
+
+def test_the_usb_interface_of_a_bmc_is_not_a_candidate():
+    bmc, onboard = nics(1, 2)
+    assert plan(ANSWER, nics=(dataclasses.replace(bmc, udev={"ID_BUS": "usb"}), onboard)).host.nic == onboard
+
+
+def test_a_sas_disk_is_found_by_the_serial_number_on_its_label():
+    sas = disk("sdb", udev={"ID_SERIAL_SHORT": "5000c500a1b2c3d4", "ID_SCSI_SERIAL": "ZC11ABCD"})
+    assert planned(replace(ADD, disks="ZC11ABCD"), disk("sda"), sas).system.disks == [sas]
+
+
+def test_losing_the_mirror_or_a_bridge_causes_a_warning():
+    node = replace(with_interfaces(Interface(name="dmz", type="bridge")), disks=replace(NODE.disks, mirrored=True))
+    assert "was mirrored" in str(answer_file.draft(REINSTALL, node, node, {}).warnings)
+    assert "was mirrored" not in str(answer_file.draft(replace(REINSTALL, disks="A1 B2"), node, node, {}).warnings)
+    assert "bridges on the new node: dmz." in str(answer_file.draft(ADD, node, None, {}).warnings)
+
+
+def test_a_link_without_an_interface_causes_a_warning():
+    section = '[cluster]\ncreate = "office"\ntime_servers = ["ntp.example.com"]\nlink0 = "{},priority=5"\n'
+    assert "link0" in str(plan(ANSWER + section.format("10.1.0.11")).warnings)
+    assert "link0" not in str(plan(ANSWER + section.format("192.0.2.11")).warnings)

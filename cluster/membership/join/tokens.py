@@ -64,6 +64,7 @@ class JoinToken(msgspec.Struct, frozen=True):
     revoked_s: int = 0
     node: str = ""
     replaces: int = 0
+    addresses: tuple[str, ...] = ()  # those in the answer file for `node`
 
     def state(self, now_s: float) -> str:
         """good, revoked, expired or used-up."""
@@ -81,8 +82,21 @@ class JoinTokens:
     async def list(self) -> tuple[JoinToken, ...]:
         return (await self._read())[0]
 
+    async def reserved_addresses(self, *, without: str) -> dict[str, str]:
+        """The node that each address of an unused answer file is for."""
+        waiting = [one for one in await self.list() if one.state(self._clock.unix_s()) == "good"]
+        return {address: one.node for one in waiting if one.node != without for address in one.addresses}
+
     async def create(
-        self, name: str, uses: int, hours: float, user: str, *, node: str = "", replaces: int = 0
+        self,
+        name: str,
+        uses: int,
+        hours: float,
+        user: str,
+        *,
+        node: str = "",
+        replaces: int = 0,
+        addresses: tuple[str, ...] = (),
     ) -> tuple[JoinToken, str]:
         """Returns the token and its secret text, and revokes earlier tokens for `node`.
 
@@ -93,7 +107,16 @@ class JoinTokens:
         now_s, secret = int(self._clock.unix_s()), secrets.token_urlsafe(32)
         digest, expires_s = _hash(secret, node, replaces), now_s + int(hours * 3600)
         token = JoinToken(
-            secrets.token_hex(6), name, digest, uses, now_s, expires_s, user, node=node, replaces=replaces
+            secrets.token_hex(6),
+            name,
+            digest,
+            uses,
+            now_s,
+            expires_s,
+            user,
+            node=node,
+            replaces=replaces,
+            addresses=addresses,
         )
 
         def add(tokens: tuple[JoinToken, ...]) -> tuple[JoinToken, ...]:

@@ -74,7 +74,8 @@ class AnswerFileHandlers:
             raise refused("gone", "Only a node that is reinstalled can be declared lost.")
         information = await self.joins.join_information(JoinInfo())
         former = self._former(name) if request.reinstall else None
-        draft = answer_file.draft(request, await self.recorder.current(), former, _addresses(information, name))
+        taken = await self.workflows.tokens.reserved_addresses(without=name) | _addresses(information, name)
+        draft = answer_file.draft(request, await self.recorder.current(), former, taken)
         if request.reinstall:
             draft = _with_custom(draft, custom.decode(self._recorded(custom.path_of(name))))
         if request.dry_run:
@@ -88,7 +89,7 @@ class AnswerFileHandlers:
             released = {identity.released_path(name): f"{former.disks.system_uuid}\n".encode()}
             await propose(ApiStore(self.store), lambda: writes(released), request.user)
         token, secret = await self.workflows.tokens.create(
-            name, 1, request.hours, request.user, node=name, replaces=replaces
+            name, 1, request.hours, request.user, node=name, replaces=replaces, addresses=draft.addresses
         )
         text = Secret(invitation.encode(information, secret, self.store.replica.uuid))
         warnings = list(draft.warnings)
@@ -143,7 +144,8 @@ def _with_custom(draft: answer_file.Draft, settings: custom.CustomSettings) -> a
         "Custom settings in these files must be restored manually, from copies on the new installation: {paths}.",
         paths=", ".join(each.path for each in settings.files),
     )
-    cluster = msgspec.structs.replace(draft.cluster, hosts=settings.hosts, former_files=settings.files)
+    files = (*draft.cluster.former_files, *settings.files)
+    cluster = msgspec.structs.replace(draft.cluster, hosts=settings.hosts, former_files=files)
     return replace(draft, cluster=cluster, warnings=[*draft.warnings, warning] if settings.files else draft.warnings)
 
 

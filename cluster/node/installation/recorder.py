@@ -5,14 +5,12 @@ from __future__ import annotations
 import asyncio
 import logging
 from dataclasses import dataclass, field
-from ipaddress import ip_address
 
 from cluster import codec
-from cluster.corosync.names import is_literal
 from cluster.deadline import wait_for_event
 from cluster.errors import QuireError
 from cluster.first_boot import custom, record
-from cluster.first_boot.record import HostRecord
+from cluster.first_boot.record import HostRecord, is_dns_server
 from cluster.model import TaskState
 from cluster.node.host.system import System
 from cluster.node.host_network.assembly import HostNetwork
@@ -82,7 +80,7 @@ class HostRecorder(NodeService):
     async def current(self) -> HostRecord:
         usage, dns = await self.network.users.usage(""), dict(self.system.dns())
         search = [name for each in dns.pop("search", "").split() if (name := each.strip("."))]
-        servers = [*filter(_is_remote, dns.values())] or [*filter(_is_remote, self.host.upstream_dns())]
+        servers = [*filter(is_dns_server, dns.values())] or [*filter(is_dns_server, self.host.upstream_dns())]
         addresses = {usage.node_address, *usage.corosync.values()}
         return HostRecord(
             address=usage.node_address,
@@ -97,7 +95,3 @@ class HostRecorder(NodeService):
 
     def _is_settled(self) -> bool:
         return self.store.is_open and not self.network.applies.runs and not self.workflow_running.is_set()
-
-
-def _is_remote(address: str) -> bool:
-    return is_literal(address) and "%" not in address and not ip_address(address).is_loopback

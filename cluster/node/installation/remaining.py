@@ -10,7 +10,7 @@ import msgspec
 
 from cluster import codec
 from cluster.errors import QuireError, Unavailable
-from cluster.first_boot import section, toml_text
+from cluster.first_boot import section
 from cluster.first_boot.section import ClusterSection
 from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message
@@ -32,7 +32,7 @@ class RemainingSteps:
         if settings.mounts or settings.zfs_hostid:
             replace_durably(self._disks, codec.to_json(_Disks(settings.mounts, settings.zfs_hostid)))
         if settings.interfaces:
-            self._copy(INTERFACES, _toml(ClusterSection(interfaces=settings.interfaces)))
+            self._copy(INTERFACES, section.toml_of(ClusterSection(interfaces=settings.interfaces)))
         for each in settings.former_files:
             self._copy(each.path.lstrip("/"), each.text)
 
@@ -54,7 +54,7 @@ class RemainingSteps:
                 warn(f"{mount.path} was not mounted: {error}")
                 failed.append(mount)
         if failed:
-            self._copy(MOUNTS, _toml(ClusterSection(mounts=tuple(failed))))
+            self._copy(MOUNTS, section.toml_of(ClusterSection(mounts=tuple(failed))))
         if disks.zfs_hostid:
             await self._host.set_zfs_hostid(disks.zfs_hostid)
             self.require_zfs()
@@ -88,7 +88,3 @@ class RemainingSteps:
 class _Disks(msgspec.Struct, frozen=True):
     mounts: tuple[section.Mount, ...]
     zfs_hostid: str
-
-
-def _toml(settings: ClusterSection) -> str:
-    return toml_text.render({"cluster": section.table_of(settings)})
