@@ -15,7 +15,7 @@ from cluster.node.updates.releases.archive import unpack
 from cluster.updates.release import KEYRING
 from lab.cloud_image import CACHE
 from lab.debian_hosts.cache import cached
-from tests.packages.publisher import changed, publishing
+from tests.packages.publisher import changed, members, publishing
 from tests.places import on_the_machines_network
 
 pytestmark = [pytest.mark.corosync, pytest.mark.timeout(900)]
@@ -131,6 +131,23 @@ def test_the_keyring_package_rotates_the_key(apt, publisher, repository, tmp_pat
     publisher.run("dpkg-deb", "--extract", *tmp_path.glob("*.deb"), tmp_path, check=True)
     assert publisher.build(repository, publisher.package("1.2"), *URL, key="next") == ""
     assert apt("quire=1.2") == ""
+
+
+def test_a_new_subkey_signs_only_after_the_keyring_package_has_it(tmp_path):
+    with publishing() as publisher:
+        arguments = (tmp_path, publisher.package("1.0"), "--archive", tmp_path / "release.tar")
+        assert publisher.build(*arguments) == ""
+        primary = re.search(r"[0-9A-F]{40}", publisher.gpg("--list-keys").decode())[0]
+        publisher.gpg("--passphrase=", "--quick-add-key", primary, "ed25519", "sign", "1y")
+        subkey = re.findall(r"fpr:+(\w+)", publisher.gpg("--list-keys", "--with-colons").decode())[1]
+        before = contents(tmp_path)
+        for key in (primary, f"{subkey}!"):
+            assert "--key 'FINGERPRINT!'" in publisher.build(*arguments, key=key)
+            assert contents(tmp_path) == before
+        for key, signer in ((f"{primary}!", primary), (f"{subkey}!", subkey), (primary, subkey)):
+            assert publisher.build(*arguments, key=key) == ""
+            for signed in ((tmp_path / "dists/stable/InRelease").read_bytes(), members(arguments[-1])["InRelease"]):
+                assert f"VALIDSIG {signer}" in publisher.gpg("--status-fd=1", "--verify", given=signed).decode()
 
 
 def test_apt_reads_an_uploaded_release_and_refuses_a_later_modification(apt, publisher, tmp_path):
