@@ -39,7 +39,8 @@ class NodePlan(NodeUpdates):
 class Turn(msgspec.Struct, frozen=True):
     """A node's progress. `stays` are the guests that the plan named as unable to migrate, and `stopped` those that the
     reboot shuts down. `storages` and `ceph` were working before the update. `tasks` has a UPID for some steps.
-    `warning` is set if the package sources failed, so that only an uploaded release was considered."""
+    `warning` is set if the package sources failed, so that only an uploaded release was considered, or if the
+    node lacks that release."""
 
     node: str
     step: Step = "waiting"
@@ -55,7 +56,7 @@ class Turn(msgspec.Struct, frozen=True):
 
 class RollingUpdate(msgspec.Struct, frozen=True):
     """A rolling update. `start` and `changed` are Unix times. `message` is the reason for a failure or a wait.
-    `has_release` is set once any node is known to have an uploaded release."""
+    `has_release` is set once any node is known to have an uploaded release, and `release` is its version."""
 
     id: str
     user: str
@@ -68,6 +69,7 @@ class RollingUpdate(msgspec.Struct, frozen=True):
     restart: bool = False
     shutdown: bool = False
     has_release: bool = False
+    release: str = ""
 
     @property
     def current(self) -> Turn | None:

@@ -26,9 +26,10 @@ async def ended(node):
     return read()
 
 
-async def run(node, *turns, user="root@pam", age_s=0):
+async def run(node, *turns, user="root@pam", age_s=0, **fields):
     start_s = int(time.time()) - age_s
-    await node.write(rolling.PATH, codec.pack_json(RollingUpdate("1", user, start_s, start_s, turns)).decode())
+    record = RollingUpdate("1", user, start_s, start_s, turns, **fields)
+    await node.write(rolling.PATH, codec.pack_json(record).decode())
     return await ended(node)
 
 
@@ -36,6 +37,12 @@ async def test_an_update_that_missed_its_time_waits_to_be_resumed(node):
     assert "more than an hour late" in (await run(node, Turn("alpha"), age_s=7200)).message
     await node.ask(ControlUpdate("resume"))
     assert (await ended(node)).state == "done"
+
+
+@pytest.mark.parametrize(("release", "warns"), [("99.0", True), ("0.1", False), ("", False)])
+async def test_a_node_that_installs_only_other_packages_reports_the_missing_release(node, release, warns):
+    (turn,) = (await run(node, Turn("alpha", "upgrade"), reboot="never", has_release=True, release=release)).nodes
+    assert (turn.step, "Upload the release again" in turn.warning) == ("done", warns)
 
 
 async def test_the_update_of_a_deleted_user_does_not_run(node):

@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.node.host.release_source import ReleaseSource
 from cluster.updates.release import KEYRING
 from demo.visitor import Refused
 from tests.packages.publisher import NEXT, publishing, upload
@@ -84,6 +85,22 @@ def test_one_rolling_update_installs_it_on_all_nodes(cluster, alpha, archive):
     assert run["state"] == "done" and releases(alpha) == [""] * 3
     for turn in run["nodes"]:
         assert f"Setting up quire ({NEXT})" in str(cluster[turn["node"]].sign_in().task_log(turn["tasks"]["upgrade"]))
+
+
+def test_a_node_without_the_upload_has_a_warning_until_it_is_uploaded_again(cluster, alpha, publisher):
+    def warnings():
+        alpha.post(ROLLING, reboot="never")
+        run = ends(alpha)
+        assert run["state"] == "done"
+        return {turn["node"]: turn["warning"] for turn in run["nodes"] if turn["warning"]}
+
+    data = publisher.release(f"{NEXT}2").read_bytes()
+    assert upload(alpha, data) == "OK"
+    ReleaseSource(root_of(cluster["beta"])).remove()  # as after a reinstallation
+    found = warnings()
+    assert list(found) == ["beta"] and f"{NEXT}2" in found["beta"]
+    assert upload(alpha, data) == "OK"
+    assert warnings() == {}
 
 
 def test_an_offline_node_is_named(cluster, alpha, archive):

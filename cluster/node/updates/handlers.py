@@ -93,6 +93,7 @@ class UpdateHandlers:
             restart=request.restart,
             shutdown=request.shutdown,
             has_release=any(each["release"] for each in plans),
+            release=next((each["release"] for each in plans if each["release"]), ""),
         )
         await self.updates.record.create(run)
         self.cluster_log.write("rolling update: start", user=request.user)

@@ -76,7 +76,7 @@ class Steps:
         has_updates = bool(self.local.release.version() if turn.warning else await system.updates())
         if not (has_updates or await system.has_unfinished_packages() or await self._reboots(run)):
             self._require_release_installed()
-            return replace(turn, step="skipped")
+            return replace(await self._warn_if_outdated(run, turn), step="skipped")
         return replace(
             turn,
             step="evacuate",
@@ -97,6 +97,7 @@ class Steps:
         upid = self.local.upgrade(run.user, run.id, for_release=for_release)
         turn = replace(await self._follow(run, turn, upid), warning=self.local.sources_warning)
         self._require_release_installed()
+        turn = await self._warn_if_outdated(run, turn)
         return replace(turn, step="reboot" if await self._reboots(run) else "health", boot_id=self.system.boot_id())
 
     async def _reboot(self, run: RollingUpdate, turn: Turn) -> Turn:
@@ -179,8 +180,8 @@ class Steps:
 
     async def _note_release(self, run: RollingUpdate) -> bool:
         """Whether the run installs an uploaded release. A repeated step needs the record: the files may be gone."""
-        if not run.has_release and self.local.release.version():  # it was uploaded after the run was created
-            await self.record.change(run, partial(replace, has_release=True))
+        if (version := self.local.release.version()) and version != run.release:  # uploaded after the run was created
+            await self.record.change(run, partial(replace, has_release=True, release=version))
             return True
         return run.has_release
 
@@ -194,6 +195,18 @@ class Steps:
                     version=version,
                 )
             )
+
+    async def _warn_if_outdated(self, run: RollingUpdate, turn: Turn) -> Turn:
+        """A node that was added or reinstalled after the upload has no copy of the release."""
+        version = (self.record.read() or run).release  # this step may have changed it
+        if not version or await self.local.release.is_installed(version):
+            return turn
+        missing = Message(
+            "Quire {version} was not installed because the node does not have the uploaded release. Upload the "
+            "release again, and start another update.",
+            version=version,
+        )
+        return replace(turn, warning=joined([missing, turn.warning]))
 
     def _is_active(self, storage: str) -> bool:
         return self.storages.room(storage) is not None

@@ -35,6 +35,11 @@ class LocalRelease:
         listed = release.packages(self._source.index())
         return next((each.version for each in listed if each.name == release.PACKAGE), "")
 
+    async def is_installed(self, version: str) -> bool:
+        """Whether this node has that version of Quire, or a later one."""
+        installed = (await self._system.installed_versions()).get(release.PACKAGE)
+        return installed is not None and not await asyncio.to_thread(packages.is_older, installed, version)
+
     def require_keyring(self) -> None:
         if not self._source.keyring.exists():
             raise Conflict(Message("This node has no key to verify releases. Install quire-archive-keyring."))
