@@ -34,12 +34,12 @@ class TaskHandlers:
 
     @handles(requests.TaskStatus, require.active_user)
     async def status(self, request: requests.TaskStatus) -> TaskState:
-        return self._authorize(request.upid, request.user, "Sys.Audit")
+        return self._authorize(self.tasks.current_upid(request.upid), request.user, "Sys.Audit")
 
     @handles(requests.TaskLog, require.active_user)
     async def log(self, request: requests.TaskLog) -> requests.LogPage:
-        self._authorize(request.upid, request.user, "Sys.Audit")
-        total, lines = self.tasks.log(request.upid, request.start, request.limit)
+        task = self._authorize(self.tasks.current_upid(request.upid), request.user, "Sys.Audit")
+        total, lines = self.tasks.log(task.upid, request.start, request.limit)
         return {"total": total, "lines": [{"n": number, "t": text} for number, text in lines]}
 
     @handles(requests.TaskStop, require.active_user)

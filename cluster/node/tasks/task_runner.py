@@ -9,6 +9,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import os
+import re
 from collections import OrderedDict
 from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
@@ -114,6 +115,11 @@ class TaskRunner(NodeService):
         if state is None:
             raise NotFound(Message("There is no such task on this node."))
         return state
+
+    def current_upid(self, upid: str) -> str:
+        """Renaming a node changes the UPIDs of its tasks, while clients still poll the former ones."""
+        renamed = re.sub(r"^UPID:[^:]+:", f"UPID:{self._node}:", upid)
+        return renamed if renamed in self._running or renamed in self._finished else upid
 
     def log(self, upid: str, start: int = 0, limit: int = 50) -> tuple[int, tuple[tuple[int, str], ...]]:
         """(number of lines, (number, line) pairs from `start` on). `limit` 0 means all. Raises NotFound."""

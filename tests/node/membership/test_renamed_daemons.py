@@ -8,6 +8,7 @@ from pathlib import Path
 import pytest
 from cryptography import x509
 
+from cluster.cli.task import follow
 from cluster.control.membership_requests import JoinInfo, Plan, Rename
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreList
@@ -63,6 +64,7 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
         upid = gamma.client.call(Rename("gamma", "delta"))["upid"]  # asked of itself
         assert finish_while_it_begins_anew(gamma, upid, upid.replace("UPID:delta:", "UPID:gamma:")) == "OK"
         wait_until(lambda: all(seen(node, {"alpha", "beta", "gamma"}) for node in nodes), SOON_S, "all see gamma")
+        assert follow({}, gamma.client, upid) == 0  # pvecm has only the UPID with the former name
         wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
         assert finish(alpha, alpha.client.call(Rename("office"))["upid"]) == "OK"
         wait_until(lambda: gamma.client.call(JoinInfo())["totem"]["cluster_name"] == "office", SOON_S, "gamma knows")
