@@ -128,5 +128,6 @@ def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
     eventually("quorum", lambda: accepts_write(alpha), 90)
     shown = {"token": token_of(settings), "time": int(time.time()), "link0": address_of(beta)}
     for path, params in {"beta": {"force": 1}, "beta/retire": {"address": address_of(beta)}}.items():
-        with pytest.raises(Refused, match="is used up"):
+        # The second reason applies until the member has noticed that the join is complete.
+        with pytest.raises(Refused, match="is used up|cannot replace this installation"):
             alpha.post(f"/cluster/config/tokens/nodes/{path}", **shown, **params)
