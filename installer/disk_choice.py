@@ -120,7 +120,8 @@ def _has_group(disk: Disk) -> bool:
 def _conflict(other: Disk) -> str:
     """Two volume groups with one name would prevent the boot."""
     if _has_group(other):
-        return f"{other.name} already has a volume group {VOLUME_GROUP}. Select, wipe or disconnect that disk."
+        advice = "which may hold guest disks. Disconnect that disk, or rename the group with vgrename."
+        return f"{other.name} already has a volume group {VOLUME_GROUP}, {advice}"
     for each in other.regions:
         if each.error and (each.name == COMPLETE or _MEMBERS.intersection(each.signatures)):
             advice = f"but cannot be read ({each.error}). Disconnect that disk."
@@ -129,7 +130,7 @@ def _conflict(other: Disk) -> str:
 
 
 def _missing_permission(disk: Disk, setup: DiskSetup) -> str:
-    is_named = any(each.uuid in setup.overwrite_uuids for each in disk.regions)
+    is_named = installation_uuid(disk) in setup.overwrite_uuids
     if setup.overwrite or (is_named and _has_group(disk) and _holds_nothing_else(disk)):
         return ""
     return f"{disk.name} holds data. Select another disk, or set overwrite = true to erase it."

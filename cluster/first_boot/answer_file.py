@@ -149,6 +149,10 @@ def _disk_warnings(request: CreateAnswerFile, former: HostRecord | None) -> Iter
         yield Message("The node's settings are not recorded. Recreate its bridges and mounts after the installation.")
     if former and former.disks.mirrored and len(values.words(request.disks) or former.disks.system) < 2:
         yield Message("The system disk was mirrored. To keep a mirror, enter the serial numbers of both disks.")
+    if former and former.disks.extended_group:
+        yield Message(
+            "The volume group pve extends to other disks, so the installer will stop. Copy its guest disks first."
+        )
     if former and former.disks.zfs_hostid:
         yield Message("The image has no ZFS. The node imports its pools once you have installed ZFS on it.")
     if former and former.disks.other_mounts:

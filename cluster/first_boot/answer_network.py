@@ -31,7 +31,7 @@ class Network:
     links: dict[int, str]
     interfaces: tuple[Interface, ...]
     warnings: tuple[str, ...] = ()
-    skipped: tuple[Interface, ...] = ()
+    skipped: tuple[Interface, ...] = ()  # as recorded; they are restored in part or not at all
 
 
 def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
@@ -49,8 +49,7 @@ def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
         if not MAC.fullmatch(nic) and nic != uplink.name:
             raise refused("nic", Message("Enter the MAC address of the NIC that replaces {name}.", name=uplink.name))
         kept[kept.index(uplink)] = replace(uplink, mac=nic if MAC.fullmatch(nic) else "")
-    names = ", ".join(each.name for each in skipped)
-    warnings = (Message("These interfaces must be set up manually: {names}.", names=names),) if skipped else ()
+    warnings = tuple(_losses(former, {each.name: each for each in kept}, skipped))
     return Network(address, gateway, nic, former.links, tuple(kept), warnings, skipped)
 
 
@@ -93,6 +92,8 @@ def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
         if reason := _refusal(replace(bridge, ports=(port.name,)), [*added.values()]):
             raise refused("nic", reason)
     warnings = tuple(_differences(member, stack, {copied.name, *added}))
+    if not gateway and any(each.ipv4.gateway or each.ipv6.gateway for each in member.interfaces):
+        warnings += (Message("The node will have no default gateway."),)
     return Network(address, gateway, nic, links, tuple(added.values()), warnings)
 
 
@@ -112,16 +113,44 @@ def _refusal(bridge: Interface, wanted: Sequence[Interface]) -> str:
 
 def _restorable(former: HostRecord, bridge: Interface) -> list[Interface]:
     """A host may have a layout that Quire would not create, such as a routed mesh. The cluster's addresses win."""
-    layout = former.layout
-    candidates = [each for each in former.interfaces if is_restorable(layout, each.name)]
-    if not _refusal(bridge, candidates):
-        return candidates
-    holders, kept = topology.holders(layout), list[Interface]()
-    for name in (*(holders[each] for each in (former.address, *former.links.values()) if each in holders), *layout):
-        names = {each.name for each in (*kept, *topology.beneath(layout, name))}
-        if not _refusal(bridge, more := [each for each in candidates if each.name in names]):
-            kept = more
-    return kept
+    layout = {
+        name: replace(each, ports=each.ports[:1]) if name in former.stp_bridges else each
+        for name, each in former.layout.items()
+        if is_restorable(former.layout, name)
+    }
+    if not _refusal(bridge, [*layout.values()]):
+        return [*layout.values()]
+    kept: dict[str, Interface] = {}
+    for name in (each for each in (*_cluster_interfaces(former), *layout) if each in layout):
+        stack = topology.beneath(layout, name)
+        for variant in stack, [_without_other_gateways(each, bridge) for each in stack]:
+            more = {each.name: each for each in variant} | kept
+            if not _refusal(bridge, [*more.values()]):
+                kept = more
+                break
+    return [kept[name] for name in layout if name in kept]
+
+
+def _cluster_interfaces(former: HostRecord) -> list[str]:
+    holders = topology.holders(former.layout)
+    return [*dict.fromkeys(holders[each] for each in (former.address, *former.links.values()) if each in holders)]
+
+
+def _without_other_gateways(interface: Interface, bridge: Interface) -> Interface:
+    for family in topology.FAMILIES:
+        if (settings := topology.addressing(interface, family)).gateway != topology.addressing(bridge, family).gateway:
+            interface = topology.with_addressing(interface, family, replace(settings, gateway=""))
+    return interface
+
+
+def _losses(former: HostRecord, kept: Mapping[str, Interface], skipped: Sequence[Interface]) -> Iterator[str]:
+    if names := ", ".join(each.name for each in skipped):
+        yield Message("These interfaces must be set up manually: {names}.", names=names)
+    for name in (each.name for each in skipped):
+        if name in kept and name in former.stp_bridges:
+            yield Message("{name} used STP, which is not restored. To prevent a loop, it gets one port.", name=name)
+        if name not in kept and name in _cluster_interfaces(former):
+            yield Message("{name} has a cluster address, so the node may be unreachable and fail to join.", name=name)
 
 
 def _with_bridge_settings(bridge: Interface, member: HostRecord, stack: Sequence[Interface]) -> Interface:

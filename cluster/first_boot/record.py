@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from ipaddress import ip_address
 from pathlib import PurePosixPath
@@ -16,7 +17,15 @@ from cluster.errors import InvalidInput
 from cluster.first_boot import identity, interfaces
 from cluster.first_boot.section import Mount
 from cluster.network.host.model import Interface, Layout, Link, Links
-from cluster.network.host.topology import FAMILIES, addressing, beneath, has_addresses, lower, with_addressing
+from cluster.network.host.topology import (
+    FAMILIES,
+    addressing,
+    beneath,
+    has_addresses,
+    is_portless_bridge,
+    lower,
+    with_addressing,
+)
 
 BlockDevice = Mapping[str, Any]  # from `lsblk --json`
 LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
@@ -25,6 +34,7 @@ LSBLK_COLUMNS = "NAME,TYPE,FSTYPE,UUID,MOUNTPOINTS,FSROOTS"
 class Disks(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     system: tuple[str, ...] = ()  # udev's ID_SERIAL of the disks that hold the root file system
     mirrored: bool = False  # also while one of the two disks has failed
+    extended_group: bool = False  # the volume group pve also has volumes on other disks
     system_uuid: str = ""  # see identity.py
     mounts: tuple[Mount, ...] = ()
     other_mounts: tuple[str, ...] = ()  # those that the first boot cannot restore
@@ -35,6 +45,7 @@ class HostRecord(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     address: str = ""
     links: dict[int, str] = {}  # IP addresses, also where corosync.conf has names
     interfaces: tuple[Interface, ...] = ()
+    stp_bridges: tuple[str, ...] = ()
     dns_servers: tuple[str, ...] = ()
     dns_search: tuple[str, ...] = ()
     timezone: str = "UTC"
@@ -66,6 +77,8 @@ def configured(layout: Layout, links: Links, addresses: Collection[str]) -> tupl
     used, found = {name for each in layout.values() for name in lower(each)}, []
     nic_macs = {each.mac for each in layout.values() if each.type == "eth"}
     for name, interface in sorted(layout.items()):
+        if interface.read_only and is_portless_bridge(interface):
+            continue  # LXC, libvirt or Docker creates it
         if interface.type == "vlan" or (interface.type != "eth" and interface.mac in nic_macs):
             interface = replace(interface, mac="")  # it follows the NIC, which may be replaced
         link = links.get(name, Link())
@@ -120,7 +133,7 @@ def data_mounts(disks: Sequence[BlockDevice], storage_paths: Collection[str]) ->
         is_encrypted = any(each["type"] == "crypt" for each in _stack(disk))
         for device in _stack(disk):
             for path, root in zip(device["mountpoints"], device["fsroots"], strict=False):
-                if not path or not any(PurePosixPath(each).is_relative_to(path) for each in storage_paths):
+                if not path or not any(_overlap(path, each) for each in storage_paths if each):
                     continue
                 if root == "/" and not is_encrypted and (mount := _mount(device, path)):
                     mounts.add(mount)
@@ -141,6 +154,17 @@ def system_uuid(disks: Sequence[BlockDevice]) -> str:
     system = system_disks(disks)
     devices = (each for disk in disks if disk["name"] in system for each in _stack(disk))
     return next((each["uuid"] for each in devices if each["uuid"] and _holds_root(each)), "")
+
+
+def is_group_extended(disks: Sequence[BlockDevice]) -> bool:
+    """Device mapper doubles the hyphens in a group's name."""
+    system = system_disks(disks)
+    others = (each for disk in disks if disk["name"] not in system for each in _stack(disk))
+    return any(re.match(f"{identity.GROUP}-[^-]", each["name"]) for each in others)
+
+
+def _overlap(one: str, other: str) -> bool:
+    return PurePosixPath(one).is_relative_to(other) or PurePosixPath(other).is_relative_to(one)
 
 
 def _holds_root(device: BlockDevice) -> bool:

@@ -18,6 +18,9 @@ inside dpkg --install --recursive /tmp
 [[ -e root/usr/lib/systemd/system/quire-first-boot.service ]] ||
   { echo 'The quire package is older than this checkout. Run script/build-deb again.' >&2; exit 1; }
 
+# LXC's NAT bridge would claim 10.0.3.0/24, which may be part of the site's network, and turn on forwarding.
+inside systemctl --quiet mask lxc-net.service
+
 # GRUB cannot create firmware boot entries for a mirrored EFI partition, so the installer creates them.
 inside debconf-set-selections <<END
 grub-efi-amd64 grub2/update_nvram boolean false

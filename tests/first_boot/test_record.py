@@ -4,7 +4,7 @@ import pytest
 
 from cluster.first_boot import record
 from cluster.first_boot.section import Mount
-from cluster.network.host.model import Addressing, Link
+from cluster.network.host.model import Addressing, Interface, Link
 from cluster.node.installation import time_servers
 from tests.first_boot.samples import UUID, nic, static
 
@@ -28,6 +28,17 @@ def test_only_data_disks_that_hold_a_storage_are_mounted_again():
     assert (found.mounts, found.other_mounts) == ((Mount("/srv", UUID, "ext4"),), ("/vault",))
 
 
+def test_a_data_disk_below_a_storage_is_mounted_again():
+    found = record.data_mounts([device("sdb", "disk", "/var/lib/vz/images")], ["/var/lib/vz"])
+    assert found.mounts == (Mount("/var/lib/vz/images", UUID, "ext4"),)
+
+
+def test_a_second_disk_in_the_system_group_is_noticed():
+    system = device("sda", "disk", None, device("pve-root", "lvm", "/"))
+    assert not record.is_group_extended([system, device("sdb", "disk", None, device("pve--fast-data", "lvm"))])
+    assert record.is_group_extended([system, device("sdb", "disk", None, device("pve-data_tdata", "lvm"))])
+
+
 @pytest.mark.parametrize("kind", ["lvm", "raid0"])
 def test_a_root_volume_that_spans_two_disks_is_not_a_mirror(kind):
     disks = [device(name, "disk", None, device("root", kind, "/")) for name in ("sda", "sdb")]
@@ -42,6 +53,7 @@ def test_the_installation_is_identified_by_the_partition_that_holds_the_root_vol
 
 def test_the_nodes_lease_becomes_static_and_unused_nics_are_omitted():
     layout = {"eno1": nic("eno1", 1, ipv4=Addressing(method="dhcp", leased=("192.0.2.5/24",))), "eno2": nic("eno2", 2)}
+    layout["lxcbr0"] = Interface(name="lxcbr0", type="bridge", read_only="LXC manages it.")
     found = record.configured(layout, {"eno1": Link(gateway="192.0.2.1")}, ["192.0.2.5"])
     assert found == (nic("eno1", 1, ipv4=static("192.0.2.5/24", gateway="192.0.2.1")),)
 

@@ -119,6 +119,8 @@ def assert_healthy(server):
     checks = server.api.get(f"/nodes/{server.name}/checks")
     assert [each for each in checks if each["severity"] == "error"] == []
     server.run("test", "!", "-e", "/etc/quire/first-boot.json")
+    assert "lxcbr0" not in server.run("ls", "/sys/class/net")
+    assert server.shell("find /var/lib/quire -path '*/not-restored/*' -type f") == ""
 
 
 def run_vm(server, vmid):

@@ -63,8 +63,11 @@ def test_nothing_is_erased_after_the_expiry_or_with_a_clock_that_was_reset(hours
             planned(request, target, hours=hours)
 
 
-def test_a_disk_that_was_added_to_the_volume_group_is_kept():
-    added = disk("sdb", Region(("LVM2_member",), group="pve", uuid=NEWER))
+@pytest.mark.parametrize("uuid", [NEWER, OLD], ids=["its own UUID", "the tag of the group"])
+def test_a_disk_that_was_added_to_the_volume_group_is_kept(uuid):
+    added = disk("sdb", Region(("LVM2_member",), group="pve", uuid=uuid))
+    with pytest.raises(InvalidInput, match="sdb holds data"):
+        planned(replace(REINSTALL, disks="sdb"), disk("sda"), added)
     for disks in ("", "S-sda S-sdb"):
         with pytest.raises(InvalidInput, match="sdb (holds|already has)"):
             planned(replace(REINSTALL, disks=disks), installed("sda"), added)
@@ -106,9 +109,8 @@ def with_interfaces(*more):
     [
         [nic("eno4", 4, ipv4=static("10.15.0.1/24")), nic("eno5", 5, ipv4=static("10.15.0.1/24"))],
         [nic("eno5", 5, ipv4=static("192.0.2.21/24"))],
-        [nic("eno5", 5, ipv4=static("10.2.0.2/24", gateway="10.2.0.1"))],
     ],
-    ids=["routed mesh", "same subnet", "second gateway"],
+    ids=["routed mesh", "same subnet"],
 )
 def test_interfaces_that_the_first_boot_would_refuse_become_manual_steps(more):
     node = with_interfaces(*more)
@@ -150,3 +152,31 @@ def test_a_link_without_an_interface_causes_a_warning():
     section = '[cluster]\ncreate = "office"\ntime_servers = ["ntp.example.com"]\nlink0 = "{},priority=5"\n'
     assert "link0" in str(plan(ANSWER + section.format("10.1.0.11")).warnings)
     assert "link0" not in str(plan(ANSWER + section.format("192.0.2.11")).warnings)
+
+
+def restored(*interfaces, **settings):
+    node = replace(
+        NODE, interfaces=tuple((NODE.layout | {each.name: each for each in interfaces}).values()), **settings
+    )
+    cluster = planned(REINSTALL, node=node, present=range(1, 6)).answer.cluster
+    return {each.name: each for each in cluster.interfaces}, str(answer_file.draft(REINSTALL, node, node, {}).warnings)
+
+
+def test_an_unsupported_gateway_does_not_discard_its_interface():
+    lan = replace(NODE.layout["lan"], ipv6=static("2001:db8::11/64", gateway="2001:db8:0:ff::ff"))
+    layout, warnings = restored(lan, nic("eno5", 5, ipv4=static("10.2.0.2/24", gateway="10.2.0.1")))
+    assert layout["lan"] == replace(lan, ipv6=static("2001:db8::11/64")) and "bond0" in layout
+    assert layout["eno5"].ipv4 == static("10.2.0.2/24") and "manually: lan, eno5." in warnings
+
+
+def test_a_bridge_that_loses_stp_cannot_form_a_loop():
+    ring = Interface(name="ring", type="bridge", ports=("eno4", "eno5"))
+    assert restored(nic("eno4", 4), nic("eno5", 5), ring)[0]["ring"] == ring
+    layout, warnings = restored(nic("eno4", 4), nic("eno5", 5), ring, stp_bridges=("ring",))
+    assert layout["ring"].ports == ("eno4",) and "ring used STP" in warnings
+
+
+def test_obstacles_to_the_join_are_announced():
+    assert "eno3.50 has a cluster address" in restored(nic("eno3", 3, read_only="Another program manages it."))[1]
+    assert "extends to other disks" in restored(disks=replace(NODE.disks, extended_group=True))[1]
+    assert "no default gateway" in str(answer_file.draft(replace(ADD, cidr="10.7.0.4/24"), NODE, None, {}).warnings)

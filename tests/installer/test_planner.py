@@ -64,7 +64,7 @@ def test_a_mirror_uses_only_its_disks_and_fits_the_smaller_one():
         (installed("sda", INCOMPLETE), [ANSWER, REINSTALL, OVERWRITE]),
         (installed("sda"), [REINSTALL]),
         (installed("sda", "quire-system", DATA), []),
-        (installed("sda", ""), [REINSTALL, OVERWRITE]),
+        (installed("sda", ""), [OVERWRITE]),
         (installed("sda", "", uuid=NEWER), [OVERWRITE]),
         (installed("sda", "", DATA), [OVERWRITE]),
         (disk("sda", DATA), [OVERWRITE]),

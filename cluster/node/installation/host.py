@@ -57,6 +57,7 @@ class InstalledHost:
         return replace(
             record.data_mounts(disks, [each.properties.get("path", "") for each in storages]),
             system=tuple(sorted(serials)) if all(serials) else (),
+            extended_group=record.is_group_extended(disks),
             mirrored=record.is_mirrored(disks),
             system_uuid=await self._uuid(disks),
             zfs_hostid=self._hostid() if any(each.kind == "zfspool" for each in storages) else "",

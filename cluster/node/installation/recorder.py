@@ -86,6 +86,7 @@ class HostRecorder(NodeService):
             address=usage.node_address,
             links=dict(usage.corosync),
             interfaces=record.configured(await self.network.applies.layout(), usage.links, addresses),
+            stp_bridges=tuple(sorted(name for name, link in usage.links.items() if link.stp)),
             dns_servers=tuple(servers[:3]),
             dns_search=tuple(search),
             timezone=self.system.clock()["timezone"],
