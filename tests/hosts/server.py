@@ -50,6 +50,7 @@ class Server(Node):
 
     def prepared(self, image, *options):
         output = self.folder / "prepared.iso"
+        output.unlink(missing_ok=True)
         run(sys.executable, "-m", "installer", "prepare-iso", image, "--output", output, *options, cwd=ROOT)
         return output
 
