@@ -25,7 +25,7 @@ DIALOGS: dict[str, dict[str, str]] = {
     "lists": {
         "sheets/_dialog.html": "act-title", "sheets/_secret.html": "secret-title",
         "alerts/_tested.html": "tested-title", "account/_recovery.html": "recovery-title",
-        "account/_webauthn.html": "act-title",
+        "account/_webauthn.html": "act-title", "updates/_upload.html": "act-title",
         "membership/_compare.html": "compare-title", "membership/_link_history.html": "history-title",
     },
     "cluster": {"membership/_join_information.html": "invite-title", "tasks/_window.html": "task-title"},
