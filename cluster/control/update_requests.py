@@ -56,7 +56,7 @@ class Turn(msgspec.Struct, frozen=True):
 
 class RollingUpdate(msgspec.Struct, frozen=True):
     """A rolling update. `start` and `changed` are Unix times. `message` is the reason for a failure or a wait.
-    `has_release` is set once any node is known to have an uploaded release, and `release` is its version."""
+    `release` is the version of an uploaded release, once any node is known to have one."""
 
     id: str
     user: str
@@ -68,7 +68,6 @@ class RollingUpdate(msgspec.Struct, frozen=True):
     reboot: Reboot = "needed"
     restart: bool = False
     shutdown: bool = False
-    has_release: bool = False
     release: str = ""
 
     @property

@@ -41,7 +41,7 @@ async def test_an_update_that_missed_its_time_waits_to_be_resumed(node):
 
 @pytest.mark.parametrize(("release", "warns"), [("99.0", True), ("0.1", False), ("", False)])
 async def test_a_node_that_installs_only_other_packages_reports_the_missing_release(node, release, warns):
-    (turn,) = (await run(node, Turn("alpha", "upgrade"), reboot="never", has_release=True, release=release)).nodes
+    (turn,) = (await run(node, Turn("alpha", "upgrade"), reboot="never", release=release)).nodes
     assert (turn.step, "Upload the release again" in turn.warning) == ("done", warns)
 
 

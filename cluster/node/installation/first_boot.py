@@ -15,6 +15,7 @@ from cluster.access import edits
 from cluster.access.names import ROOT
 from cluster.errors import QuireError, Unavailable
 from cluster.first_boot import network, section
+from cluster.first_boot.identity import GROUP
 from cluster.first_boot.section import ClusterSection
 from cluster.membership.workflow.journal import replace_durably
 from cluster.message import Message
@@ -35,7 +36,7 @@ from cluster.secret import Secret
 from cluster.storage import definition
 
 CLOCK_S, WRITABLE_S = 60.0, 300.0
-GROUP, POOL = "pve", "data"
+POOL = "data"
 LOCAL_LVM = NewStorage("local-lvm", "lvmthin", {"vgname": GROUP, "thinpool": POOL}, {"content": "rootdir,images"})
 
 

@@ -92,7 +92,6 @@ class UpdateHandlers:
             reboot=request.reboot,
             restart=request.restart,
             shutdown=request.shutdown,
-            has_release=any(each["release"] for each in plans),
             release=next((each["release"] for each in plans if each["release"]), ""),
         )
         await self.updates.record.create(run)

@@ -181,9 +181,9 @@ class Steps:
     async def _note_release(self, run: RollingUpdate) -> bool:
         """Whether the run installs an uploaded release. A repeated step needs the record: the files may be gone."""
         if (version := self.local.release.version()) and version != run.release:  # uploaded after the run was created
-            await self.record.change(run, partial(replace, has_release=True, release=version))
+            await self.record.change(run, partial(replace, release=version))
             return True
-        return run.has_release
+        return bool(run.release)
 
     def _require_release_installed(self) -> None:
         """apt succeeds even if it leaves a package out."""
