@@ -35,6 +35,11 @@ class Recorded(msgspec.Struct, frozen=True, omit_defaults=True):
     life: str = ""
     time_s: float = 0.0
     mono_s: float = 0.0
+    severity: str = ""  # info, warning or error; by default `activity.py` derives it from the code
+    vmid: int = 0  # the guest that the event is about
+    guest_name: str = ""  # at the time; only for users with VM.Audit on the guest
+    target: str = ""  # of a task
+    cause: str = ""  # of a task
 
 
 def is_sound(event: Recorded) -> bool:
@@ -43,6 +48,7 @@ def is_sound(event: Recorded) -> bool:
     return (
         event.kind in KINDS
         and max(map(len, names)) <= NAME_CHARACTERS_MAX
+        and max(map(len, (event.severity, event.guest_name, event.target, event.cause))) <= NAME_CHARACTERS_MAX
         and max(len(event.about), len(event.sentence)) <= 2 * SENTENCE_CHARACTERS_MAX
         and len(event.sees or ()) <= 256
         and 0 <= event.time_s < 1e11

@@ -87,6 +87,8 @@ class Action:
     title: str = ""  # of the dialog; by default the label
     applies: Callable[[Values], bool] = lambda row: True  # whether the row has this button at all
     dangerous: bool = False  # styled as destructive
+    immediate: bool = False  # its button submits at once, without a dialog; for harmless actions without fields
+    done: str = ""  # a notification after success; an action that starts a task reports the task instead
     guard: Guard = Guard()
     button: Button = Button()
     dialog: Dialog = Dialog()
@@ -97,6 +99,8 @@ class Action:
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "title", self.title or self.label)
+        if self.immediate and (self.fields or self.dangerous or self.dialog.password):
+            raise ValueError(f"the action {self.name} needs a dialog")
 
     def with_dialog(self, **changes: Any) -> Action:
         return replace(self, dialog=replace(self.dialog, **changes))

@@ -5,7 +5,7 @@ import { menuTrigger } from "./menu.js";
 let opener = null;
 
 document.addEventListener("click", (event) => {
-  const button = event.target.closest("[data-dialog]");
+  const button = event.target.closest("[data-dialog], [data-immediate]");
   if (button) opener = placeOf(menuTrigger(button) ?? button);
   if (event.target.closest("[data-close]")) event.target.closest("dialog")?.close();
 });

@@ -87,7 +87,10 @@ class TaskContext:
 class TaskRunner(NodeService):
     """The tasks of one node. `now_s` is unix time."""
 
-    def __init__(self, root: Path, node: str, now_s: Callable[[], float]) -> None:
+    def __init__(
+        self, root: Path, node: str, now_s: Callable[[], float], guest_name: Callable[[int], str] | None = None
+    ) -> None:
+        self._guest_name = guest_name
         self._files, self._node, self._now_s = TaskFiles(root), node, now_s
         self._pid, self._pstart = os.getpid(), process_start_ticks(os.getpid())
         self._listeners: list[TaskListener] = []
