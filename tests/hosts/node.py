@@ -7,12 +7,14 @@ import urllib.parse
 from demo.visitor import Refused, Visited, eventually
 from lab import guest
 from lab.debian_hosts.host import PASSWORD, TEMPLATE, Host
+from lab.kernel import LabError
 
 WAIT_S = 1500  # real seconds; it only ends a run that hangs, so it allows for a busy machine
 PAUSE_S = 5  # each request costs an emulated host a TLS handshake
 READ_COUNTER = """
 import socket, sys
 with socket.socket(socket.AF_UNIX) as serial:
+    serial.settimeout(120)
     serial.connect(sys.argv[1])
     print(next(line for line in serial.makefile("rb") if line.startswith(b"count="))[6:10].decode())
 """
@@ -94,7 +96,13 @@ class Node(Host):
 
     def counter(self, vmid):
         """The number that a running `counter.s` prints next."""
-        return int(self.run("python3", "-IS", "-c", READ_COUNTER, f"/run/quire/guests/{vmid}/serial0"), 16)
+        try:
+            return int(self.run("python3", "-IS", "-c", READ_COUNTER, f"/run/quire/guests/{vmid}/serial0"), 16)
+        except LabError as error:
+            for subject in ("status", "chardev", "blockstats", "registers", "pic"):
+                command = ("virsh", "qemu-monitor-command", f"quire-{vmid}", "--hmp", f"info {subject}")
+                error.add_note(self.run(*command, check=False))
+            raise
 
     def uses_kvm(self, vmid):
         reply = self.run("virsh", "qemu-monitor-command", f"quire-{vmid}", '{"execute": "query-kvm"}')
