@@ -377,6 +377,9 @@ class TaskState:
     status: str = ""
     step: str = ""
     progress: float = 0.0  # 0..1
+    guest_name: str = ""  # only for users with VM.Audit on the guest
+    target: str = ""  # a migration's target node, or a clone's ID
+    cause: str = ""  # why HA or a job started it
 
     @property
     def failed(self) -> bool:
@@ -403,6 +406,9 @@ class EventRow(TypedDict):
     number: int
     life: str
     mono_s: float
+    text: NotRequired[str]  # `sentence` as the activity log words it
+    severity: NotRequired[str]  # info, warning or error
+    vmid: NotRequired[int]
     link: NotRequired[int]
     sees: NotRequired[list[str]]
     quorate: NotRequired[bool]
