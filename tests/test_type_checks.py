@@ -38,3 +38,7 @@ def is_exemption(options):
 def test_the_exemptions_only_shrink(exempt, count):
     assert [name for name in exempt() if not (ROOT / name).is_file()] == []
     assert len(exempt()) == count, "Annotate new files instead of exempting them. Lower the count when a list shrinks."
+
+
+def test_the_list_of_unlinted_scripts_and_templates_only_shrinks():
+    assert len((ROOT / "script/lint-web.exempt").read_text().split()) <= 359, "Fix new files instead of exempting them."
