@@ -10,11 +10,9 @@ validation:
   unrecognized_links: warn
 
 theme:
-  name: readthedocs
-  highlightjs: false  # it would be loaded from another host
-  navigation_depth: 3
-extra_css:
-  - site.css
+  name: null
+  custom_dir: docgen/theme
+  include_search_page: true
 
 markdown_extensions:
   - sane_lists
@@ -27,6 +25,8 @@ nav:
   - Tutorial: tutorial.md
   - Tasks:
       - Cluster:
+          - tasks/planning.md
+          - tasks/from-proxmox.md
           - tasks/installer.md
           - tasks/installation.md
           - tasks/cluster.md
@@ -44,6 +44,7 @@ nav:
           - tasks/guests.md
           - tasks/guest-configuration.md
           - tasks/virtual-machines.md
+          - tasks/windows.md
           - tasks/containers.md
           - tasks/disks.md
           - tasks/uefi-and-tpm.md
@@ -66,6 +67,7 @@ nav:
           - tasks/web-ui.md
           - tasks/users.md
           - tasks/certificates.md
+          - tasks/hardening.md
           - tasks/keys.md
           - tasks/reverse-proxies.md
           - tasks/config-files.md
@@ -105,6 +107,7 @@ nav:
       - internals/threat-model.md
       - internals/attacks.md
       - internals/ui-components.md
+      - internals/benchmarks.md
       - internals/walks.md
       - Design decisions:
           - Overview: decisions/README.md

@@ -1,6 +1,7 @@
 """What an installed Quire consists of: our packages, and what pages are made of, inside `datacenter`.
 
 Before they are copied, `script/build-pages` makes the scripts and style sheets small, and the catalogues are compiled.
+The manual is included if `script/setup` or `script/docs` has built it.
 """
 
 import shutil
@@ -22,6 +23,8 @@ class BuildWithPages(build_py):
         shutil.rmtree(self.build_lib, ignore_errors=True)  # or modules that are gone since would be in it
         subprocess.run([ROOT / "script/build-pages"], check=True)
         super().run()
+        if (manual := ROOT / "build/manual").is_dir():
+            shutil.copytree(manual, Path(self.build_lib, "datacenter/manual"))
         for source in ROOT.glob("locale/*/LC_MESSAGES/*.po"):
             made = Path(self.build_lib, "datacenter", source.relative_to(ROOT)).with_suffix(".mo")
             made.parent.mkdir(parents=True, exist_ok=True)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import os
 import posixpath
 import re
+import struct
 import sys
 from importlib import import_module
 from pathlib import Path
@@ -16,6 +17,9 @@ from mkdocs.structure.pages import Page
 
 ROOT = Path(__file__).resolve().parent.parent
 ROOT_PAGES = ("CHANGELOG.md", "CONTRIBUTING.md", "SECURITY.md")
+UI_FILES = ("static/css/tokens.css", "static/favicon.svg")
+UNUSED_FILES = ("sitemap.xml", "sitemap.xml.gz", "search/main.js")
+IMAGE = re.compile(r'<img [^>]*src="[./]*(screenshots/[^"]+\.png)"')
 # In the repository, this line points readers to the generator. On the site, the generator's output replaces it.
 PLACEHOLDER = re.compile(r"^\*`script/docs` generates .* `docgen/(\w+)\.py`\.\*$", re.MULTILINE)
 LINK = re.compile(r"(!?\[([^\]]*)\])\((?!\w+:)([^)#\s]+)([^)\s]*)\)")
@@ -28,8 +32,8 @@ def on_startup(**_: object) -> None:
 
 
 def on_files(files: Files, config: MkDocsConfig) -> Files:
-    for name in ROOT_PAGES:
-        files.append(File.generated(config, name, abs_src_path=str(ROOT / name)))
+    for name in (*ROOT_PAGES, *UI_FILES):
+        files.append(File.generated(config, posixpath.basename(name), abs_src_path=str(ROOT / name)))
     return files
 
 
@@ -37,6 +41,24 @@ def on_page_markdown(markdown: str, page: Page, **_: object) -> str:
     markdown = LINK.sub(lambda link: _site_link(link, page.file.src_uri), markdown)
     markdown = markdown.replace("```console example\n", "```console\n")
     return PLACEHOLDER.sub(lambda line: "\n".join(import_module(f"docgen.{line[1]}").lines()), markdown)
+
+
+def on_page_content(html: str, **_: object) -> str:
+    return IMAGE.sub(_with_size, html)
+
+
+def on_post_build(config: MkDocsConfig) -> None:
+    for name in UNUSED_FILES:
+        Path(config.site_dir, name).unlink(missing_ok=True)
+
+
+def _with_size(image: re.Match[str]) -> str:
+    """Without a size, an image that loads late pushes the linked section out of view."""
+    file = ROOT / "docs" / image[1]
+    if not file.is_file():
+        return image[0]  # MkDocs reports it
+    width, height = struct.unpack_from(">II", file.read_bytes(), 16)
+    return f'{image[0]} width="{width}" height="{height}"'
 
 
 def _site_link(link: re.Match[str], page: str) -> str:

@@ -113,8 +113,9 @@ def test_the_copyright_file_covers_every_bundled_library(made: tuple[Path, Debia
     subprocess.run(["dpkg-deb", "--extract", made[0], tmp_path], check=True, timeout=120)
     text = (tmp_path / "usr/share/doc/quire/copyright").read_text()
     libraries = {each.name for each in tmp_path.glob("usr/lib/quire/lib/*/site-packages/*.dist-info")}
-    wanted = (*libraries, "@novnc/novnc", "Mozilla Public License", "@xterm/xterm", "uplot", "Idiomorph")
+    wanted = (*libraries, "@novnc/novnc", "Mozilla Public License", "@xterm/xterm", "uplot", "Idiomorph", "lunr")
     assert libraries and [name for name in wanted if name not in text] == []
+    assert (tmp_path / "usr/share/doc/quire/html/search/lunr.js").is_file()
     records = tmp_path.glob("usr/lib/quire/lib/*/site-packages/*.dist-info/RECORD")
     compiled = {each.parent.name.partition("-")[0] for each in records if ".so," in each.read_text()}
     reviewed = (ROOT / "packaging/debian/copyright.bundled").read_text().lower().replace("-", "_")

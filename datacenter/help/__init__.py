@@ -1,0 +1,1 @@
+"""Serves the manual, and leads each page and dialog to its section."""
