@@ -131,6 +131,7 @@ urlpatterns = [
     path("session/renew-after-join", session.renew, name="renew"),
     path("session/language", choose_language, name="language"),
     path("session/sign-out", session.sign_out, name="sign-out"),
+    path("", include("datacenter.help.urls")),
     path("favicon.ico", session.favicon),
     path("metrics", metrics, name="metrics"),
     path("api2/", include("datacenter.api.urls")),

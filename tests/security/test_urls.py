@@ -38,7 +38,7 @@ FOR_ALL_SIGNED_IN = {
     "", "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api",
     "session/sign-out", "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
     "datacenter/images", "datacenter/mappings", "datacenter/networks", "storage",
-    "machines", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:action>",
+    "machines", "manual", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:action>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip
 WITHOUT_TOKEN = FOR_STRANGERS - {"session/language", "session/openid/back", "favicon.ico", "live", "metrics"}
@@ -58,6 +58,7 @@ PAGES = [text for text in FOUND if not text.startswith("api2/")]
 
 
 def filled(text: str) -> str:
+    text = text.replace("<path:", "<str:")
     for name, value in FILLED.items():
         text = text.replace(f"<str:{name}>", value).replace("<int:vmid>", "100")
     assert "<" not in text, f"say in FILLED what stands in {text}"
