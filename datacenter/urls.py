@@ -39,6 +39,7 @@ from datacenter.replication import tables as replication
 from datacenter.session import openid
 from datacenter.session import views as session
 from datacenter.session.page import moved_to
+from datacenter.tasks import results as task_results
 from datacenter.tasks import views as tasks
 from datacenter.updates import views as updates
 from datacenter.what_if import views as ahead
@@ -122,6 +123,7 @@ urlpatterns = [
     path("datacenter/log/newest", log.recent, name="cluster-log"),
     path("tasks/<str:upid>", tasks.task, name="task"),
     path("tasks/<str:upid>/follow", tasks.follow, name="follow-task"),
+    path("tasks/<str:upid>/result", task_results.result),
     path("tasks/<str:upid>/stop", tasks.stop, name="stop-task"),
     path("session/sign-in", session.sign_in, name="sign-in"),
     path("session/second-step", session.second_step, name="second-step"),

@@ -49,6 +49,8 @@ SITE_MAY_SEE = {
     "cluster.guests.privileges",
     "cluster.guests.properties",
     "cluster.appliances.plan",  # pure: the settings of an imported VM
+    "cluster.events.task_text",  # pure: the wording of tasks
+    "cluster.events.task_types",
     "cluster.storage.kinds",  # pure: what each storage type can do
     "cluster.model",
     "cluster.deadline",

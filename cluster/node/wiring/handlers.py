@@ -68,7 +68,7 @@ def _status(node: Services) -> list[object]:
 
 def _events(node: Services) -> list[object]:
     return [
-        EventHandlers(node.timeline),
+        EventHandlers(node.timeline, node.cluster_log, node.access.rights),
         AlertHandlers(node.alerting, node.access.rights),
     ]
 

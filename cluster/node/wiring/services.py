@@ -105,6 +105,7 @@ from cluster.node.store.mounting import StoreMount
 from cluster.node.store.quorum import StoreQuorum
 from cluster.node.tasks.board import TaskBoard
 from cluster.node.tasks.counts import TaskCounts
+from cluster.node.tasks.guest_names import guest_name
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.assembly import Updates
 from cluster.storage import restic_records
@@ -254,7 +255,13 @@ class Services:
         options, store, publisher = self.options, self.local_store, self.publisher
         self.timeline = EventTimeline(options, store, self.board, publisher, publisher.name_of, self.keys.corosync)
         store.committed.connect(lambda changes, _whole: self.timeline.committed(changes))
-        self.tasks, self.task_counts = TaskRunner(options.state_dir / "tasks", options.name, time.time), TaskCounts()
+        self.tasks = TaskRunner(
+            options.state_dir / "tasks",
+            options.name,
+            time.time,
+            lambda vmid: guest_name(store.tree, vmid) if store.is_open else "",
+        )
+        self.task_counts = TaskCounts()
         self.tasks.state_changed.connect(self.cluster_log.note)
         self.tasks.state_changed.connect(self.timeline.task)
         self.tasks.subscribe(publisher.publish_task)

@@ -41,7 +41,9 @@ def build_handlers(node: Services) -> list[object]:
             rights,
             guests.start_rule,
         ),
-        ConfigHandlers(files, guests.tasks, guests.disks, guests.settings, containers.settings),
+        ConfigHandlers(
+            files, guests.tasks, guests.disks, guests.settings, containers.settings, node.timeline.recorder.record
+        ),
         ProvisioningHandlers(
             files=files,
             ids=node.guest_ids,
