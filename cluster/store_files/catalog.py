@@ -89,6 +89,7 @@ _ACCESS = (
     _private("priv/shadow.cfg"),
     _private("priv/token.cfg"),
     _private("priv/tfa.cfg"),
+    _private("priv/ssh-keys/*"),
     _private("priv/realm/*.pw"),
     _private("priv/sessions.cfg", join=Join.IGNORE),
     _generated("authkey.pub"),

@@ -6,6 +6,7 @@ SUBSYSTEMS = {
     "storage": ("storage", "scan", "disk", "backup", "job", "replication", "availability"),
     "network": ("network", "network_test", "rollout", "sdn", "vnet", "firewall"),
     "peer_lines": (),
+    "guest_dialogs": ("preview", "deployment", "ssh_key"),
     "administration": ("host", "apt", "update", "acme", "what_if"),
     "accounts": ("access", "realm", "session"),
 }

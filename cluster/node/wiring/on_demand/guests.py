@@ -44,18 +44,7 @@ def build_handlers(node: Services) -> list[object]:
         ConfigHandlers(
             files, guests.tasks, guests.disks, guests.settings, containers.settings, node.timeline.recorder.record
         ),
-        ProvisioningHandlers(
-            files=files,
-            ids=node.guest_ids,
-            foreign_ids=guests.admission.foreign_ids,
-            vms=guests.provisioning,
-            containers=containers.provisioning,
-            storages=node.storages,
-            forwarding=node.forwarding,
-            shared_access=SharedAccess(
-                node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
-            ),
-        ),
+        provisioning_handlers(node),
         DeviceHandlers(guests.power.devices, files, ApiStore(node.local_store), rights),
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
@@ -83,3 +72,19 @@ def build_handlers(node: Services) -> list[object]:
             files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
         ),
     ]
+
+
+def provisioning_handlers(node: Services) -> ProvisioningHandlers:
+    guests = node.guests
+    return ProvisioningHandlers(
+        files=guests.files,
+        ids=node.guest_ids,
+        foreign_ids=guests.admission.foreign_ids,
+        vms=guests.provisioning,
+        containers=guests.containers.provisioning,
+        storages=node.storages,
+        forwarding=node.forwarding,
+        shared_access=SharedAccess(
+            node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
+        ),
+    )
