@@ -67,7 +67,7 @@ def create(page: Page, name: str, timeout_s: float = 60) -> None:
 
 def copy_join_information(page: Page) -> str:
     """Press the copy button, and return what is then on the clipboard."""
-    open_dialog(page, "Join Information").get_by_role("button", name="Copy Information").click()
+    open_dialog(page, "Join Information").get_by_role("button", name="Copy information").click()
     expect(dialog(page).get_by_role("status")).to_contain_text("Copied")
     copied: str = page.evaluate("() => navigator.clipboard.readText()")
     dialog(page).get_by_role("button", name="Close").last.click()

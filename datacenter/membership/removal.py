@@ -102,7 +102,7 @@ async def leave(request: Any) -> HttpResponse:
 
 def _leave_form(name: str, *options: Field) -> Action:
     fields = (*options, dialogs.confirmation(name))
-    return dialogs.form("membership/_leave.html", _("Leave Cluster"), _("Leave"), *fields, dangerous=True)
+    return dialogs.form("membership/_leave.html", _("Leave cluster"), _("Leave"), *fields, dangerous=True)
 
 
 async def _leave_plans(local: str, user: str) -> tuple[RemovalPreview | None, Preview | None]:

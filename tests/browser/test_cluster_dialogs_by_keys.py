@@ -35,7 +35,7 @@ def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> No
     job(site, keyed, "Rename$", {"name": "gamma"}, {"name": "delta"}, "Rename")
     job(site, keyed, "Remove from cluster", {"confirm": "bet"}, {"confirm": "beta"})
     navigate(page, site.url, "/datacenter/cluster")
-    job(site, keyed, "Leave Cluster", {"confirm": ""}, {"confirm": "alpha"})
+    job(site, keyed, "Leave cluster", {"confirm": ""}, {"confirm": "alpha"})
     job(site, keyed, "Edit links", {}, {"link0-beta": "10.0.0.77"})
     expected = keyed.page.get_by_role("button", name="Set expected votes", include_hidden=True)
     refused(keyed, expected, {"expected": "many"})

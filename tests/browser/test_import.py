@@ -92,7 +92,7 @@ def test_a_container_is_created_from_the_catalog(hosts, visitor, tmp_path):
     with image_server(tmp_path, packed, lab_of(hosts).outside_address) as url:
         hosts.first.put("/cluster/options", **{"template-server": url})
         page = at(visitor, hosts, "alpha", "/datacenter/machines")
-        dialog = opened_by(create_item(page, "Create Container"))
+        dialog = opened_by(create_item(page, "Create container"))
         dialog.get_by_label("Hostname").fill("small")
         dialog.get_by_role("button", name="Update catalog").click()
         dialog.get_by_label("Template").select_option(label=f"{STREAMED} (download)")

@@ -294,7 +294,7 @@ def test_votes_are_lowered_for_a_minute_and_a_node_that_lost_its_cluster_is_sepa
 def separate(office: Office, page: Page) -> None:
     """gamma, which hears nobody over its links, becomes a node on its own: alpha answers, so it takes a second yes."""
     pages.expect_state(page, "alpha", "offline", SOON_S)
-    dialog = from_menu(page, "Leave Cluster")
+    dialog = from_menu(page, "Leave cluster")
     expect(dialog).to_contain_text("After a forced leave, the other nodes still list this node")
     expect(dialog).to_contain_text("References to gamma in the cluster configuration are not changed.")
     answers = f"alpha answers at {office.lab.management_address('alpha')}"
@@ -358,7 +358,7 @@ def test_a_separated_node_comes_back_by_a_token_and_is_itself_again_when_that_is
 
 def test_a_node_leaves_from_its_own_page_and_comes_back_under_its_name(office: Office, visitor: Visitor) -> None:
     page = opened(office.visit, visitor, "beta")
-    dialog = from_menu(page, "Leave Cluster")
+    dialog = from_menu(page, "Leave cluster")
     expect(dialog).to_contain_text("no reinstallation is needed")
     expect(dialog.locator(".plan-references")).to_contain_text("pve-ssl.pem")
     confirm(dialog, "beta", "Leave")

@@ -259,7 +259,7 @@ def test_the_log_is_whole_after_a_lost_connection(site: Site, page: Page) -> Non
 def test_join_information_is_copied_by_its_buttons(site: Site, page: Page) -> None:
     site.do("form", count=1)
     form = open_dialog(page, "Join Information")
-    form.get_by_role("button", name="Copy Information").click()
+    form.get_by_role("button", name="Copy information").click()
     expect(form.get_by_role("status")).to_have_text("Copied to the clipboard")
     copied = page.evaluate("() => navigator.clipboard.readText()")
     assert json.loads(base64.b64decode(copied))["totem"]["cluster_name"] == "office"

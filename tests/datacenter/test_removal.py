@@ -71,7 +71,7 @@ async def test_a_join_token_is_shown_once_as_text_command_code_and_cloud_init(
 
 async def test_leaving_is_confirmed_by_the_own_name(visitor: Visitor, daemon: FakeDaemon) -> None:
     dialog = text(await visitor.htmx(LEAVE))
-    assert "Leave Cluster" in dialog and "storage.cfg" in dialog and "are not changed" not in dialog
+    assert "Leave cluster" in dialog and "storage.cfg" in dialog and "are not changed" not in dialog
     assert (await visitor.post(LEAVE, {"confirm": "beta"})).status_code == 422
     await visitor.post(LEAVE, {"confirm": "alpha"})
     assert daemon.last(membership_requests.LeaveCluster) == membership_requests.LeaveCluster(force=False, user=ROOT)

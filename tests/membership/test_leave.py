@@ -158,7 +158,7 @@ async def test_a_failure_after_the_removal_is_finished_by_leaving_again(three, m
     key = three.gamma.disk.key
     getattr(three.gamma, when)[method] = Unavailable("made up")
     sentence = await three.failed(do_leave(three, three.gamma))
-    assert "Run Leave Cluster again" in sentence or "retried when the daemon starts" in sentence
+    assert "Run Leave cluster again" in sentence or "retried when the daemon starts" in sentence
     three.gamma.fail.clear()
     three.gamma.fail_after.clear()
     if three.journal(three.gamma).read() is not None:

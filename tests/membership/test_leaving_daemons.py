@@ -282,7 +282,7 @@ def test_a_copy_of_a_member_under_another_name_says_what_it_is_and_can_join_as_i
     delta.start_without_waiting()
     wait_until(lambda: has_a_problem(delta), READY_S, "delta says what it is")
     said = state(delta)["problem"]
-    assert "named delta" in said and "alpha" in said and "run Leave Cluster on it" in said
+    assert "named delta" in said and "alpha" in said and "run Leave cluster on it" in said
     with pytest.raises(NoQuorum) as refused:
         write(delta, "keyboard: de\n")
     assert said in refused.value.message

@@ -60,7 +60,7 @@ def test_a_removed_machine_s_old_key_is_refused_and_its_page_says_what_it_is(off
 
     office.start([VICTIM])
     said = eventually("it says what it is", lambda: ask(gamma, status_requests.Status())["cluster"]["problem"], SOON_S)
-    assert "was removed from the cluster" in said and "Choose Leave Cluster" in said
+    assert "was removed from the cluster" in said and "Choose Leave cluster" in said
     eventually("its engine does not run", lambda: not corosync.running(office.lab, VICTIM), SOON_S)
     office.stop(VICTIM)
 

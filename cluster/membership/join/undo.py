@@ -66,8 +66,8 @@ class JoinMemory:
         if kept is None or kept.uuid != await host.cluster_uuid():
             raise NotFound(Message("This node did not join its current cluster, so there is nothing to undo."))
         if now_s > kept.undo_until_s:
-            raise Conflict(Message("This node joined more than a day ago. Use Leave Cluster instead."))
-        raise Conflict(Message("The backup from before the join no longer exists. Use Leave Cluster instead."))
+            raise Conflict(Message("This node joined more than a day ago. Use Leave cluster instead."))
+        raise Conflict(Message("The backup from before the join no longer exists. Use Leave cluster instead."))
 
     def _read(self) -> Joined | None:
         return read_record(self._path, Joined, "this node's join")

@@ -32,7 +32,7 @@ from cluster.replica.machine import CONFIGURATION
 REMOVAL_S = 40.0
 USE_FORCE = Message("Use force to leave without updating the cluster.")
 DISSOLVE = Message("Use force to dissolve the cluster and make the node standalone.")
-AGAIN = "Run Leave Cluster again to make this node standalone."
+AGAIN = "Run Leave cluster again to make this node standalone."
 
 
 async def leave(

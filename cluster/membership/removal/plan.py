@@ -37,7 +37,7 @@ def order_of(plan: RemovalPreview) -> tuple[str, ...]:
         return (
             *first,
             Message("Remove {node}: it disconnects cleanly and shows a notice in its web interface.", node=plan.node),
-            Message("On that node, choose Leave Cluster to use it standalone, or power it off."),
+            Message("On that node, choose Leave cluster to use it standalone, or power it off."),
         )
     return (
         *first,

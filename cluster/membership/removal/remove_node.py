@@ -64,7 +64,7 @@ async def remove_node(
     async with additions.in_turn():
         stored = await read_configuration(host)
         if name == host.name:
-            raise Conflict(f"{name} is the local node. Remove it from another node, or use Leave Cluster.")
+            raise Conflict(f"{name} is the local node. Remove it from another node, or use Leave cluster.")
         document = conf.parse(stored.data)
         if document.node(name) is None:
             await finish_earlier(host)

@@ -112,7 +112,7 @@ def _check_undoable(document: conf.Document, stone: tombstone.Tombstone, now_s: 
     if stone.left:
         raise Conflict(f"{name} left the cluster and is standalone. Join it again instead.")
     if not stone.may_be_undone(now_s):
-        raise Conflict(f"{name} was removed more than a day ago. Use Leave Cluster on that node, then join it again.")
+        raise Conflict(f"{name} was removed more than a day ago. Use Leave cluster on that node, then join it again.")
 
 
 async def restoration(host: Host, stone: tombstone.Tombstone) -> tuple[TreeChange, tuple[str, ...]]:

@@ -48,7 +48,7 @@ class Removed(NodeService):
         if original := self._copied_from(document):
             return Message(
                 "This host is named {name}, but its configuration belongs to {original}, a member of the cluster "
-                "{cluster_name}. If it is a clone of {original}, run Leave Cluster on it; it can then join as "
+                "{cluster_name}. If it is a clone of {original}, run Leave cluster on it; it can then join as "
                 "{name}. If it is {original} itself, restore that host name.",
                 name=self._name,
                 original=original,
@@ -64,7 +64,7 @@ class Removed(NodeService):
             )
         return Message(
             "{name} was removed from the cluster {cluster_name}. Its copy of the configuration is read-only and is"
-            " not kept up to date. Choose Leave Cluster to make it standalone; it can then join again.",
+            " not kept up to date. Choose Leave cluster to make it standalone; it can then join again.",
             name=self._name,
             cluster_name=document.cluster_name,
         )
