@@ -38,6 +38,10 @@ class ClusterEvents(Request[Timeline], tag="flight.events"):
     limit: int = 200
     form: str = ""
     user: str = "root@pam"
+    severity: str = ""  # the minimum: info, warning or error
+    vmid: int = 0
+    search: str = ""
+    activity: bool = False  # as the activity log: without file operations, with sign-ins and HA's decisions
 
 
 class PeerEvents(Request[Chunk], tag="peer.events"):

@@ -54,3 +54,19 @@ class HostShutdown(Request[TaskStarted], tag="host.shutdown"):
 
 class ClusterTasks(Request[list[TaskState]], tag="task.cluster"):
     """The recent tasks of all nodes, newest first. For an offline node, the last known state."""
+
+
+class LastFailure(Request[list[TaskState]], tag="task.failure"):
+    """The guest's last failed task on any node. Empty once that action has succeeded, or if the user may not see it."""
+
+    vmid: int
+    user: str = "root@pam"
+
+
+class GuestNames(Request[list[str]], tag="task.names"):
+    """For each of `guests`, an ID with the name that a task recorded: that name, or else the guest's current one.
+
+    A name is empty unless the user has VM.Audit on the guest."""
+
+    guests: list[tuple[int, str]]
+    user: str = "root@pam"

@@ -47,7 +47,7 @@ class Past:
 def cause_of(at: Placed, past: Past) -> str:
     """A clause such as `because …`; empty if no recorded event explains it."""
     find = _BY_CODE.get(at.event.code)
-    return find(at, past) if find is not None else ""
+    return joined([at.event.cause, find(at, past) if find is not None else ""], " – ")
 
 
 # --- by what happened -------------------------------------------------------------------------------------------------

@@ -8,11 +8,13 @@ from functools import partial
 
 import msgspec
 
-from cluster.events.recorded import PATHS_SHOWN, SENTENCE_CHARACTERS_MAX, Recorded
-from cluster.message import Message, joined
+from cluster.events import task_text
+from cluster.events.recorded import NAME_CHARACTERS_MAX, PATHS_SHOWN, SENTENCE_CHARACTERS_MAX, Recorded
+from cluster.message import Message, joined, listed
 from cluster.model import ClusterState, NodeState, TaskState
 from cluster.replica.effects import Committed
 
+KEYS_SHOWN = 8
 LOCKS = "priv/lock/"
 # Replication and HA write these files constantly.
 ROUTINE = re.compile(
@@ -99,10 +101,30 @@ def task(state: TaskState) -> Recorded:
     """The start or end of a task."""
     name = f"{state.type} {state.id}".strip()
     if state.end_time_s is None:
-        return Recorded("task", "task-started", state.upid, Message("Task {task} started.", task=name), user=state.user)
-    code = "task-failed" if state.failed else "task-ended"
-    sentence = cut(Message("Task {task} ended: {status}", task=name, status=state.status))
-    return Recorded("task", code, state.upid, sentence, user=state.user)
+        code, sentence = "task-started", cut(Message("Task {task} started.", task=name))
+    else:
+        code = "task-failed" if state.failed else "task-ended"
+        sentence = cut(Message("Task {task} ended: {status}", task=name, status=state.status))
+    return Recorded(
+        "task",
+        code,
+        state.upid,
+        sentence,
+        user=state.user,
+        vmid=task_text.guest_id(state),
+        guest_name=state.guest_name,
+        target=state.target,
+        cause=state.cause,
+    )
+
+
+def guest_changed(vmid: int, name: str, keys: Iterable[str], user: str) -> Recorded:
+    """An edit without a task. The values are omitted, because they may be secret."""
+    settings, guest = listed(sorted(set(keys)), KEYS_SHOWN), task_text.guest_label(vmid, "")
+    sentence = cut(Message("Changed {settings} of {guest}", settings=settings, guest=guest))
+    return Recorded(
+        "config", "guest-changed", str(vmid), sentence, user=user, vmid=vmid, guest_name=name[:NAME_CHARACTERS_MAX]
+    )
 
 
 def folded(first: Recorded, next_: Recorded) -> Recorded | None:

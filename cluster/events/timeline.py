@@ -8,16 +8,19 @@ import json
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from itertools import islice
 
+from cluster.events import activity
 from cluster.events.causes import Past, Placed, cause_of
 from cluster.events.recorded import Recorded
 from cluster.model import EventRow
 
 COLUMNS = (
     "time", "node", "kind", "code", "about", "sentence", "cause", "user", "door", "by", "revision", "link", "count",
-    "number", "life", "mono_s",
+    "number", "life", "mono_s", "text", "severity", "vmid",
 )  # fmt: skip
 FORMULA = ("=", "+", "-", "@", "\t", "\r")  # a spreadsheet would evaluate such a cell
+_rank = activity.SEVERITIES.index
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,6 +32,10 @@ class Chosen:
     since_s: float | None = None
     until_s: float | None = None
     limit: int = 200
+    severity: str = ""  # the minimum
+    vmid: int = 0
+    search: str = ""  # words that must all occur, in any case
+    activity: bool = False  # without file operations and other details
 
     def takes(self, one: Placed) -> bool:
         return (
@@ -36,26 +43,38 @@ class Chosen:
             and (not self.nodes or one.node in self.nodes)
             and (self.since_s is None or one.time_s >= self.since_s)
             and (self.until_s is None or one.time_s <= self.until_s)
+            and (not self.vmid or activity.guest_id(one.event) == self.vmid)
+            and (not self.severity or _rank(activity.severity(one.event)) >= _rank(self.severity))
         )
+
+    def finds(self, one: Placed, text: str) -> bool:
+        searched = f"{text} {one.event.cause} {one.event.user} {one.node}".casefold()
+        return all(word in searched for word in self.search.casefold().split())
 
 
 def place(views: Mapping[str, Sequence[Recorded]]) -> list[Placed]:
     return [Placed(node, event) for node, events in views.items() for event in events]
 
 
-def rows(events: Sequence[Placed], chosen: Chosen) -> list[EventRow]:
+def rows(events: Sequence[Placed], chosen: Chosen, guest_name: activity.GuestName | None = None) -> list[EventRow]:
     """Newest first. Causes are searched among all events, not only the chosen ones."""
     past = Past(events)
+    candidates = activity.without_details(list(events)) if chosen.activity else events
     wanted = sorted(
-        filter(chosen.takes, events), key=lambda one: (one.time_s, one.node, one.event.number), reverse=True
+        filter(chosen.takes, candidates), key=lambda one: (one.time_s, one.node, one.event.number), reverse=True
     )
-    return [_row(one, cause_of(one, past)) for one in wanted[: chosen.limit]]
+
+    def text_of(event: Recorded) -> str:
+        return (activity.setting_text(event) if chosen.activity else "") or activity.text(event, guest_name)
+
+    found = ((one, text) for one in wanted if chosen.finds(one, text := text_of(one.event)))
+    return [_row(one, text, cause_of(one, past)) for one, text in islice(found, max(chosen.limit, 0))]
 
 
-def _row(one: Placed, cause: str) -> EventRow:
+def _row(one: Placed, text: str, cause: str) -> EventRow:
     event = one.event
     row = EventRow(
-        id=f"{one.node}-{event.number}",
+        id=f"{one.node}-log-{event.life}-{event.number}" if event.code == "log" else f"{one.node}-{event.number}",
         time=event.time_s,
         node=one.node,
         kind=event.kind,
@@ -71,7 +90,11 @@ def _row(one: Placed, cause: str) -> EventRow:
         number=event.number,
         life=event.life,
         mono_s=round(event.mono_s, 3),
+        text=text,
+        severity=activity.severity(event),
     )
+    if vmid := activity.guest_id(event):
+        row["vmid"] = vmid
     if event.link is not None:
         row["link"] = event.link
     if event.sees is not None:

@@ -18,12 +18,14 @@ from cluster.guests.keys import Kind, is_drive
 from cluster.guests.properties import parse_properties
 from cluster.guests.volume_ids import is_iso
 from cluster.hypervisor.base import Run
+from cluster.message import Message, joined
 from cluster.node.availability.disk_fence import DiskFence
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.runtime.power import PowerControl, down_s
 from cluster.node.guests.tasks import Task
 from cluster.node.migration.planning import Wish
+from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import TaskRunner
 
 TASK_TIMEOUT_S, HYPERVISOR_TIMEOUT_S, POLL_S = 3600.0, 60.0, 1.0
@@ -61,7 +63,8 @@ class Actions:
             await run(task, action)
 
         type_ = ("qm" if kind_of(action.sid) is Kind.MACHINE else "vz") + verb
-        upid = self._guests.tasks.start(type_, str(guest_of(action.sid)), ROOT, logged)
+        with because(_reason(action)):
+            upid = self._guests.tasks.start(type_, str(guest_of(action.sid)), ROOT, logged)
         result = await self._runner.wait(upid, TASK_TIMEOUT_S)
         if result.status != "OK" and not result.status.startswith("WARNINGS"):
             raise TaskFailed(result.status or "The task timed out.")
@@ -122,4 +125,4 @@ class Actions:
 
 
 def _reason(action: GuestAction) -> str:
-    return f"Requested by HA. {action.reason}".strip()
+    return joined([Message("Requested by HA."), action.reason])

@@ -2,13 +2,15 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Sequence
 
 from cluster.control import peer
 from cluster.control.event_requests import ClusterEvents, NodeView, Timeline
 from cluster.errors import PeerError, wrong_field
-from cluster.events import timeline
+from cluster.events import activity, timeline
+from cluster.events.causes import Placed
 from cluster.events.partitions import partitions
 from cluster.events.recorded import KINDS, Recorded
 from cluster.message import Message
@@ -21,6 +23,7 @@ from cluster.node.status.board import Board
 from cluster.node.status.messages import Sampled
 from cluster.node.status.publisher import Publisher
 from cluster.node.store.local_store import LocalStore
+from cluster.node.tasks.guest_names import guest_name
 from cluster.replica.effects import Committed
 
 CONNECT_S = 0.8
@@ -98,8 +101,12 @@ class EventTimeline(NodeService):
             connect_s=CONNECT_S,
         )
 
-    async def events(self, request: ClusterEvents) -> Timeline:
-        """Raises InvalidInput."""
+    async def events(
+        self, request: ClusterEvents, may_audit: Callable[[int], bool], logged: Sequence[Placed]
+    ) -> Timeline:
+        """`may_audit` takes a guest's ID, and `logged` are entries of the cluster log. Raises InvalidInput."""
+        if request.severity not in ("", *activity.SEVERITIES):
+            raise wrong_field("severity", "must be info, warning or error")
         if unknown := sorted(set(request.kinds).difference(KINDS)):
             raise wrong_field("kind", f"there is no kind {unknown[0][:40]!r}; use one of {', '.join(KINDS)}")
         if request.form not in FORMS:
@@ -112,12 +119,28 @@ class EventTimeline(NodeService):
         placed = timeline.place(views)
         limit = min(request.limit, KEPT)
         chosen = timeline.Chosen(
-            frozenset(request.kinds), frozenset(request.nodes), request.since_s, request.until_s, limit
+            frozenset(request.kinds),
+            frozenset(request.nodes),
+            request.since_s,
+            request.until_s,
+            limit,
+            request.severity,
+            request.vmid,
+            request.search,
+            request.activity,
         )
+        guests = {activity.guest_id(one.event) for one in placed} - {0}
+        names = {vmid: guest_name(self._local_store.tree, vmid) for vmid in guests if may_audit(vmid)}
+
+        def visible_name(vmid: int, recorded: str) -> str:
+            return (recorded or names[vmid]) if vmid in names else ""
+
+        # A search words every event of every node.
+        rows = await asyncio.to_thread(timeline.rows, [*placed, *logged], chosen, visible_name)
         result = Timeline(
             now_s=time.time(),
             nodes=[self._view(node) for node in nodes],
-            events=timeline.rows(placed, chosen),
+            events=rows,
             partings=partitions(placed)[:20],
         )
         if request.form:

@@ -8,7 +8,10 @@ from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import dataclass, field
 from typing import Any, Protocol
 
+from cluster.node.tasks import details
 from cluster.node.tasks.task_runner import TaskRunner
+
+CLONES = ("qmclone", "vzclone")
 
 
 class Task(Protocol):
@@ -74,7 +77,8 @@ class GuestTasks:
             finally:
                 self._on.pop(task.upid, None)
 
-        upid = self._runner.start(type_, id_, user, watched)
+        with details.because(target=str(guest_id) if type_ in CLONES else details.current().target):
+            upid = self._runner.start(type_, id_, user, watched)
         if guest_id is not None or id_.isdecimal():
             self._on[upid] = int(id_) if guest_id is None else guest_id
         return upid

@@ -43,6 +43,7 @@ from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
 from cluster.node.signals import AsyncSignal
+from cluster.node.tasks.details import because
 from cluster.replica.operations import AnyOperation
 from cluster.replication import moves
 
@@ -92,7 +93,8 @@ class Departure:
             async with self._places:
                 await self._migrate(task, wish)
 
-        return self._operations.start(type_, wish.guest_id, user, work)
+        with because(wish.reason, target=wish.target):
+            return self._operations.start(type_, wish.guest_id, user, work)
 
     async def _find(self, guest_id: int) -> Found:
         """Waits for a short step, such as a resize, whose lock would block the migration."""

@@ -108,6 +108,9 @@ class WorkingTask(msgspec.Struct, array_like=True, frozen=True):
     upid: str
     end_time_s: int | None
     status: str
+    guest_name: str = ""
+    target: str = ""
+    cause: str = ""
 
 
 class Working(msgspec.Struct, array_like=True, tag=True, frozen=True):

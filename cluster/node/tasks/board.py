@@ -15,7 +15,8 @@ from cluster.model import TaskState
 from cluster.node.lifecycle import NodeService
 from cluster.node.status.board import Board
 from cluster.node.status.messages import Working, WorkingTask, encode
-from cluster.node.tasks.task_runner import TaskRunner, state_of
+from cluster.node.tasks.failures import GuestFailures
+from cluster.node.tasks.task_runner import FINISHED_MAX, TaskRunner, state_of
 from cluster.node.tasks.upid import parse_upid
 
 TASKS_PER_NODE_MAX = 25
@@ -38,6 +39,9 @@ class TaskBoard(NodeService):
         self._tasks, self._say, self._node_name, self._own_id, self._news = tasks, say, node_name, own_id, heard
         self._heard: dict[int, tuple[TaskState, ...]] = {}
         self._said: tuple[WorkingTask, ...] | None = None
+        self.failures = GuestFailures()
+        for task in reversed(tasks.list(FINISHED_MAX)):
+            self.failures.add(task)
         board.subscribe(Working, self.hear)
         board.member_joined.connect(self.tell)
         tasks.state_changed.connect(self._changed)
@@ -50,6 +54,7 @@ class TaskBoard(NodeService):
             self._heard[node_id] = tuple(state for state in states if state is not None and state.node == name)
             for state in reversed(self._heard[node_id]):
                 if state not in known:
+                    self.failures.add(state)
                     self._news(state)
 
     async def startup(self) -> None:
@@ -72,12 +77,20 @@ class TaskBoard(NodeService):
         return sorted([*own, *others], key=lambda task: (task.end_time_s is not None, -task.start_time_s))
 
     def _changed(self, what: TaskState) -> None:
+        self.failures.add(what)
         if self._own() != self._said:
             self.tell()
 
     def _own(self) -> tuple[WorkingTask, ...]:
         return tuple(
-            WorkingTask(task.upid, task.end_time_s, clipped(task.status, STATUS_CHARACTERS_MAX))
+            WorkingTask(
+                task.upid,
+                task.end_time_s,
+                clipped(task.status, STATUS_CHARACTERS_MAX),
+                task.guest_name,
+                task.target,
+                task.cause,
+            )
             for task in self._tasks.list(TASKS_PER_NODE_MAX)
         )
 
@@ -87,6 +100,8 @@ def _state(said: WorkingTask) -> TaskState | None:
         state = state_of(parse_upid(said.upid))
     except InvalidInput:
         return None
+    name, target, cause = (clipped(each, STATUS_CHARACTERS_MAX) for each in (said.guest_name, said.target, said.cause))
+    state = replace(state, guest_name=name, target=target, cause=cause)
     if said.end_time_s is None:
         return state
     return replace(state, end_time_s=said.end_time_s, status=clipped(said.status, STATUS_CHARACTERS_MAX), progress=1.0)

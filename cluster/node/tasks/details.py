@@ -31,11 +31,10 @@ def current() -> Details:
 
 @contextlib.contextmanager
 def because(cause: str = "", *, target: str = "") -> Iterator[None]:
-    """An empty argument keeps that of an enclosing block. A task passes its cause on to the tasks that it starts.
+    """An empty cause keeps that of an enclosing block. A task passes its cause on to the tasks that it starts.
 
     Users with only Sys.Audit see the cause, so it refers to guests by ID."""
-    outer = current()
-    details = Details(clipped(cause, CAUSE_CHARACTERS_MAX) or outer.cause, target or outer.target)
+    details = Details(clipped(cause, CAUSE_CHARACTERS_MAX) or current().cause, target)
     token = _current.set(details)
     try:
         yield

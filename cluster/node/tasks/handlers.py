@@ -32,6 +32,20 @@ class TaskHandlers:
     async def node_tasks(self, request: requests.TaskList) -> list[TaskState]:
         return list(self.tasks.list(request.limit))
 
+    @handles(requests.LastFailure, require.on_guest("VM.Audit"))
+    async def last_failure(self, request: requests.LastFailure) -> list[TaskState]:
+        task, user = self.board.failures.last(request.vmid), request.user
+        if task and (is_self_or_token(user, task.user) or self.rights.may(user, f"/nodes/{task.node}", "Sys.Audit")):
+            return [task]
+        return []
+
+    @handles(requests.GuestNames, require.active_user)
+    async def guest_names(self, request: requests.GuestNames) -> list[str]:
+        return [
+            (name or self.tasks.guest_name(vmid)) if self.rights.may(request.user, f"/vms/{vmid}", "VM.Audit") else ""
+            for vmid, name in request.guests
+        ]
+
     @handles(requests.TaskStatus, require.active_user)
     async def status(self, request: requests.TaskStatus) -> TaskState:
         return self._authorize(self.tasks.current_upid(request.upid), request.user, "Sys.Audit")

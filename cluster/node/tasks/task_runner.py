@@ -16,10 +16,12 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster.errors import Busy, NotFound, QuireError, Unavailable
+from cluster.events import task_text
 from cluster.message import Message
 from cluster.model import TaskState
 from cluster.node.lifecycle import NodeService
 from cluster.node.signals import Signal
+from cluster.node.tasks import details
 from cluster.node.tasks.log import TaskFiles, is_ended, one_safe_line
 from cluster.node.tasks.upid import Upid, parse_upid, process_start_ticks
 
@@ -90,7 +92,7 @@ class TaskRunner(NodeService):
     def __init__(
         self, root: Path, node: str, now_s: Callable[[], float], guest_name: Callable[[int], str] | None = None
     ) -> None:
-        self._guest_name = guest_name
+        self._guest_name: Callable[[int], str] | None = None
         self._files, self._node, self._now_s = TaskFiles(root), node, now_s
         self._pid, self._pstart = os.getpid(), process_start_ticks(os.getpid())
         self._listeners: list[TaskListener] = []
@@ -100,6 +102,7 @@ class TaskRunner(NodeService):
         self._spared: frozenset[str] = frozenset()
         self._finished: OrderedDict[str, TaskState] = OrderedDict()  # oldest first
         self._load()
+        self._guest_name = guest_name  # the store is not open yet while the tasks are loaded
 
     # --- asking -------------------------------------------------------------------------------------------------------
 
@@ -118,6 +121,9 @@ class TaskRunner(NodeService):
         if state is None:
             raise NotFound(Message("There is no such task on this node."))
         return state
+
+    def guest_name(self, vmid: int) -> str:
+        return self._guest_name(vmid) if self._guest_name else ""
 
     def current_upid(self, upid: str) -> str:
         """Renaming a node changes the UPIDs of its tasks, while clients still poll the former ones."""
@@ -140,7 +146,8 @@ class TaskRunner(NodeService):
             raise Busy(Message("Too many tasks are running on this node. Wait for one to end."))
         upid = self._new_upid(type_, id_, user)
         self._files.append(upid, [])
-        self._running[str(upid)] = state_of(upid)
+        given = details.current()
+        self._running[str(upid)] = self._named(replace(state_of(upid), cause=given.cause, target=given.target))
         self._files.set_running(map(parse_upid, self._running))
         context = TaskContext(self, upid)
         job = asyncio.create_task(self._run(context, upid, work), name=str(upid))
@@ -174,8 +181,11 @@ class TaskRunner(NodeService):
             await asyncio.wait(jobs, timeout=timeout_s)
 
     async def _run(self, context: TaskContext, upid: Upid, work: Callable[[TaskContext], Awaitable[None]]) -> None:
+        state = self._running[str(upid)]
+        part_of = "" if task_text.guest_id(state) else Message("Part of: {task}", task=task_text.headline(state))
         try:
-            await work(context)
+            with details.because(state.cause or part_of):
+                await work(context)
         except QuireError as error:
             status = one_safe_line(error.message)
         except asyncio.CancelledError:
@@ -232,6 +242,12 @@ class TaskRunner(NodeService):
                     self._end(upid, lines[-1].removeprefix("TASK ").removeprefix("ERROR: "))
         self._forget_oldest()
 
+    def _named(self, state: TaskState) -> TaskState:
+        """A new guest gets its name during the task, and a deleted one keeps it."""
+        if state.guest_name or not (vmid := task_text.guest_id(state)):
+            return state
+        return replace(state, guest_name=self.guest_name(vmid))
+
     def _new_upid(self, type_: str, id_: str, user: str) -> Upid:
         """Tasks of one process share pid and start; two alike within a second are told apart by the ticks."""
         upid = Upid(self._node, self._pid, self._pstart, int(self._now_s()), type_, id_, user)
@@ -248,13 +264,15 @@ class TaskRunner(NodeService):
         self._tell(TaskLines(str(upid), first, tuple(safe)))
 
     def _update(self, upid: Upid, *, step: str, progress: float) -> None:
-        state = replace(self._running[str(upid)], step=one_safe_line(step), progress=progress)
+        state = replace(self._named(self._running[str(upid)]), step=one_safe_line(step), progress=progress)
         self._running[str(upid)] = state
         self._tell(state)
 
     def _end(self, upid: Upid, status: str) -> None:
         name = str(upid)
-        state = replace(self._running.pop(name), end_time_s=int(self._now_s()), status=status, progress=1.0)
+        state = replace(
+            self._named(self._running.pop(name)), end_time_s=int(self._now_s()), status=status, progress=1.0
+        )
         self._jobs.pop(name, None)
         self._finished[name] = state
         try:

@@ -26,6 +26,7 @@ from cluster.message import Message, listed
 from cluster.model import TaskState
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.engine.corosync_files import write_durably
+from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import UNEXPECTED
 
 LOOK_S = 60
@@ -121,7 +122,8 @@ class Scheduler:
             raise Conflict(Message("The job {name} is already running on {node}.", name=job.name, node=self._node))
         own = [each.guest_id for each in coverage.selected(job, every, file.excuses) if each.node == self._node]
         gone = job.ids("vmid") - {each.guest_id for each in every}
-        upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []
+        with because(Message("Backup job {name}", name=job.name)):
+            upids = self._work.back_up(job, sorted({*own, *gone}), user) if job.is_for(self._node) else []
         if not upids:
             self._state.outcomes.pop(job.name, None)
             return ""
@@ -168,7 +170,8 @@ class Scheduler:
         while window.waiting and now_s < window.until_s and file.drill.enabled:
             if (guest_id := window.waiting.pop(0)) in here:
                 try:
-                    window.upid = self._work.start_restore_test(guest_id)
+                    with because(Message("Scheduled restore test")):
+                        window.upid = self._work.start_restore_test(guest_id)
                     return
                 except QuireError as error:
                     log.warning("Cannot start the restore test of guest %d: %s", guest_id, error.message)

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass
 
 from cluster.control import guest_requests as requests
 from cluster.errors import Conflict
+from cluster.events import observe
+from cluster.events.recorded import Recorded
 from cluster.guests import schema, snapshots
 from cluster.guests.adoption import CHANGEABLE
 from cluster.guests.config import Values
@@ -29,6 +32,7 @@ class ConfigHandlers:
     disks: Disks
     vms: Settings
     containers: ContainerSettings
+    record: Callable[[Recorded], None]
 
     @handles(requests.GuestConfig, permissions.read_config)
     async def get(self, request: requests.GuestConfig) -> requests.StoredConfig:
@@ -48,6 +52,16 @@ class ConfigHandlers:
 
     @handles(requests.ChangeGuest, permissions.change)
     async def change(self, request: requests.ChangeGuest) -> requests.ConfigChanged:
+        before = self.files.find(request.vmid).config.main
+        result = await self._change(request)
+        keys = [key for key, value in request.set.items() if before.get(key) != value]
+        keys += [*(key for key in request.delete if key in before), *request.revert]
+        if keys and "upid" not in result:
+            name = before.get("name") or before.get("hostname", "")
+            self.record(observe.guest_changed(request.vmid, name, keys, request.user))
+        return result
+
+    async def _change(self, request: requests.ChangeGuest) -> requests.ConfigChanged:
         guest_id, user = request.vmid, request.user
         if not {*request.set, *request.delete} <= CHANGEABLE:
             self.files.check_native(guest_id)

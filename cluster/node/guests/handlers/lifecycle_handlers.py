@@ -74,7 +74,7 @@ class ProvisioningHandlers:
             storage=request.storage,
             format=request.format,
             snapshot=request.snapshot,
-            target=self._other_node(request.target),
+            target=self.other_node(request.target),
             limit_kib_s=request.limit_kib_s,
             pool=request.pool,
         )
@@ -114,7 +114,7 @@ class ProvisioningHandlers:
 
     async def _clone_container(self, request: requests.CloneGuest) -> requests.GuestCreated:
         values = {key: text for key, text in (("hostname", request.name), ("description", request.description)) if text}
-        target = self._other_node(request.target)
+        target = self.other_node(request.target)
         upid, guest_id = await self.containers.clone(
             request.vmid,
             request.user,
@@ -128,7 +128,7 @@ class ProvisioningHandlers:
         )
         return {"upid": upid, "vmid": guest_id}
 
-    def _other_node(self, name: str) -> OtherNode | None:
+    def other_node(self, name: str) -> OtherNode | None:
         """A clone's target; None for this node. Raises NotFound, Conflict."""
         if not name or self.forwarding.locate(name).local:
             return None

@@ -32,6 +32,7 @@ from cluster.node.guests.runtime.bulk_actions import Power, start_delay_s, start
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.tasks import GuestTasks, Task
 from cluster.node.host import node_config
+from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import TaskLines
 
 QUORUM_POLL_S, POLL_S = 0.05, 1.0
@@ -104,7 +105,8 @@ class BootStart:
         while not self._progress.is_done and not self._suspended.is_set():
             if (self._rule.quorum.is_present() or (is_first and self._is_open())) and self._pending():
                 try:
-                    self._tasks.start("startall", "", ROOT, self._start_all)
+                    with because(Message("Start at boot")):
+                        self._tasks.start("startall", "", ROOT, self._start_all)
                     return
                 except QuireError as error:
                     log.warning("Guests cannot be started at boot yet: %s", error.message)

@@ -1,0 +1,116 @@
+"""Turns recorded events into the activity log: which of them people read, in which words, and how severe. Pure."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import replace
+from typing import Any
+
+from cluster.events import task_text
+from cluster.events.causes import Placed
+from cluster.events.observe import cut
+from cluster.events.recorded import Recorded
+from cluster.message import Message
+from cluster.model import TaskState
+
+GuestName = Callable[[int, str], str]  # a guest's ID and recorded name → the name that the reader may see
+
+SEVERITIES = ("info", "warning", "error")
+ERRORS = ("node-gone", "quorum-lost", "link-down", "store-read-only", "store-trouble", "engine-lost", "task-failed")
+WARNINGS = ("started-unclean", "stopped", "node-removed", "cluster-left", "witness-gone", "alert-failed")
+LOG_TAGS = ("ha", "web", "shell")  # of the cluster log: HA's decisions, sign-ins and node shells
+USER_DOORS = ("api", "page", "mount")
+SETTINGS = {
+    r"user\.cfg": Message("Changed users, pools or permissions"),
+    r"domains\.cfg": Message("Changed the realms"),
+    r"datacenter\.cfg": Message("Changed the datacenter options"),
+    r"storage\.cfg": Message("Changed the storages"),
+    r"jobs\.cfg": Message("Changed the scheduled jobs"),
+    r"replication\.cfg": Message("Changed the replication jobs"),
+    r"ha/\w+\.cfg": Message("Changed the HA configuration"),
+    r"sdn/\w+\.cfg": Message("Changed the virtual networks"),
+    r"firewall/\w+\.fw|nodes/[^/]+/host\.fw": Message("Changed the firewall"),
+}
+_SETTING = re.compile("(?:^|, )(?:" + "|".join(f"({path})" for path in SETTINGS) + ") was ")
+_SETTING_TEXTS = tuple(SETTINGS.values())
+
+
+def from_cluster_log(rows: Iterable[Mapping[str, Any]]) -> list[Placed]:
+    """The cluster log's entries that no event covers."""
+    return [
+        Placed(
+            row["node"],
+            Recorded(
+                "node",
+                "log",
+                row["tag"],
+                cut(row["msg"]),
+                user=row["user"],
+                number=row["uid"],
+                life=str(row["pid"]),
+                time_s=float(row["time"]),
+            ),
+        )
+        for row in rows
+        if row["tag"] in LOG_TAGS
+    ]
+
+
+def without_details(events: list[Placed]) -> list[Placed]:
+    """Omits file operations, locks, and the start of each task that has ended."""
+    ended = {one.event.about for one in events if one.event.code in ("task-ended", "task-failed")}
+
+    def is_detail(event: Recorded) -> bool:
+        if event.code == "changed":
+            return not setting_text(event)
+        return event.kind == "lock" or (event.code == "task-started" and event.about in ended)
+
+    return [one for one in events if not is_detail(one.event)]
+
+
+def setting_text(event: Recorded) -> str:
+    """Words a user's change to a well-known file; empty for any other event."""
+    found = _SETTING.search(event.sentence) if event.code == "changed" and event.door in USER_DOORS else None
+    return _SETTING_TEXTS[found.lastindex - 1] if found and found.lastindex else ""
+
+
+def guest_id(event: Recorded) -> int:
+    """Nodes of release 0.3.0 record only the UPID."""
+    task = task_text.from_upid(event.about) if event.kind == "task" and not event.vmid else None
+    return task_text.guest_id(task) if task else event.vmid
+
+
+def severity(event: Recorded) -> str:
+    if event.severity in SEVERITIES:
+        return event.severity
+    if event.code in ERRORS:
+        return "error"
+    has_warnings = event.code == "task-ended" and _status(event).startswith("WARNINGS")
+    return "warning" if has_warnings or event.code in WARNINGS else "info"
+
+
+def text(event: Recorded, guest_name: GuestName | None) -> str:
+    vmid = guest_id(event)
+    name = guest_name(vmid, event.guest_name) if vmid and guest_name else ""
+    if task := _task(event):
+        return task_text.sentence(replace(task, guest_name=name))
+    return _with_guest(event.sentence, task_text.guest_label(vmid, name)) if name else event.sentence
+
+
+def _task(event: Recorded) -> TaskState | None:
+    task = task_text.from_upid(event.about) if event.kind == "task" else None
+    end_s = None if event.code == "task-started" else int(event.time_s)
+    return replace(task, end_time_s=end_s, status=_status(event), target=event.target) if task else None
+
+
+def _status(event: Recorded) -> str:
+    sentence = event.sentence
+    return sentence.params.get("status", "") if isinstance(sentence, Message) else sentence.partition(" ended: ")[2]
+
+
+def _with_guest(sentence: str, label: str) -> str:
+    if not isinstance(sentence, Message):
+        return sentence
+    params = {key: label if key == "guest" else _with_guest(value, label) for key, value in sentence.params.items()}
+    return Message.from_template(sentence.template, params)
