@@ -44,6 +44,7 @@ MIDDLEWARE = [
     "datacenter.access.middleware.TicketMiddleware",
     "datacenter.monotonic_reads.MonotonicReadsMiddleware",
     "django_htmx.middleware.HtmxMiddleware",
+    "datacenter.tasks.receipts.ReceiptMiddleware",
     "datacenter.problems.ProblemMiddleware",
 ]
 ROOT_URLCONF = "datacenter.urls"
@@ -93,6 +94,7 @@ FILE_UPLOAD_HANDLERS = ["django.core.files.uploadhandler.MemoryFileUploadHandler
 # Static files are served from memory, bundled and compressed: see `assets.py`.
 STATIC_URL = "/static/"
 STATIC_DIR = FILES_DIR / "static"
+MANUAL_DIR = BASE_DIR / "build/manual" if FILES_DIR == BASE_DIR else FILES_DIR / "manual"
 
 
 def channel_layers(redis_url: str) -> dict[str, object]:

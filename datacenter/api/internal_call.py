@@ -23,6 +23,7 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, WithChanges
 from datacenter.api.permission import require
 from datacenter.api.table import ENDPOINTS
+from datacenter.tasks import receipts
 
 NODES_AT_ONCE = 8
 
@@ -35,7 +36,14 @@ def endpoint(method: str, path: str) -> Endpoint:
 
 async def ask(request: Any, method: str, path: str, given: Mapping[str, Any] | None = None) -> Any:
     """What the endpoint answers to whoever sent `request`; a list without its length. Raises QuireError."""
-    found, given = endpoint(method, path), dict(given or {})
+    result = await _call(request, method, path, dict(given or {}))
+    if method != "GET":
+        receipts.note(request, result)
+    return result
+
+
+async def _call(request: Any, method: str, path: str, given: dict[str, Any]) -> Any:
+    found = endpoint(method, path)
     in_path = {step[1:-1]: str(given.get(step[1:-1], "")) for step in path.split("/") if step.startswith("{")}
     elsewhere = await forward.resolve(in_path) if path.startswith("/nodes/{node}") else False
     call = Call.of(request)

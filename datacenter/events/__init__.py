@@ -1,1 +1,1 @@
-"""Datacenter → Events: what all nodes recorded, on one time line, each node's own view beside the others'."""
+"""Datacenter → Activity Log: the tasks, changes, alerts and cluster events of all nodes on one timeline."""

@@ -5,24 +5,19 @@ Configuration changes match by revision; other events by code and subject, withi
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from django.utils.translation import gettext
-
 from cluster.control.event_requests import NodeView
-from cluster.message import Message
-from cluster.model import EventRow, TaskState
+from cluster.model import EventRow
 from datacenter.language.translation import translate
-from datacenter.tasks import state as task_state
 
 TOGETHER_S = 4.0
-LEVELS = {
-    "bad": ("node-gone", "quorum-lost", "link-down", "store-read-only", "store-trouble", "engine-lost", "task-failed"),
-    "warning": ("started-unclean", "stopped", "node-removed", "cluster-left"),
-    "good": ("node-here", "quorum-gained", "link-up", "store-writable", "store-well", "engine-back", "started"),
-}
-_LEVEL_OF = {code: level for level, codes in LEVELS.items() for code in codes}
+LEVELS = {"error": "bad", "warning": "warning"}
+GOOD = ("node-here", "quorum-gained", "link-up", "store-writable", "store-well", "engine-back", "started", "task-ended")
+DAY_S = 86400
+_UTC_TIME = re.compile(r"(\d\d):(\d\d):(\d\d) UTC")  # as `cluster/events/causes.py` writes it
 
 
 @dataclass(frozen=True, slots=True)
@@ -50,18 +45,22 @@ class Moment:
 
     @property
     def level(self) -> str:
-        return _LEVEL_OF.get(self.first["code"], "plain")
+        return LEVELS.get(self.first.get("severity", ""), "good" if self.first["code"] in GOOD else "plain")
 
     @property
     def text(self) -> str:
-        """The event in the page's language. A task is named as in the task list, not by its type."""
-        sentence, upid = self.first["sentence"], self.first["about"].split(":")
-        if self.first["kind"] != "task" or len(upid) < 8:
-            return translate(sentence)
-        task = TaskState(self.first["about"], upid[1], 0, 0, 0, type=upid[5], id=upid[6], user=upid[7])
-        name = gettext(task_state.description(task)) + task_state.subject(task)
-        outcome = sentence.params.get("status") if isinstance(sentence, Message) else sentence.partition(" ended: ")[2]
-        return f"{name}: {translate(outcome) if outcome else gettext('started')}"
+        return translate(self.first.get("text", self.first["sentence"]))
+
+    @property
+    def cause_parts(self) -> list[tuple[str, float | None]]:
+        """The cause as texts, each followed by a Unix time or None, so that the browser shows times in its zone."""
+        cause, event_s = translate(self.cause), int(self.first["time"])
+        parts: list[tuple[str, float | None]] = []
+        while found := _UTC_TIME.search(cause):
+            of_day_s = int(found[1]) * 3600 + int(found[2]) * 60 + int(found[3])
+            parts.append((cause[: found.start()], of_day_s + round((event_s - of_day_s) / DAY_S) * DAY_S))
+            cause = cause[found.end() :]
+        return [*parts, (cause, None)]
 
     @property
     def cause(self) -> str:

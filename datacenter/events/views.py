@@ -1,4 +1,4 @@
-"""Datacenter → Events: the time line, what is chosen of it, and the same as a file.
+"""Datacenter → Activity Log: the timeline, its filters and its export.
 
 The daemon asks the other nodes, finds the causes, and decides who may look.
 """
@@ -23,19 +23,23 @@ from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 
 SHOWN, IN_A_FILE = 300, 4000
+EVERYTHING = "all"
 KINDS = (
+    ("task", _("Tasks")),
+    ("alert", _("Alerts")),
     ("membership", _("Membership")),
     ("quorum", _("Quorum")),
     ("link", _("Links")),
-    ("store", _("Configuration store")),
-    ("lock", _("Locks")),
-    ("config", _("Configuration changes")),
-    ("task", _("Tasks")),
     ("node", _("Services")),
-    ("alert", _("Alerts")),
+    ("store", _("Configuration store")),
+    ("config", _("File operations")),
+    ("lock", _("Locks")),
+    (EVERYTHING, _("All, with file operations")),
 )
+DETAILED = ("config", "lock", EVERYTHING)
+SEVERITIES = (("warning", _("Warnings and errors")), ("error", _("Errors")))
 FILES = {"json": "application/json", "csv": "text/csv; charset=utf-8"}
-FIELDS = ("kind", "node", "since", "until")
+FIELDS = ("search", "severity", "kind", "node", "since", "until")
 
 
 @require_GET
@@ -63,7 +67,7 @@ async def shown(request: Any) -> HttpResponse:
 @page
 @needs(AUDIT)
 async def export(request: Any, form: str) -> HttpResponse:
-    """What is chosen, as a file."""
+    """Without `activity` in the query, the file includes file operations and locks."""
     if form not in FILES:
         raise InvalidInput(gettext("Events can be exported as json or csv."))
     found = await gateway.call(_asked(request, IN_A_FILE, form))
@@ -83,6 +87,7 @@ async def _context(request: Any) -> dict[str, Any]:
         "partings": found["partings"],
         "away": [node for node in nodes if not node["known"]],
         "kinds": KINDS,
+        "severities": SEVERITIES,
         "chosen": {name: request.GET.get(name, "")[:64] for name in FIELDS},
         "query": _query(request),
         "filtered": bool(_query(request)),
@@ -97,7 +102,10 @@ def _query(request: Any) -> str:
 def _asked(request: Any, limit: int, form: str = "") -> ClusterEvents:
     chosen = {name: request.GET.get(name, "")[:64] for name in FIELDS}
     return ClusterEvents(
-        kinds=[chosen["kind"]] if chosen["kind"] else [],
+        kinds=[chosen["kind"]] if chosen["kind"] not in ("", EVERYTHING) else [],
+        activity=chosen["kind"] not in DETAILED and (not form or "activity" in request.GET),
+        search=chosen["search"],
+        severity=chosen["severity"],
         nodes=[chosen["node"]] if chosen["node"] else [],
         since_s=_moment(chosen["since"]),
         until_s=_moment(chosen["until"]),

@@ -16,6 +16,7 @@ from cluster.errors import NotFound
 from datacenter.live.snapshot import Snapshot
 from datacenter.machines import actions, listed, summary
 from datacenter.machines.adoption import GIVE_BACK
+from datacenter.machines.banners import banners
 from datacenter.machines.inventory import STATUS_LABELS
 from datacenter.machines.lifecycle import DELETE
 from datacenter.machines.sections import SECTIONS_OF, named
@@ -45,11 +46,13 @@ async def overview(request: Any, vmid: int, snapshot: Snapshot) -> dict[str, Any
         "machine": row,
         "guest": guest,
         "privs": privs,
+        "may_tag": privs.holds("VM.Config.Options", f"/vms/{vmid}"),
         "type_label": listed.TYPE_LABELS[guest.type],
         "status_label": STATUS_LABELS[guest.status],
         "status_level": STATUS_LEVELS.get(guest.status, "plain"),
         "simulated": node is not None and node.simulates,
         "tiles": await summary.tiles(request, guest, node),
+        "banners": await banners(guest, row, privs),
         **actions.offered(row, privs),
     }
 

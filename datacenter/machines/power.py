@@ -24,8 +24,8 @@ def _power(name: str, label: str, icon: str, statuses: tuple[str, ...], intro: s
 
 
 DENIED = _("Requires VM.PowerMgmt on this guest.")
-START = _power("start", _("Start"), "play", ("stopped",))
-RESUME = _power("resume", _("Resume"), "play", ("paused", "io-error", "hibernated"))
+START = _power("start", _("Start"), "play", ("stopped",), immediate=True)
+RESUME = _power("resume", _("Resume"), "play", ("paused", "io-error", "hibernated"), immediate=True)
 SHUT_DOWN = _power("shutdown", _("Shut down"), "power", ("running",), _("The operating system shuts down gracefully."))
 REBOOT = _power(
     "reboot", _("Reboot"), "reboot", ("running",), _("Shuts down gracefully, applies pending changes and starts.")

@@ -54,7 +54,7 @@ ABOUT_TOKEN = (
         _("The token gets only the permissions that are granted to the token itself."),
         value=True,
     ),
-    Field("expire", _("Expires"), "datetime", _("In UTC. Default: never.")),
+    Field("expire", _("Expires"), "datetime", _("Default: never.")),
     Field("comment", _("Comment")),
 )
 NAME_OF_TOKEN = Field(

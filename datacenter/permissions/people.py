@@ -67,7 +67,7 @@ _ABOUT = (
     Field("lastname", _("Last name"), layout=INLINE),
     Field("email", _("Email")),
     Field("groups", _("Groups"), "multiple", choices="groups"),
-    Field("expire", _("Expires"), "datetime", _("In UTC. Default: never.")),
+    Field("expire", _("Expires"), "datetime", _("Default: never.")),
     Field("enable", _("Enabled"), "check", value=True),
     Field("comment", _("Comment")),
 )

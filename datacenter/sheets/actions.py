@@ -12,6 +12,7 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence
 from datacenter.sheets.fields import Field, Values
 from datacenter.sheets.privileges import Privileges
 
@@ -96,6 +97,8 @@ class Action:
     # Takes the keys and the scope, and adapts the action to that object, both on opening and on submission.
     prepare: Callable[[Any, Action, Values], Awaitable[Action]] | None = None
     run: Callable[[Any, dict[str, Any]], Awaitable[Any]] | None = None  # receives the parameters instead of the API
+    # Takes the same parameters while the dialog is open, and changes nothing; see `consequences.py`.
+    check: Callable[[Any, dict[str, Any]], Awaitable[list[Consequence]]] | None = None
 
     def __post_init__(self) -> None:
         object.__setattr__(self, "title", self.title or self.label)

@@ -14,7 +14,7 @@ Kind = Literal[
     "choice",  # a drop-down list
     "multiple",  # a checkbox for each choice; submits a comma-separated list
     "order",  # like "multiple", but the user also sorts the choices
-    "datetime",  # entered in UTC; submits Unix time, or "0" if empty
+    "datetime",  # entered in the browser's zone (times.js); submits Unix time, or "0" if empty
     "info",  # displays its value and submits nothing
     "custom",  # submitted like "text", but rendered by the dialog's own template
 ]  # fmt: skip

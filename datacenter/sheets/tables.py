@@ -10,6 +10,7 @@ from datacenter.sheets.actions import Action
 from datacenter.sheets.fields import Choices
 from datacenter.sheets.privileges import Privileges
 
+TILES = "components/_sheet_tiles.html"  # for a view with a single row
 ChoiceSource = Callable[[Any], Awaitable[dict[str, Choices]]]  # takes the request
 Format = Literal[
     "text",  # verbatim
@@ -73,6 +74,7 @@ class TableView:
     notes: Notes | None = None
     sortable: bool = False
     compact: bool = False  # a list of settings: one button in each row, and no column labels on a phone
+    template: str = ""  # renders the whole view in place of the table, such as TILES
     headless: bool = False  # set by `TablePage` if the page's header displays the title and the actions
 
     def action(self, name: str) -> Action | None:

@@ -2,21 +2,27 @@
 
 from __future__ import annotations
 
+import contextlib
 from typing import Any
 
 from django.http import HttpResponse
 from django.utils.translation import gettext
 
 from cluster.errors import NotFound, QuireError
+from cluster.message import Message, joined
 from datacenter.api import internal_call
+from datacenter.language.translation import translate
 from datacenter.pages import fragment
-from datacenter.sheets import forms
+from datacenter.sheets import consequences, forms
 from datacenter.sheets.actions import Action, OpenTask, Redirect, ShowResult
 from datacenter.sheets.context import EMPTY, bind_fields, bind_table
 from datacenter.sheets.fields import Values
 from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import ChoiceSource, TableView
+from datacenter.tasks import receipts
 from datacenter.tasks.views import task_window
+
+SUBJECT_CHARS_MAX = 200
 
 
 async def dialog(
@@ -29,12 +35,37 @@ async def dialog(
         raise NotFound(gettext("This action does not exist."))
     if request.method == "GET":
         return await _open_dialog(request, table, action, f"{url}/{action.name}", scope)
+    without_dialog = action.immediate and request.headers.get("HX-Target") == "dialog-slot"
     try:
         if action.prepare:
             action = await action.prepare(request, action, {**forms.keys_of(action, request.POST), **scope})
         result = await _submit(request, action, scope)
     except QuireError as error:
+        if without_dialog:
+            return await _refusal(request, table, action, scope, error)
         return error_response(request, action, error)
+    response = await _success(request, action, result)
+    if response is None and close_only:
+        closed = HttpResponse() if without_dialog else fragment(request, "sheets/_closed.html")
+        response = _retarget(closed, "#dialog-slot", "none")
+    elif response is None:
+        updated = await bind_table(request, table, await Privileges.of(request), url, scope)
+        template = "sheets/_table.html" if without_dialog else "sheets/_changed.html"
+        response = _retarget(fragment(request, template, table=updated), f"#sheet-{table.name}", "morph")
+    return receipts.notify(response, "good", gettext(action.done)) if action.done else response
+
+
+async def _refusal(request: Any, table: TableView, action: Action, scope: Values, error: QuireError) -> HttpResponse:
+    keys = {key: str(scope.get(key, value)) for key, value in forms.keys_of(action, request.POST).items()}
+    subject = " ".join(keys.values())[:SUBJECT_CHARS_MAX]
+    with contextlib.suppress(QuireError):
+        subject = str((await _find_row(request, table, keys)).get("label", subject)) if keys else ""
+    title = joined([subject, Message("{task} failed", task=gettext(action.label))], ": ")
+    reasons = joined((joined(each, ": ") for each in error.fields.items()), "; ")
+    return receipts.notify(HttpResponse(status=204), "bad", translate(title), translate(reasons or error.message))
+
+
+async def _success(request: Any, action: Action, result: Any) -> HttpResponse | None:
     match action.on_success:
         case OpenTask():
             return await task_window(request, result, replaces_dialog=True)
@@ -43,10 +74,7 @@ async def dialog(
         case ShowResult(template, target):
             if name := template(result) if callable(template) else template:
                 return _retarget(fragment(request, name, result=result, submitted=request.POST), target, "innerHTML")
-    if close_only:
-        return _retarget(fragment(request, "sheets/_closed.html"), "#dialog-slot", "none")
-    updated = await bind_table(request, table, await Privileges.of(request), url, scope)
-    return _retarget(fragment(request, "sheets/_changed.html", table=updated), f"#sheet-{table.name}", "morph")
+    return None
 
 
 async def standalone(
@@ -80,6 +108,8 @@ async def _submit(request: Any, action: Action, scope: Values) -> Any:
 
 async def _open_dialog(request: Any, table: TableView, action: Action, url: str, scope: Values) -> HttpResponse:
     """The template names the object by `values["label"]` or its keys. `values["blocked"]` disables submission."""
+    if consequences.is_requested(request):
+        return await consequences.response(request, action, scope)
     keys = forms.keys_of(action, request.GET)
     if action.prepare:  # its fields come with their values, and its title names the object
         action, values, subject = await action.prepare(request, action, {**keys, **scope}), EMPTY, []

@@ -21,7 +21,8 @@ def task_of(row: Mapping[str, Any]) -> TaskState:
     status = str(row.get("exitstatus") or row.get("status") or "") if ended or row.get("exitstatus") else ""
     return TaskState(
         row["upid"], row["node"], int(row.get("pid") or 0), int(row.get("pstart") or 0), int(row["starttime"]),
-        row["type"], row["id"], user, int(ended) if ended else None, status,
+        row["type"], row["id"], user, int(ended) if ended else None, status, row.get("step", ""),
+        float(row.get("progress", 0)), row.get("guestname", ""), row.get("target", ""), row.get("cause", ""),
     )  # fmt: skip
 
 

@@ -20,8 +20,10 @@ from datacenter.api import internal_call
 from datacenter.pages import cluster_context, fragment, load_snapshot, show
 from datacenter.session.page import page
 from datacenter.sheets.context import etag_of
+from datacenter.tasks import receipts
 from datacenter.tasks.listing import FILTERS, STATUSES, chosen, task_of, types_of
 from datacenter.tasks.log import read_log
+from datacenter.tasks.names import named
 
 FILTER_CHARS_MAX = 64
 ONE = "/nodes/{node}/tasks/{upid}"
@@ -80,6 +82,9 @@ async def task_window(request: Any, upid: str, replaces_dialog: bool = False) ->
     """The window as it is now; from then on the live socket keeps it up to date."""
     context = {**cluster_context(await load_snapshot()), **await _task_and_log(request, upid)}
     response = fragment(request, "tasks/_window.html", **context)
+    shown = context["task"]
+    if replaces_dialog or (shown.end_time_s is None and shown.user == request.quire_user.username):
+        receipts.note(request, shown.upid)  # the user may close the window before the task ends
     if replaces_dialog:
         response.headers["HX-Retarget"] = "#dialog-slot"
         response.headers["HX-Reswap"] = "innerHTML"
@@ -95,7 +100,7 @@ async def _task_and_log(request: Any, upid: str) -> dict[str, Any]:
     asked = {"node": task.node, "upid": upid}
     await internal_call.ask(request, "GET", f"{ONE}/status", asked)  # says whether the caller may see it
     return {
-        "task": task,
+        "task": (await named([task], request.quire_user.username))[0],
         "lines": read_log(await gateway.call(TaskLog(upid, limit=0, user=request.quire_user.username))),
         "elsewhere": False,
     }

@@ -111,7 +111,7 @@ START = Action(
             "choice",
             choices=(("needed", _("If required")), ("always", _("Always")), ("never", _("Never"))),
         ),
-        Field("start", _("Start time (UTC)"), "datetime", hint=_("Leave empty to start now.")),
+        Field("start", _("Start time"), "datetime", hint=_("Leave empty to start now.")),
         Field("restart", _("Also migrate running containers (restarts them)"), "check"),
         Field("shutdown", _("Shut down guests that cannot migrate during a reboot"), "check"),
         Field("nodes", _("Nodes"), "multiple", choices="every", required=True, layout=ADVANCED),

@@ -46,3 +46,27 @@ setInterval(show, EVERY_MS);
 document.addEventListener("quire:times", show);
 document.addEventListener("htmx:afterSettle", show);
 document.addEventListener("htmx:wsAfterMessage", show);
+
+// The server reads and writes date inputs in UTC. They are edited in the browser's zone, which [data-zone] names.
+function localize() {
+  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  for (const place of document.querySelectorAll("[data-zone]")) if (place.textContent !== zone) place.textContent = zone;
+  for (const input of document.querySelectorAll("[type=datetime-local]")) {
+    if ("initial" in input) continue;
+    const moment = new Date(`${input.defaultValue}Z`);
+    if (input.defaultValue) input.valueAsNumber = moment - moment.getTimezoneOffset() * 60000;
+    input.initial = input.value;
+  }
+}
+
+document.addEventListener("htmx:configRequest", ({ detail: { parameters } }) => {
+  for (const { name, value, initial, defaultValue } of document.querySelectorAll("[type=datetime-local]")) {
+    if (!value || parameters[name] !== value) continue;
+    // An unchanged time is not converted, because the hour in which daylight saving time ends occurs twice.
+    parameters[name] = value === initial ? defaultValue : (new Date(value).toJSON()?.slice(0, value.length) ?? value);
+  }
+});
+
+localize();
+document.addEventListener("htmx:afterSwap", localize);
+document.addEventListener("htmx:historyRestore", localize);

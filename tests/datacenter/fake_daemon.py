@@ -226,6 +226,8 @@ class FakeDaemon:
             ahead.WhatIf: lambda request: supposed(self.cluster.nodes, request),
             membership_requests.UndoRemoval: lambda request: {"warnings": ["jobs.cfg was changed since."]},
             task_requests.TaskStatus: lambda request: as_plain(self._task(request.upid)),
+            task_requests.TaskList: lambda request: as_plain([*self.tasks.values()]),
+            task_requests.GuestNames: lambda request: [name for _vmid, name in request.guests],
             task_requests.TaskLog: self._task_log,
             task_requests.TaskStop: self._task_stop,
             session_requests.Login: self._login,

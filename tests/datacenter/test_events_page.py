@@ -38,6 +38,8 @@ async def test_what_happened_is_shown_with_who_did_it(node: Alone, root: Reader)
     await node.write("datacenter.cfg", "keyboard: de\n")
     node.daemon.timeline.recorder._fold_now()
     page = text(await root.get(PLACE))
+    assert "Changed the datacenter options" in page and "was written" not in page
+    page = text(await root.get(PLACE, kind="all"))
     assert "datacenter.cfg was written." in page and "root@pam" in page and "written on alpha via" in page
     assert "The Quire service started." in page.replace("&#x27;", "'")
 

@@ -10,6 +10,7 @@ from typing import Any
 import pytest
 
 import cluster.node
+from cluster.events.task_types import TITLES
 from cluster.model import NodeState, RingId, Sample, TaskState
 from datacenter.membership.addresses import choices
 from datacenter.nodes import readings
@@ -107,7 +108,7 @@ def test_a_task_is_called_by_what_it_does() -> None:
 def test_every_task_that_a_daemon_begins_has_a_name() -> None:
     sources = [path.read_text() for path in Path(cluster.node.__path__[0]).rglob("*.py")]
     begun = {found for text in sources for found in re.findall(r'(?:_begin|tasks\.start)\(\s*"(\w+)"', text)}
-    assert len(begun) > 5 and begun <= task_state.DESCRIPTIONS.keys()
+    assert len(begun) > 5 and begun <= TITLES.keys()
 
 
 def test_a_log_goes_on_without_a_hole_and_without_a_line_twice() -> None:

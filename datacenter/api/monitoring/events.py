@@ -12,7 +12,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Parameters, Row
 from datacenter.api.permission import AUDIT
-from datacenter.api.types import Count, Flag, NodeName, Time
+from datacenter.api.types import Count, Filter, Flag, NodeName, Time
 
 Kind = Literal["membership", "quorum", "link", "store", "lock", "config", "task", "node", "alert"]
 
@@ -23,6 +23,10 @@ class EventParameters(Parameters, kw_only=True):
     since: Time | None = None
     until: Time | None = None
     limit: Count = 200
+    severity: Literal["info", "warning", "error"] | None = None
+    vmid: Count | None = None
+    search: Filter | None = None
+    activity: bool = False
 
 
 class EventView(Row, kw_only=True):
@@ -59,6 +63,8 @@ async def events(call: Call, params: EventParameters) -> dict[str, Any]:
     request = ClusterEvents(since_s=params.since, until_s=params.until, limit=params.limit, user=call.user)
     request.kinds = [params.kind] if params.kind else []
     request.nodes = [params.node] if params.node else []
+    request.severity, request.search = params.severity or "", params.search or ""
+    request.vmid, request.activity = params.vmid or 0, params.activity
     found = await gateway.call(request)
     return {
         "events": found["events"],

@@ -22,6 +22,7 @@ from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, Privileged, Within, perm, permitted, require
 from datacenter.api.types import Count, Filter, NodeName, Time, Upid, Words
+from datacenter.tasks.names import named
 
 KEPT_MAX = 500  # finished tasks a node remembers
 OUTCOMES = ("ok", "warning", "error", "unknown")
@@ -61,6 +62,11 @@ class TaskRow(Row):
     pid: int | UnsetType = UNSET
     endtime: int | UnsetType = UNSET
     status: str | UnsetType = UNSET
+    guestname: str | UnsetType = UNSET
+    target: str | UnsetType = UNSET
+    cause: str | UnsetType = UNSET
+    step: str | UnsetType = UNSET
+    progress: float | UnsetType = UNSET
 
 
 class ClusterTask(TaskRow, kw_only=True):
@@ -84,7 +90,8 @@ class LogParameters(TaskParameters, kw_only=True):
 async def cluster_tasks(call: Call, _asked: NoParameters) -> list[dict[str, Any]]:
     tasks = await gateway.call(ClusterTasks())
     everybody_s = await permitted(call, AUDIT)
-    return [_cluster_row(task) for task in tasks if everybody_s or _is_own(call, task)]
+    visible = [task for task in tasks if everybody_s or _is_own(call, task)]
+    return [_cluster_row(task) for task in await named(visible, call.user)]
 
 
 async def node_tasks(call: Call, asked: ListParameters) -> Listed:
@@ -92,11 +99,11 @@ async def node_tasks(call: Call, asked: ListParameters) -> Listed:
     everybody_s = await permitted(call, NODE_AUDIT.at({"node": asked.node}))
     chosen = [task for task in tasks if (everybody_s or _is_own(call, task)) and _is_asked_for(task, asked)]
     end = asked.start + asked.limit if asked.limit else None
-    return Listed([_node_row(task) for task in chosen[asked.start : end]], len(chosen))
+    return Listed([_node_row(task) for task in await named(chosen[asked.start : end], call.user)], len(chosen))
 
 
 async def task_status(call: Call, asked: TaskParameters) -> dict[str, Any]:
-    task = await _task(call, asked, NODE_AUDIT)
+    (task,) = await named([await _task(call, asked, NODE_AUDIT)], call.user)
     row = _common(task) | {"pid": task.pid, "pstart": task.pstart}
     if task.end_time_s is None:
         return row | {"status": "running"}
@@ -175,7 +182,15 @@ def _common(task: TaskState) -> dict[str, Any]:
         "id": task.id,
         "user": user,
     }
-    return row | ({"tokenid": token} if token else {})
+    optional: dict[str, Any] = {
+        "tokenid": token,
+        "guestname": task.guest_name,
+        "target": task.target,
+        "cause": task.cause,
+    }
+    if task.end_time_s is None:
+        optional |= {"step": task.step, "progress": task.progress}
+    return row | {key: value for key, value in optional.items() if value}
 
 
 def _node_row(task: TaskState) -> dict[str, Any]:

@@ -1,0 +1,73 @@
+"""Tells the browser what a request has started, so that it can report the result (static/js/notices.js).
+
+`internal_call.ask` notes every task that it starts. The response then has a header with a *receipt*: the UPID, or the
+compressed UPIDs of a bulk action. A receipt grants nothing; `results.py` reads its tasks with the user's permissions.
+"""
+
+from __future__ import annotations
+
+import base64
+import json
+import zlib
+from collections.abc import Collection, Iterator
+from typing import Any
+
+from django.http import HttpResponse
+from django.utils.text import Truncator
+from django.utils.translation import gettext
+
+from cluster.errors import NotFound
+from cluster.events import task_text
+from cluster.model import TaskState
+from datacenter.middleware import AsyncMiddleware
+
+HEADER = "Quire-Notice"
+UNPACKED_BYTES_MAX = 1 << 20
+DETAIL_CHARS_MAX = 600  # reverse proxies limit the size of headers
+CONSOLES = ("vncproxy", "vncshell")
+
+
+class ReceiptMiddleware(AsyncMiddleware):
+    async def __call__(self, request: Any) -> HttpResponse:
+        request.started_tasks = set()
+        response = await self.get_response(request)
+        if request.started_tasks:
+            response.headers[HEADER] = json.dumps({"receipt": pack(request.started_tasks)})
+        return response
+
+
+def note(request: Any, result: object) -> None:
+    """`result` is a UPID, a row with a `upid`, or a list of those. Anything else is ignored."""
+    if hasattr(request, "started_tasks"):
+        request.started_tasks.update(task.upid for task in _tasks_in(result) if task.type not in CONSOLES)
+
+
+def notify(response: HttpResponse, level: str, title: str, detail: str = "") -> HttpResponse:
+    """Shows a notification that belongs to no task. `level` is good, warning or bad, and the texts are translated."""
+    details = [{"text": Truncator(detail).chars(DETAIL_CHARS_MAX)}] if detail else []
+    response.headers[HEADER] = json.dumps({"level": level, "title": title, "details": details})
+    return response
+
+
+def pack(upids: Collection[str]) -> str:
+    text = " ".join(sorted(upids))
+    return text if len(upids) == 1 else base64.urlsafe_b64encode(zlib.compress(text.encode(), 9)).decode()
+
+
+def unpack(receipt: str) -> list[TaskState]:
+    """Raises NotFound."""
+    try:
+        if not receipt.startswith("UPID:"):
+            receipt = zlib.decompressobj().decompress(base64.urlsafe_b64decode(receipt), UNPACKED_BYTES_MAX).decode()
+    except (ValueError, zlib.error):
+        receipt = ""
+    if tasks := list(_tasks_in(receipt.split())):
+        return tasks
+    raise NotFound(gettext("This task does not exist."))
+
+
+def _tasks_in(result: object) -> Iterator[TaskState]:
+    for each in result if isinstance(result, list) else [result]:
+        upid = each.get("upid") if isinstance(each, dict) else getattr(each, "upid", each)
+        if isinstance(upid, str) and (task := task_text.from_upid(upid)):
+            yield task

@@ -1,0 +1,76 @@
+"""Notifications and guest names over a real daemon: bulk actions, refusals and permissions."""
+
+from __future__ import annotations
+
+import json
+from collections.abc import AsyncIterator
+from pathlib import Path
+from typing import Any
+
+import pytest
+
+from datacenter import gateway
+from datacenter.access import tickets
+from datacenter.tasks import receipts
+from tests.datacenter.reader import Reader
+from tests.node.alone import Alone, alone
+
+USERS = "user:alice@pve:1:0::::::\nuser:bob@pve:1:0::::::\nrole:Watcher:Sys.Audit:\nacl:1:/:alice@pve:Watcher:\n"
+
+
+@pytest.fixture
+async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
+    tickets.forget_all()
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
+        settings.QUIRE_SOCKET = str(started.daemon.options.socket)
+        await started.write("user.cfg", USERS)
+        await started.write("nodes/alpha/qemu-server/100.conf", "name: payroll\n")
+        await started.write("nodes/alpha/qemu-server/101.conf", "name: broken\nscsi0: local:101/vm-101-disk-0.raw\n")
+        yield started
+        await gateway.client().close()
+
+
+async def finished(node: Alone, path: str, **fields: str) -> str:
+    """Returns the URL of the result."""
+    receipt = json.loads((await Reader(node, "root@pam").post(path, **fields)).headers[receipts.HEADER])["receipt"]
+    for task in receipts.unpack(receipt):
+        await node.daemon.tasks.wait(task.upid, 30)
+    return f"/tasks/{receipt}/result"
+
+
+async def test_a_bulk_action_has_one_notification_that_names_each_failure(node: Alone) -> None:
+    url = await finished(node, "/datacenter/machines/many/start", vmids="100.101")
+    notice = (await Reader(node, "root@pam").get(url)).json()
+    assert (notice["level"], notice["title"], notice["pending"]) == ("bad", "Start VM: 1 of 2 failed", False)
+    assert notice["details"][0]["text"].startswith("Start of broken (101) failed: ")
+    of_another_user = await Reader(node, "bob@pve").page(url)
+    assert "failed" not in of_another_user and "broken" not in of_another_user
+
+
+async def test_a_deleted_guest_keeps_its_name_but_only_for_users_with_vm_audit(node: Alone) -> None:
+    await Reader(node, "root@pam").post("/datacenter/machines/many/tag", vmids="100", tags="old")
+    url = await finished(node, "/machines/100/life/remove")
+    root, alice = Reader(node, "root@pam"), Reader(node, "alice@pve")
+    lists = ("/datacenter/events", "/datacenter/events/file.json", "/datacenter/tasks", "/nodes/alpha/tasks")
+    for path in (url, url.removesuffix("/result"), *lists):
+        assert "payroll" in await root.page(path), path
+        assert "payroll" not in await alice.page(path), path
+    assert "Changed tags of payroll (100)" in await root.page("/datacenter/events", search="payroll")
+    assert "No matching events" in await alice.page("/datacenter/events", search="payroll")
+
+
+async def test_a_refused_immediate_action_becomes_a_notification(node: Alone) -> None:
+    await node.write("user.cfg", USERS + "acl:1:/:bob@pve:PVEAuditor:\n")
+    bob = Reader(node, "bob@pve")
+    bob.headers["HX-Target"] = "dialog-slot"
+    notice = json.loads((await bob.post("/machines/100/life/start")).headers[receipts.HEADER])
+    assert (notice["level"], notice["title"]) == ("bad", "VM 100 (payroll): Start failed")
+    assert "VM.PowerMgmt" in notice["details"][0]["text"]
+
+
+async def test_an_invalid_or_forgotten_receipt_ends_the_polling(node: Alone) -> None:
+    root = Reader(node, "root@pam")
+    for receipt in ("nonsense", "ü", "UPID:alpha", "UPID:former:1:1:1:qmstart:100:root@pam:"):
+        assert (await root.get(f"/tasks/{receipt}/result")).status_code == 404
+    notice = (await root.get("/tasks/UPID:alpha:1:1:1:qmstart:100:root@pam:/result")).json()
+    assert (notice["level"], notice["pending"]) == ("warning", False)
