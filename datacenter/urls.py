@@ -39,6 +39,7 @@ from datacenter.replication import tables as replication
 from datacenter.session import openid
 from datacenter.session import views as session
 from datacenter.session.page import moved_to
+from datacenter.snapshots import views as snapshots
 from datacenter.tasks import results as task_results
 from datacenter.tasks import views as tasks
 from datacenter.updates import views as updates
@@ -105,6 +106,7 @@ urlpatterns = [
     path("", include("datacenter.guest_forms.urls")),
     path("", include("datacenter.backups.urls")),
     *replication.PAGE.urls(),
+    *snapshots.urls(),
     *availability.PAGE.urls(AUDIT),
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     *firewall.PAGE.urls(AUDIT, dialog=firewall.action),

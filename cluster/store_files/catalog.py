@@ -7,9 +7,11 @@ from __future__ import annotations
 
 from functools import lru_cache, partial
 
+from cluster.alerts import settings as alert_settings
 from cluster.backup import job_file
 from cluster.devices import mappings
 from cluster.network.sdn import files as sdn
+from cluster.snapshots import schedules
 from cluster.storage import secrets as storage_secrets
 from cluster.store_files import advance_grants, guest_references, guest_rights, masks, node_references
 from cluster.store_files.declaration import Deletion, Join, Readers, Rescue, StoreFile
@@ -125,6 +127,7 @@ _STORAGE = (
     *(_shared(path, join=Join.MAPPINGS, nodes=node_references.MAP_ENTRIES) for path in mappings.PATHS.values()),
 )
 _JOBS = (
+    _shared(schedules.PATH, without_guest=schedules.without_guest),
     _shared(
         "jobs.cfg",
         nodes=node_lists("job", "node"),
@@ -178,6 +181,7 @@ _OPTIONS = (
         "alerts.cfg",
         secrets=Secrets((masks.url_path("url"), masks.value("template")), "Sys.Modify"),
         nodes=node_lists("alert"),
+        without_guest=alert_settings.without_guest,
     ),
     _private("priv/alerts.cfg"),
 )

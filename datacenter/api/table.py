@@ -35,6 +35,8 @@ from datacenter.api.guests import (
     guest_usage,
     migration,
     node_guests,
+    snapshot_lists,
+    snapshot_schedules,
     suspend_all,
     vms,
 )
@@ -166,6 +168,8 @@ _ANSWERING = (
     *vzdump.ENDPOINTS,
     *backup_jobs.ENDPOINTS,
     *replication.ENDPOINTS,
+    *snapshot_lists.ENDPOINTS,
+    *snapshot_schedules.ENDPOINTS,
     *ha.ENDPOINTS,
     *ha_status.ENDPOINTS,
     *empty_lists.ENDPOINTS,

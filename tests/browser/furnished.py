@@ -60,6 +60,7 @@ def furnish(node: Services) -> None:
         here.post("/access/domains", **realm)
     for kind, settings in TARGETS.items():
         here.put(f"/cluster/alerts/settings/{kind}/{kind}-here", **settings)
+    here.post("/cluster/snapshot-schedules", id="yearly", schedule="2099-01-01", tag="none", **{"keep-last": 1})
     here.put("/cluster/alerts/settings/silence/moving", until=4070908800)
     api = ProxmoxAPI(node.url.removeprefix("https://"), user=here.user, password=PASSWORD, verify_ssl=False)
     disc = node.folder / "debian.iso"

@@ -18,6 +18,7 @@ from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys, corosync_key
 from cluster.node.access.tickets import FormerKeys
 from cluster.node.acme.certificates import AcmeCertificates
+from cluster.node.alerts.crashes import Crashes
 from cluster.node.alerts.heartbeat import Heartbeat
 from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.service import Availability
@@ -37,6 +38,7 @@ from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.config.id_reservations import IdReservations
 from cluster.node.host.notes import HostNotes, lost_link_addresses
 from cluster.node.host.raid import RaidWatch
+from cluster.node.host.security_updates import SecurityUpdates
 from cluster.node.host.simulated_system import SimulatedSystem
 from cluster.node.host.system import RealSystem, System
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
@@ -80,6 +82,10 @@ from cluster.node.sdn.assembly import SdnConfig
 from cluster.node.shell.sessions import Shells
 from cluster.node.signals import AsyncSignal
 from cluster.node.simulation.environment import Environment
+from cluster.node.snapshots.scheduler import SnapshotScheduler
+from cluster.node.snapshots.selection import Selection
+from cluster.node.snapshots.sizes import SnapshotSizes
+from cluster.node.snapshots.tasks import SnapshotTasks
 from cluster.node.status.announcer import Announcer, contact_of, own_contact
 from cluster.node.status.board import Board
 from cluster.node.status.collector import StateCollector
@@ -125,6 +131,7 @@ class Services:
         self._build_guests()
         self._build_host_network()
         self._build_protection()
+        self._build_snapshots()
         self._build_membership()
         self._build_administration()
         self._build_monitoring()
@@ -170,11 +177,14 @@ class Services:
             self.renaming,
             self.host_notes,
             self.raid,
+            self.security_updates,
+            self.snapshot_sizes,
             self.host_recorder,
             self.reinstall_guard,
             self.mounts,
             self.task_board,
             self.tasks,
+            self.snapshot_scheduler,  # drains before the tasks, so that it starts no more
             self.acme,
             self.shells,
             self.updates.local,  # drains before the tasks, so that it can tell an exit from a failure
@@ -406,6 +416,19 @@ class Services:
         self.guest_starting.connect(self.firewall.loading.guard)
         self.guest_starting.connect(self.availability.driver.admit)
 
+    def _build_snapshots(self) -> None:
+        guests = self.guests
+        self.snapshot_selection = Selection(guests.files, self.access.rights)
+        self.snapshot_tasks = SnapshotTasks(guests.files, guests.snapshots, guests.containers.snapshots, self.tasks)
+        self.snapshot_sizes = SnapshotSizes(guests.files, self.volumes)
+        self.snapshot_scheduler = SnapshotScheduler(
+            self.snapshot_selection,
+            self.snapshot_tasks,
+            is_ready=lambda: self.quorum.is_present() and not self.shutdown.has_begun(),
+            is_busy=guests.tasks.is_held,
+            now_s=time.time,
+        )
+
     def _build_membership(self) -> None:
         options, store, board = self.options, self.local_store, self.board
         self.host = host = NodeHost(
@@ -462,10 +485,16 @@ class Services:
 
     def _build_monitoring(self) -> None:
         options, store = self.options, self.local_store
+        self.security_updates = SecurityUpdates(self.system)
+        self.tasks.state_changed.connect(self.security_updates.on_task)
+        self.crashes = Crashes(self.guests.files, self.guests.watcher.running, time.time)
+        for host in (self.hypervisor, self.guests.containers.host):
+            host.subscribe(self.crashes.on_event)
         self.sampling = Sampling(
             self.sender.send,
             lambda: self.timeline.recorder.newest,
             self.environment.sampler(self.guests.watcher.states),
+            self.security_updates.values,
         )
         self.metrics_export = MetricsExport(self.publisher.current, self.guests.files)
         self.board.sampled.connect(self.metrics_export.on_sample)
@@ -497,6 +526,8 @@ class Services:
                 self.updates.driver.conditions,
                 self.acme.conditions,
                 self.raid.conditions,
+                self.crashes.conditions,
+                self.snapshot_scheduler.conditions,
             ),
         )
         self.tasks.state_changed.connect(self.alerting.task)

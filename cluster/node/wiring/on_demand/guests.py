@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import time
+
 from cluster.node.containers.file_system_handlers import FileSystemHandlers
 from cluster.node.containers.handlers import ContainerHandlers
 from cluster.node.devices.handlers import DeviceHandlers
@@ -17,6 +19,9 @@ from cluster.node.guests.handlers.status_handlers import GuestStatusHandlers
 from cluster.node.guests.status.inventory import Inventory
 from cluster.node.migration.handlers import MigrationHandlers
 from cluster.node.migration.sharing import SharedAccess
+from cluster.node.snapshots.handlers import SnapshotListHandlers
+from cluster.node.snapshots.listing import SnapshotListing
+from cluster.node.snapshots.schedule_handlers import ScheduleHandlers
 from cluster.node.storage.catalog_handlers import TemplateCatalog
 from cluster.node.store.api_store import ApiStore
 from cluster.node.wiring.services import Services
@@ -29,6 +34,7 @@ def build_handlers(node: Services) -> list[object]:
         node.options.state_dir / "templates.json", files.read, node.downloads, node.storages, node.tasks
     )
     inventory = Inventory(files, node.jobs.files, ha.of_guest)
+    snapshots = SnapshotListing(selection := node.snapshot_selection, time.time)
     return [
         GuestStatusHandlers(
             files,
@@ -62,6 +68,10 @@ def build_handlers(node: Services) -> list[object]:
         BulkHibernation(files, guests.power, node.ha_files.manages, node.tasks, rights),
         DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
+        SnapshotListHandlers(files, snapshots, node.snapshot_sizes, node.snapshot_tasks),
+        ScheduleHandlers(
+            ApiStore(node.local_store), files, rights, selection, snapshots, node.publisher.current, time.time
+        ),
         ContainerHandlers(files, containers.host, containers.provisioning, catalog),
         FileSystemHandlers(files, guests.operations, containers.power, containers.volumes, guests.disks),
         catalog,
