@@ -11,7 +11,7 @@ from cluster.events import task_text
 from cluster.events.causes import Placed
 from cluster.events.observe import cut
 from cluster.events.recorded import Recorded
-from cluster.message import Message
+from cluster.message import Message, with_guest_name
 from cluster.model import TaskState
 
 GuestName = Callable[[int, str], str]  # a guest's ID and recorded name → the name that the reader may see
@@ -58,13 +58,15 @@ def from_cluster_log(rows: Iterable[Mapping[str, Any]]) -> list[Placed]:
 
 
 def without_details(events: list[Placed]) -> list[Placed]:
-    """Omits file operations, locks, and the start of each task that has ended."""
+    """Omits file operations, locks, delivered notifications, and the start of each task that has ended."""
     ended = {one.event.about for one in events if one.event.code in ("task-ended", "task-failed")}
 
     def is_detail(event: Recorded) -> bool:
         if event.code == "changed":
             return not setting_text(event)
-        return event.kind == "lock" or (event.code == "task-started" and event.about in ended)
+        if event.code == "task-started":
+            return event.about in ended
+        return event.kind == "lock" or event.code == "alert-sent"
 
     return [one for one in events if not is_detail(one.event)]
 
@@ -95,7 +97,7 @@ def text(event: Recorded, guest_name: GuestName | None) -> str:
     name = guest_name(vmid, event.guest_name) if vmid and guest_name else ""
     if task := _task(event):
         return task_text.sentence(replace(task, guest_name=name))
-    return _with_guest(event.sentence, task_text.guest_label(vmid, name)) if name else event.sentence
+    return with_guest_name(event.sentence, vmid, name)
 
 
 def _task(event: Recorded) -> TaskState | None:
@@ -107,10 +109,3 @@ def _task(event: Recorded) -> TaskState | None:
 def _status(event: Recorded) -> str:
     sentence = event.sentence
     return sentence.params.get("status", "") if isinstance(sentence, Message) else sentence.partition(" ended: ")[2]
-
-
-def _with_guest(sentence: str, label: str) -> str:
-    if not isinstance(sentence, Message):
-        return sentence
-    params = {key: label if key == "guest" else _with_guest(value, label) for key, value in sentence.params.items()}
-    return Message.from_template(sentence.template, params)

@@ -62,6 +62,7 @@ TITLES: dict[str, str] = {
     "qmdestroy": Message("Delete VM"),
     "resize": Message("Resize Disk"),
     "qmsnapshot": Message("Take Snapshot"),
+    "delsnapshots": Message("Delete snapshots"),
     "qmdelsnapshot": Message("Delete Snapshot"),
     "qmrollback": Message("Roll Back Snapshot"),
     "qmmove": Message("Move Disk"),

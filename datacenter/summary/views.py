@@ -83,7 +83,11 @@ async def recent_events(request: Any) -> HttpResponse:
     """Loads after the page, because it waits for every node."""
     user = request.quire_user.username
     found = await gateway.call(ClusterEvents(kinds=EVENT_KINDS, limit=EVENTS_REQUESTED, user=user))
-    rows = [row for row in moments(found["events"], found["nodes"]) if row.first["code"] != "task-started"]
+    rows = [
+        row
+        for row in moments(found["events"], found["nodes"])
+        if row.first["code"] not in ("task-started", "alert-sent")
+    ]
     return fragment(request, "summary/_events.html", rows=rows[:EVENTS_SHOWN], loaded=True)
 
 
