@@ -3,7 +3,7 @@
 Every address carries a digest over all files, so that an upgrade is seen at once, relative addresses between files
 work, and nothing has to be collected beforehand. Our files are in `static/`; htmx comes from the django-htmx package.
 What script/setup made smaller (`static/vendor/quire.js` and `.css`) is sent while it is of the files that are here.
-The largest files also have a Brotli version, which script/build-pages stores under the digest of their content.
+script/build-pages also stores minified and Brotli versions of files, under the digest of their source.
 """
 
 from __future__ import annotations
@@ -34,7 +34,7 @@ WHOLE = "vendor/quire.js"  # all modules as one script
 MADE, MADE_OF = (WHOLE, "vendor/quire.css"), "vendor/.quire"  # and the digest of what they were made of
 BUNDLED = ("js/*.js", "css/*.css", "guests/*")
 PAGE_BUNDLES = {"guests/table.js": "vendor/table.js", "guests/guests.css": "vendor/guests.css"}  # sent in their place
-BROTLI = "vendor/brotli"
+BROTLI, MINIFIED = "vendor/brotli", "vendor/minified"
 TYPES = {
     ".css": "text/css; charset=utf-8",
     ".js": "text/javascript; charset=utf-8",
@@ -181,6 +181,8 @@ def _is_made_of_these(folder: Path) -> bool:
 
 def _asset(name: str, body: bytes, folder: Path) -> Asset:
     kind = Path(name).suffix
+    minified = folder / MINIFIED / f"{hashlib.sha256(body).hexdigest()}.min"
+    body = minified.read_bytes() if minified.is_file() else body
     brotli = folder / BROTLI / f"{hashlib.sha256(body).hexdigest()}.br"
     return Asset(body, TYPES[kind], brotli.read_bytes() if brotli.is_file() else b"")
 

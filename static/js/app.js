@@ -6,6 +6,7 @@ import "./live.js";
 import "./menu.js";
 import { firstModules } from "./modules.js";
 import "./morph.js";
+import "./notices.js";
 import "./preferences.js";
 import "./session.js";
 import "./shell.js";

@@ -111,15 +111,15 @@ def test_what_was_made_small_of_these_files_is_sent_in_their_place(copied: Path)
 
 
 def test_brotli_is_sent_only_for_the_content_it_was_made_from(copied: Path) -> None:
-    script = copied / "head.js"
+    script = copied / "js/live.js"
     (copied / BROTLI).mkdir(parents=True, exist_ok=True)
     (copied / BROTLI / f"{hashlib.sha256(script.read_bytes()).hexdigest()}.br").write_bytes(b"compressed")
-    _, headers, body = answer("GET", address_of("head.js"), accepts_gzip=True, accepts_brotli=True)
+    _, headers, body = answer("GET", address_of("js/live.js"), accepts_gzip=True, accepts_brotli=True)
     assert (headers["Content-Encoding"], body) == ("br", b"compressed")
-    assert answer("GET", address_of("head.js"), accepts_gzip=True)[1]["Content-Encoding"] == "gzip"
+    assert answer("GET", address_of("js/live.js"), accepts_gzip=True)[1]["Content-Encoding"] == "gzip"
     script.write_text("changed")
     library.cache_clear()
-    assert gzip.decompress(answer("GET", address_of("head.js"), True, accepts_brotli=True)[2]) == b"changed"
+    assert gzip.decompress(answer("GET", address_of("js/live.js"), True, accepts_brotli=True)[2]) == b"changed"
 
 
 def test_once_a_file_has_changed_pages_get_the_files_themselves(copied: Path) -> None:

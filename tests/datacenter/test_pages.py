@@ -18,7 +18,7 @@ from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
 PAGES = ["/", "/datacenter/cluster", "/datacenter/summary", "/nodes/alpha"]
-CHARTS = ("vendor/uplot.js", "vendor/uplot.css")
+CHARTS = ("charts/panel.js", "vendor/uplot.js", "vendor/uplot.css")
 FIRST_LOADS = [
     ("/datacenter/cluster", (), 66 * 1024),
     ("/nodes/alpha", CHARTS, 95 * 1024),  # the rest of 100 KiB is for chart data
