@@ -45,7 +45,7 @@ TAGS = single(
     hint=_("Separate tags with spaces or commas."),
     codec=Codec(lambda text, config: ", ".join(filter(None, text.split(";")))),
 )
-NOTES = single("description", _("Notes"), kind="textarea", placeholder=_("None"))
+NOTES = single("description", _("Notes"), kind="textarea", placeholder=_("None"), hint=_("Markdown is supported."))
 START_AT_BOOT = single("onboot", _("Start at boot"))
 PROTECTION = single("protection", _("Protection"), hint=_("Prevents deleting the guest and its disks."))
 STARTUP = Form(

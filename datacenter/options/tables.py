@@ -65,6 +65,7 @@ def _row(name: str, labels: Input | Structured, stored: Any) -> dict[str, Any]:
     if stored and not shown:  # the file holds an invalid value
         shown = [("", "", str(stored))]
     cell = {"template": "options/_value.html", "parts": shown, "default": labels.default}
+    cell["notes"] = values.get("description", "")
     return {"option": name, "label": labels.label, "value": cell, **values}
 
 
