@@ -144,10 +144,11 @@ class StartableGuests(Request[list[GuestStatus]], tag="guest.startable"):
 
 
 class GuestInventory(Request[list[InventoryRow]], tag="guest.inventory"):
-    """The guests that `user` may audit, without status and usage. With `vmid`, only that guest."""
+    """The guests that `user` may audit, without status and usage. `vmid` and `node` narrow the list."""
 
     vmid: int = 0
     user: str = "root@pam"
+    node: str = ""
 
 
 class GuestConfig(Request[StoredConfig], tag="guest.config"):

@@ -5,6 +5,7 @@ Settings come from the daemon and change rarely. Status and usage come from the 
 
 from __future__ import annotations
 
+import asyncio
 from collections.abc import Iterable
 
 import msgspec
@@ -13,6 +14,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.guest_requests import GuestInventory
 from cluster.model import ClusterState, MachineState, NodeState
 from datacenter import gateway
+from datacenter.live.snapshot import Snapshot
 
 STATUS_LABELS = {
     "running": _("Running"),
@@ -52,14 +54,31 @@ class Guest(msgspec.Struct, frozen=True, omit_defaults=True, gc=False):
     mem: int = 0
 
 
-async def guests(user: str, cluster: ClusterState) -> list[Guest]:
+_loading: dict[tuple[object, ...], asyncio.Future[list[Guest] | None]] = {}
+
+
+async def guests(user: str, cluster: ClusterState, node: str = "") -> list[Guest]:
     """By ID."""
-    return with_usage(await configured(user), cluster)
+    return with_usage(await configured(user, node=node), cluster)
 
 
-async def configured(user: str, vmid: int = 0) -> list[Guest]:
-    """Without status and usage; with `vmid` only that guest."""
-    return msgspec.convert(await gateway.call(GuestInventory(vmid=vmid, user=user)), list[Guest])
+async def configured(user: str, vmid: int = 0, node: str = "") -> list[Guest]:
+    """Without status and usage. `vmid` and `node` narrow the list."""
+    return msgspec.convert(await gateway.call(GuestInventory(vmid=vmid, user=user, node=node)), list[Guest])
+
+
+async def shared(user: str, snapshot: Snapshot, node: str = "") -> list[Guest]:
+    """`configured` for live topics. After a change they all need the list at once, and share one request."""
+    key = (user, node, snapshot.source, snapshot.cluster.store)
+    if key in _loading:
+        found = await asyncio.shield(_loading[key])
+        return await configured(user, node=node) if found is None else found
+    _loading[key], found = asyncio.get_running_loop().create_future(), None
+    try:
+        found = await configured(user, node=node)
+        return found
+    finally:
+        _loading.pop(key).set_result(found)
 
 
 def with_usage(listed: Iterable[Guest], cluster: ClusterState) -> list[Guest]:

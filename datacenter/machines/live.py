@@ -1,4 +1,4 @@
-"""The live topics of guests: `guests` for lists and maps, `guest/ID` for one guest's page."""
+"""The live topics of guests: `guests` and `guests/NODE` for lists, `guest/ID` for one guest's page."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ async def guests(update: Update) -> list[str]:
         snapshot.cluster.store,
     )
     if not is_current or (update.metrics_only and time.monotonic() - state["loaded_s"] > RELOAD_S):
-        state["configured"] = await inventory.configured(update.request.quire_user.username)
+        state["configured"] = await inventory.shared(update.request.quire_user.username, snapshot, update.argument)
         state["loaded_s"] = time.monotonic()
     return list(state["feed"].fragments(inventory.with_usage(state["configured"], snapshot.cluster)))
 
@@ -37,4 +37,5 @@ async def guest(update: Update) -> list[str]:
     if not (update.argument.isascii() and update.argument.isdecimal() and len(update.argument) < 10):
         return []
     context = await guest_page.overview(update.request, int(update.argument), update.snapshot)
-    return [update.render(template, **context) for template in ("machines/_heading.html", "machines/_tiles.html")]
+    templates = ("machines/_heading.html", "machines/_banners.html", "machines/_tiles.html")
+    return [update.render(template, **context) for template in templates]

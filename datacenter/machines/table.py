@@ -83,7 +83,8 @@ LABELS = {
 
 async def context(request: Any, snapshot: Snapshot, node: str = "") -> dict[str, Any]:
     """`guest_table` for machines/_table.html; with `node` it shows only that node's guests."""
-    guests, privs = await inventory.guests(request.quire_user.username, snapshot.cluster), await Privileges.of(request)
+    guests = await inventory.guests(request.quire_user.username, snapshot.cluster, node)
+    privs = await Privileges.of(request)
     rows: list[dict[str, Any]] = [{"vmid": each.vmid} for each in guests] or [{"vmid": ""}]
     bulk = [
         {"action": each.action, "statuses": [name for name in STATUS_LABELS if each.action.applies(_sample(name))]}
@@ -92,7 +93,7 @@ async def context(request: Any, snapshot: Snapshot, node: str = "") -> dict[str,
     ]
     return {
         "node": node,
-        "placeholders": [each for each in guests if node in ("", each.node)][:PLACEHOLDERS_MAX],
+        "placeholders": guests[:PLACEHOLDERS_MAX],
         "feed": Feed(pushed=False).fragments(guests),
         "columns": [each for each in COLUMNS if not (node and each.key == "node")],
         "filters": [each for each in FILTERS if not (node and each[0] == "node")],

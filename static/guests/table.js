@@ -36,6 +36,8 @@ class GuestTable extends HTMLElement {
   #selected = new Set();
   #lastSelected = null; // where a range begins
   #columns = [];
+  #laidOutFor; // the longest texts that the columns were sized for
+  #filled = new WeakMap(); // row -> the guest and the selection that it displays
   #listening;
   #urlTimer;
   #newRowsMax = FIRST_ROWS_MAX;
@@ -59,7 +61,7 @@ class GuestTable extends HTMLElement {
     addEventListener("resize", () => this.#layOut(), { signal });
     const observer = new ResizeObserver(() => this.#layOut());
     observer.observe(this.#one(".guest-toolbar"));
-    const clock = setInterval(() => this.#draw(), CLOCK_MS);
+    const clock = setInterval(() => this.#redraw(), CLOCK_MS);
     const unwatch = watchGuests((guests, changed) => this.#onGuests(guests, changed));
     signal.addEventListener("abort", () => {
       observer.disconnect();
@@ -85,12 +87,14 @@ class GuestTable extends HTMLElement {
       return;
     }
     const { node } = this.dataset;
-    this.#guests = sorted([...guests.values()].filter((guest) => !node || guest.node === node), this.#query);
+    // Starting from the previous order makes sorting nearly linear.
+    const listed = [...new Set([...this.#guests.map(keyOf), ...guests.keys()])].map((vmid) => guests.get(vmid));
+    this.#guests = sorted(listed.filter((guest) => guest && (!node || guest.node === node)), this.#query);
     if (changed) this.#offerFilters();
     // A guest that stops matching stays in the list while the user is working with it.
     const active = Number(this.#activeRow()?.dataset.guest);
     this.#filter((guest) => this.#selected.has(guest.vmid) || guest.vmid === active);
-    if (changed && !this.#isInUse()) this.#layOut();
+    if (changed && !this.#isInUse() && this.#laidOutFor !== this.#longestTexts()) this.#layOut();
   }
 
   #isInUse() {
@@ -167,7 +171,10 @@ class GuestTable extends HTMLElement {
   #offerFilters() {
     for (const select of this.#all("[data-from-guests]")) {
       const current = this.#query.get(select.name) ?? "";
-      const values = [...new Set([...this.#guests.flatMap(FILTERS[select.name]), current])].filter(Boolean).sort(byName);
+      const found = new Set([current]);
+      const valuesOf = FILTERS[select.name];
+      for (const guest of this.#guests) for (const value of valuesOf(guest)) found.add(value);
+      const values = [...found].filter(Boolean).sort(byName);
       if (String(values) === String([...select.options].slice(1).map(({ value }) => value))) continue;
       select.replaceChildren(select.options[0], ...values.map((value) => new Option(value, value)));
       select.value = current;
@@ -178,6 +185,7 @@ class GuestTable extends HTMLElement {
 
   // Without ?columns=, as many of the default columns as fit.
   #layOut() {
+    this.#laidOutFor = this.#longestTexts();
     const rem = parseFloat(getComputedStyle(document.documentElement).fontSize);
     const nameWidth = Math.max(NAME_REM, this.#textWidth("name", rem));
     const room = this.#one(".guest-rows").clientWidth / rem - nameWidth - CONTROLS_REM;
@@ -200,17 +208,30 @@ class GuestTable extends HTMLElement {
     for (const row of [this.#one("thead tr"), this.#one("[data-row]").content.firstElementChild, ...this.#rows.values()]) {
       for (const cell of row.querySelectorAll("[data-column]:not([data-column=name])")) cell.hidden = !this.#columns.includes(cell.dataset.column);
     }
-    this.#draw();
+    this.#redraw();
+  }
+
+  #longest(textOf) {
+    return this.#guests.map((guest) => textOf(guest) ?? "").reduce((one, other) => (other.length > one.length ? other : one), "");
+  }
+
+  #longestTexts() {
+    return Object.values(GROWING).map(([textOf]) => this.#longest(textOf)).join();
   }
 
   #textWidth(column, rem) {
     if (!GROWING[column]) return 0;
     const [textOf, padding, most] = GROWING[column];
-    const longest = this.#guests.map((guest) => textOf(guest) ?? "").reduce((one, other) => (other.length > one.length ? other : one), "");
+    const longest = this.#longest(textOf);
     return Math.min(most, measure(longest, this.#one("table"), column === "name" ? 550 : 400) / rem + padding);
   }
 
   // --- rows ---
+
+  #redraw() {
+    this.#filled = new WeakMap();
+    this.#draw();
+  }
 
   // Spacers stand in for the rows outside the viewport. With `refill` false, only new rows are filled.
   #draw(refill = true) {
@@ -262,7 +283,10 @@ class GuestTable extends HTMLElement {
     if (row && !refill) return row;
     if (item.vmid) {
       row ??= createRow(this.#one("[data-row]").content.firstElementChild, item);
-      fillRow(row, item, this.#labels, this.#selected.has(item.vmid));
+      const [filled, selected] = [this.#filled.get(row), this.#selected.has(item.vmid)];
+      if (filled?.item === item && filled.selected === selected) fillUsage(row, item, this.#labels);
+      else fillRow(row, item, this.#labels, selected);
+      this.#filled.set(row, { item, selected });
     } else {
       row ??= this.#one("[data-group-row]").content.firstElementChild.cloneNode(true);
       row.firstElementChild.colSpan = this.#columns.length + 3;

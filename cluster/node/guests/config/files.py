@@ -168,7 +168,8 @@ class GuestFiles:
         guest = self._store.tree.guests.get(guest_id)
         node, kind = (guest.node, KINDS[guest.kind]) if guest and guest.kind in KINDS else (self._node, Kind.MACHINE)
         path = path_of(node, kind, guest_id)
-        data = self._store.tree.read(path)
+        # Lists read every guest, and the inode is faster than the path.
+        data = self._store.tree.entries[guest.inode].data if guest and guest.kind in KINDS else None
         if data is None:
             raise NotFound(f"Configuration file '{path}' does not exist")
         return node, kind, path, data

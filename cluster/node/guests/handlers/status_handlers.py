@@ -6,6 +6,7 @@ import time
 from dataclasses import dataclass
 from functools import partial
 
+from cluster.access.names import ROOT
 from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
 from cluster.node.access import require
@@ -68,7 +69,12 @@ class GuestStatusHandlers:
     @handles(requests.GuestInventory, require.active_user)
     async def list_inventory(self, request: requests.GuestInventory) -> list[requests.InventoryRow]:
         rows = self.inventory.one(request.vmid, time.time()) if request.vmid else self.inventory.all(time.time())
+        if request.node:
+            rows = [row for row in rows if row["node"] == request.node]
         reported = {vmid: found for card in self.board.cards.values() for vmid, found in card.guest_addresses}
+        if request.user == ROOT:  # has the same privileges on every path
+            held = self.rights.held(ROOT, "/")
+            return visible(rows, reported, lambda _path: held)
         return visible(rows, reported, partial(self.rights.held, request.user))
 
     @handles(requests.GuestUsage, require.on_guest("VM.Audit"))
