@@ -68,6 +68,16 @@ def headline(sentence: str) -> str:
     return Message.from_template(sentence.template.removesuffix("."), params)
 
 
+def with_guest_name(text: str, vmid: int, name: str) -> str:
+    """Replaces the parameter `guest 100`, at any depth, by `web (100)`."""
+    if name and text == f"guest {vmid}":
+        return f"{name} ({vmid})"
+    if not name or not isinstance(text, Message):
+        return text
+    params = {key: with_guest_name(value, vmid, name) for key, value in text.params.items()}
+    return Message.from_template(text.template, params)
+
+
 def clipped(text: str, length: int) -> str:
     """Like `text[:length]`, but a message that fits stays translatable."""
     return text if len(text) <= length else text[:length]

@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from typing import Any, NotRequired, TypedDict
 
+from cluster.message import with_guest_name
+
 LINKS_MAX = 8  # links 0..7, corosync.conf(5)
+SECURITY_UPDATES = "security_updates"  # in a `Sample`: the number of pending ones, if any
 # With this TLS server name, a node presents the certificate that a custom one replaced, from this file beside its own.
 PREVIOUS_SERVER_NAME, PREVIOUS_CERTIFICATE = "previous.quire.invalid", "previous.pem"
 
@@ -133,6 +136,19 @@ class StorageState:
 
 
 @dataclass(frozen=True, slots=True)
+class FileSystem:
+    """In a guest. `total` is above 0 and excludes the blocks reserved for root, like the percentage of df(1)."""
+
+    mountpoint: str
+    used: int
+    total: int
+
+    @property
+    def fraction(self) -> float:
+        return self.used / self.total
+
+
+@dataclass(frozen=True, slots=True)
 class MachineState:
     """A guest's machine as its node runs it. `run` is QEMU's word; `since_s` (unix) is when it was first seen. Memory
     and what was read and written are in bytes, `cpu_cores` is the processors' time it takes now."""
@@ -150,6 +166,7 @@ class MachineState:
     root_used: int = 0
     swap: int = 0
     pid: int = 0
+    file_system: FileSystem | None = None  # a VM's fullest one, or a container's root
 
 
 def runs(machines: tuple[MachineState, ...]) -> list[tuple[int, str, int]]:
@@ -289,6 +306,11 @@ class AlertState:
     since_s: float
     told: bool = False
     silenced: bool = False
+    severity: str = "warning"  # or info, critical
+    guest: int = 0  # `sentence` has only its ID, because auditors may lack VM.Audit
+
+    def named(self, guest_name: str) -> AlertState:
+        return replace(self, sentence=with_guest_name(self.sentence, self.guest, guest_name))
 
 
 @dataclass(frozen=True, slots=True)

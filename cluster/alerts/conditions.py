@@ -39,9 +39,28 @@ KINDS = {
     "guest-stray": Message("Guest on the wrong node"),
     "update-failed": Message("Rolling update stopped"),
     "renewal-failed": Message("Certificate renewal failed"),
+    "snapshot-failed": Message("Snapshot schedule failed"),
+    "node-cpu": Message("High node CPU usage"),
+    "node-memory": Message("High node memory usage"),
+    "guest-cpu": Message("High guest CPU usage"),
+    "guest-memory": Message("High guest memory usage"),
+    "guest-filesystem": Message("Guest file system filling up"),
+    "guest-stopped": Message("Guest stopped unexpectedly"),
 }
+SEVERITIES = ("info", "warning", "critical")
+# The default severity of every other kind is warning.
+CRITICAL = {
+    "quorum-lost", "node-gone", "partial-partition", "store-read-only", "disk", "storage-health", "configuration",
+    "ha-failed", "guest-stray", "guest-stopped",
+}  # fmt: skip
+# Hundreds of these can occur at once. They must not crowd out the alerts about the cluster.
+NUMEROUS = {"guest-cpu", "guest-memory", "guest-filesystem", "snapshot-failed"}
+ONCE = {"task-failed", "guest-stopped"}
+USAGE_PERCENT = {"node-cpu": 90, "node-memory": 95, "guest-cpu": 95, "guest-memory": 90, "guest-filesystem": 90}
+DURATIONS = dict.fromkeys(("node-cpu", "node-memory", "guest-cpu", "guest-memory"), 15)  # minutes
 DISK_EASED_PERCENT = 2.0  # hysteresis: the alert ends this far below its threshold
 THRESHOLDS = {"latency": 10, "disk": 95, "storage-full": 90, "certificate": 14, "clock": 10}  # ms, %, %, days, s
+THRESHOLDS |= USAGE_PERCENT
 SENTENCE_CHARACTERS_MAX = 400
 WITNESS_S = 15.0  # the time that a new or returning QDevice may take to connect
 

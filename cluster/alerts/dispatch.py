@@ -15,7 +15,7 @@ from dataclasses import dataclass
 import msgspec
 
 from cluster.alerts.condition import Condition
-from cluster.alerts.conditions import KINDS
+from cluster.alerts.conditions import KINDS, NUMEROUS, ONCE
 
 HOLD_S = 4.0  # how long a condition must last, or be gone, to count
 CLAIM_S = 30.0  # how long to wait for another node that is sending
@@ -23,6 +23,7 @@ TRIES_MAX = 8
 BACKOFF_FIRST_S, BACKOFF_MAX_S = 5.0, 300.0
 MARKS_MAX = 512
 CURRENT_MAX = 384  # below MARKS_MAX: an active alert that lost its mark would be sent again
+NUMEROUS_MAX = 256  # the rest is reserved for other kinds
 
 
 class Mark(msgspec.Struct, array_like=True, frozen=True):
@@ -35,7 +36,7 @@ class Mark(msgspec.Struct, array_like=True, frozen=True):
 
 @dataclass(frozen=True, slots=True)
 class Send:
-    """A notification to send to all targets. Report its result with `done`."""
+    """A notification to send to its targets. Report its result with `done`."""
 
     word: str
     condition: Condition
@@ -118,9 +119,10 @@ class Dispatcher:
         for key, condition in active.items():
             first_s = self._first.setdefault(key, now_s)
             known = self.current.get(key)
+            limit = NUMEROUS_MAX if condition.kind in NUMEROUS else CURRENT_MAX
             if known is not None:
                 known.condition, known.seen_s = condition, now_s
-            elif len(self.current) < CURRENT_MAX and (condition.once or now_s - first_s >= HOLD_S):
+            elif len(self.current) < limit and (condition.once or now_s - first_s >= HOLD_S):
                 self.current[key] = Alert(condition, first_s, now_s)
                 self._known[key] = condition
         for key in self._first.keys() - active.keys():
@@ -147,9 +149,7 @@ class Dispatcher:
         if known is not None:
             return known
         kind, _, about = key.partition("/")
-        return Condition(
-            key, kind, about.partition("/")[0], f"{KINDS.get(kind, kind)}: {about}", once=kind == "task-failed"
-        )
+        return Condition(key, kind, about.partition("/")[0], f"{KINDS.get(kind, kind)}: {about}", once=kind in ONCE)
 
     def _mark(self, key: str, word: str, now_s: float) -> None:
         mark = Mark(key, word, now_s)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from collections import defaultdict
-from collections.abc import Iterable
+from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import KINDS
 from cluster.alerts.dispatch import Send
-from cluster.message import Message, joined
+from cluster.message import Message, joined, with_guest_name
 
 LINES_MAX = 20
 
@@ -33,20 +33,21 @@ class Notification:
         words = KINDS.get(self.first.kind, self.first.kind)
         return words if self.word == "raised" else Message("Resolved: {kind}", kind=words)
 
-    @property
-    def text(self) -> str:
-        lines = [send.condition.sentence for send in self.sends[:LINES_MAX]]
+    def text(self, guest_name: Callable[[Condition], str]) -> str:
+        lines = [
+            with_guest_name(each.sentence, each.guest or each.example, guest_name(each))
+            + (f" ({each.detail})" if each.detail else "")
+            for each in (send.condition for send in self.sends[:LINES_MAX])
+        ]
         more = len(self.sends) - len(lines)
         return "\n".join([*lines, f"And {more} more."] if more else lines)
 
-    def outcome(self, delivery: str) -> str:
-        """The line for the alert history."""
-        return Message("{title}: {text} ({delivery})", title=self.title, text=self.summary, delivery=delivery)
-
     @property
     def summary(self) -> str:
-        more = len(self.sends) - 1
-        return joined([self.first.sentence, Message("And {count} more.", count=more) if more else ""])
+        """For the activity log."""
+        more, first = len(self.sends) - 1, self.first.sentence
+        first = first if self.word == "raised" else Message("Resolved: {kind}", kind=first)
+        return joined([first, Message("And {count} more.", count=more) if more else ""])
 
 
 def grouped(due: Iterable[Send]) -> list[Notification]:

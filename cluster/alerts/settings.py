@@ -12,7 +12,7 @@ from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from cluster.alerts.condition import Condition
-from cluster.alerts.conditions import KINDS, THRESHOLDS
+from cluster.alerts.conditions import CRITICAL, DURATIONS, KINDS, SEVERITIES, THRESHOLDS, USAGE_PERCENT
 from cluster.errors import InvalidInput, wrong_field
 from cluster.formats.sections import Section, parse, replaced
 from cluster.message import Message
@@ -22,13 +22,15 @@ SECTIONS_MAX = 200
 HEARTBEAT = "heartbeat"
 TARGETS = ("smtp", "webhook", "ntfy", "gotify", HEARTBEAT)
 SMTP_MODES = ("insecure", "starttls", "tls")
+ROUTING = ("min-severity", "tag", "pool")
+DURATION_MAX = 24 * 60
 KEYS: dict[str, tuple[str, ...]] = {
-    "rule": ("disable", "threshold"),
-    "silence": ("about", "node", "until", "comment"),
-    "smtp": ("server", "port", "mode", "username", "from", "to", "comment", "disable", "local"),
-    "webhook": ("url", "template", "comment", "disable", "local"),
-    "ntfy": ("url", "comment", "disable", "local"),
-    "gotify": ("url", "comment", "disable", "local"),
+    "rule": ("disable", "threshold", "duration", "severity"),
+    "silence": ("about", "node", "vmid", "until", "comment"),
+    "smtp": ("server", "port", "mode", "username", "from", "to", "comment", "disable", "local", *ROUTING),
+    "webhook": ("url", "template", "comment", "disable", "local", *ROUTING),
+    "ntfy": ("url", "comment", "disable", "local", *ROUTING),
+    "gotify": ("url", "comment", "disable", "local", *ROUTING),
     HEARTBEAT: ("url", "comment", "disable", "local"),
 }
 NEEDED = {
@@ -40,7 +42,9 @@ NEEDED = {
     HEARTBEAT: ("url",),
 }
 TEMPLATE = '{"title": "{{ title }}", "text": "{{ text }}", "kind": "{{ kind }}", "node": "{{ node }}"}'
-VALUES = ("title", "text", "kind", "node", "cluster", "word")
+_NEWER_VALUES = ("status", "severity", "vmid")
+VALUES = ("title", "text", "kind", "node", "cluster", *_NEWER_VALUES, "word")  # `word` is the former `status`
+_NAMES = re.compile(r"[,; ]*\w[\w.+/,; -]*")
 _PLACE = re.compile(r"\{\{\s*([a-z]*)\s*\}\}")
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _ADDRESS = re.compile(r"[^\s<>,;:\"()\[\]\\]+@[^\s<>,;:\"()\[\]\\]+")
@@ -58,12 +62,21 @@ class Settings:
 
     @property
     def thresholds(self) -> dict[str, float]:
-        given = {
-            one.name: float(one.properties["threshold"])
-            for one in self.sections
-            if one.kind == "rule" and _is_number(one.properties.get("threshold", ""))
-        }
-        return {**THRESHOLDS, **given}
+        return {**THRESHOLDS, **self._numbers("threshold")}
+
+    @property
+    def durations(self) -> dict[str, float]:
+        """In minutes."""
+        return {**DURATIONS, **self._numbers("duration")}
+
+    def _numbers(self, key: str) -> dict[str, float]:
+        rules = (one for one in self.sections if one.kind == "rule")
+        return {one.name: float(one.properties[key]) for one in rules if _is_number(one.properties.get(key, ""))}
+
+    def severity(self, kind: str) -> str:
+        rule = self.find("rule", kind)
+        given = rule.properties.get("severity", "") if rule else ""
+        return given if given in SEVERITIES else "critical" if kind in CRITICAL else "warning"
 
     def find(self, kind: str, name: str) -> Section | None:
         return next((one for one in self.sections if (one.kind, one.name) == (kind, name)), None)
@@ -78,6 +91,7 @@ class Settings:
             and float(silence.properties.get("until", "0") or 0) > now_s
             and silence.properties.get("about", one.kind) == one.kind
             and silence.properties.get("node", one.node) == one.node
+            and ("vmid" not in silence.properties or silence.properties["vmid"] == str(one.guest))
             for silence in self.sections
         )
 
@@ -95,6 +109,22 @@ def with_disabled_heartbeats(data: bytes) -> bytes:
     return data
 
 
+def without_guest(data: bytes, guest_id: int) -> bytes:
+    """Deletes the silences of a deleted guest, because its ID may be used again."""
+    for section in parse(data).sections:
+        if section.kind == "silence" and section.properties.get("vmid") == str(guest_id):
+            data = replaced(data, section.kind, section.name, None)
+    return data
+
+
+def needs_routing_release(section: Section) -> bool:
+    """Whether a sender with Quire 0.3.0 would ignore a part of this setting."""
+    variables = _PLACE.findall(section.properties.get("template", ""))
+    return any(key in section.properties for key in (*ROUTING, "vmid")) or any(
+        each in _NEWER_VALUES for each in variables
+    )
+
+
 def check(section: Section) -> None:
     """Raises InvalidInput with a reason per key."""
     faults: dict[str, str] = {}
@@ -110,17 +140,32 @@ def check(section: Section) -> None:
         elif (reason := _fault(key, value)) is not None:
             faults[key] = reason
     faults |= {key: Message("is required") for key in NEEDED.get(section.kind, ()) if not section.properties.get(key)}
-    if faults:
+    if faults := faults or _rule_faults(section):
         raise InvalidInput(Message("The alert setting is invalid."), fields=faults)
+
+
+def _rule_faults(rule: Section) -> dict[str, str]:
+    if "duration" in rule.properties and rule.name not in DURATIONS:
+        return {"duration": Message("is not a setting of the type {type}", type=rule.name)}
+    limits = {"threshold": 100, "duration": DURATION_MAX} if rule.name in USAGE_PERCENT else {}
+    return {
+        key: Message("must be a number from 1 to {limit}", limit=limit)
+        for key, limit in limits.items()
+        if not 1 <= int(rule.properties.get(key, 1)) <= limit
+    }
 
 
 def _fault(key: str, value: str) -> str | None:
     if "\n" in value or "\r" in value or not value.isprintable() or len(value) > 2000:
         return Message("must be one line of at most {count} characters", count=2000)
-    if key in ("threshold", "until", "port"):
+    if key in ("threshold", "until", "port", "duration", "vmid"):
         return None if _is_number(value) else Message("must be a number")
     if key == "about":
         return None if value in KINDS else _one_of(KINDS)
+    if key in ("severity", "min-severity"):
+        return None if value in SEVERITIES else _one_of(SEVERITIES)
+    if key in ("tag", "pool"):
+        return None if _NAMES.fullmatch(value) else Message("must be names separated by commas")
     if key == "mode":
         return None if value in SMTP_MODES else _one_of(SMTP_MODES)
     if key == "server":

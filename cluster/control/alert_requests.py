@@ -2,17 +2,30 @@
 
 from __future__ import annotations
 
-from typing import TypedDict
+from typing import NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.model import AlertState
 from cluster.secret import Secret
 
 
+class AlertRule(TypedDict):
+    """The settings in effect for one kind of alert. `duration` is in minutes."""
+
+    id: str
+    title: str
+    severity: str
+    disable: int
+    threshold: NotRequired[int]
+    duration: NotRequired[int]
+
+
 class AlertOverview(TypedDict):
     leads: bool  # this node sends the notifications
     current: list[AlertState]
     settings: list[dict[str, str | bool]]  # type, id and the properties; `secret` is only whether one is set
+    rules: list[AlertRule]
+    unrouted: list[str]  # the keys of the current alerts that no target receives
 
 
 class TestResult(TypedDict):

@@ -23,7 +23,7 @@ BOOLEANS = _keys("""
 # Fixed words, in any letter case.
 _KEYWORDS = _keys("""
     about affinity compress content format mailnotification mode notification-mode pbs-change-detection-mode
-    preallocation prune-backups remove_job state dhcp
+    preallocation prune-backups remove_job state dhcp severity min-severity
 """)
 # Numbers, names, and lists of them: none can contain a `#`.
 _NAMES = _keys("""
@@ -32,6 +32,7 @@ _NAMES = _keys("""
     prompt rate resources schedule server server1 server2 source sslversion stall-timeout stopwait storage
     sync-defaults-options sync_attributes tag target tfa threshold until user_attr user_classes vmid window zstd
     bridge dhcp-dns-server dhcp-range fabric gateway ipam mtu peers target-address target-port vnet vxlan-port zone
+    duration keep-last keep-hourly keep-daily keep-weekly keep-monthly keep-yearly
 """)
 # These can contain a `#`, but not after a blank.
 _ADDRESSES = _keys("from issuer-url mailto restic-repository scopes to url")

@@ -22,13 +22,14 @@ NO_MEMORY = "A container's memory cannot be kept in a snapshot."
 # The EFI disk and the TPM state are small and usually raw, so a snapshot keeps a copy of each, under these keys.
 COPY_KEYS = {EFI_DISK: "vmstate-efi", TPM_DISK: "vmstate-tpm"}
 STATE_KEYS = ("vmstate", *COPY_KEYS.values())  # each names a volume that belongs to one snapshot
+SCHEDULE = "snapschedule"  # see `schedule_of`
 
-# Keys that belong to the guest and not to a snapshot.
-_NOT_IN_SNAPSHOTS = ("lock", "description", "digest")
+# Keys that a snapshot does not inherit from the guest.
+_NOT_IN_SNAPSHOTS = ("lock", "description", "digest", SCHEDULE)
 # Keys that only a snapshot has.
 _ONLY_IN_SNAPSHOTS = (
     "description", "snaptime", "snapstate", "parent", "runningmachine", "runningcpu", "running-nets-host-mtu",
-    *STATE_KEYS,
+    SCHEDULE, *STATE_KEYS,
 )  # fmt: skip
 
 
@@ -89,7 +90,9 @@ def _place(kind: Kind, key: str) -> tuple[int, int] | None:
     return (DRIVES.index(series[0]), series[1]) if series and series[0] in DRIVES else None
 
 
-def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", memory: Values | None = None) -> None:
+def prepare(
+    config: GuestConfig, name: str, now_s: int, description: str = "", memory: Values | None = None, schedule: str = ""
+) -> None:
     """`memory`: the snapshot's own volumes (`STATE_KEYS`), and `runningmachine` if it includes RAM."""
     check_unlocked(config)
     if not is_snapshot_name(name):
@@ -97,7 +100,7 @@ def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", m
             Message("The snapshot name is invalid."),
             fields={
                 "snapname": Message(
-                    "must be a letter and up to 39 letters, digits, - and _, but not 'current' or 'pending'"
+                    "must start with a letter, have 2 to 40 letters, digits, - and _, and not be 'current' or 'pending'"
                 )
             },
         )
@@ -113,8 +116,19 @@ def prepare(config: GuestConfig, name: str, now_s: int, description: str = "", m
     kept |= {"snaptime": str(now_s), "snapstate": "prepare", **(memory or {})}
     if description:
         kept["description"] = description
+    if schedule:
+        kept[SCHEDULE] = f"{schedule}:{name}:{now_s}"
     config.snapshots[name] = kept
     config.main["lock"] = "snapshot"
+
+
+def schedule_of(name: str, snapshot: Values) -> str:
+    """The identity of the schedule that took the snapshot, or "". The API cannot set this mark.
+
+    It is valid only with the snapshot's own name and time, because Quire 0.3.0 copies unknown keys: from a snapshot to
+    the guest in a rollback, and from there to every later snapshot."""
+    mark, suffix = snapshot.get(SCHEDULE, ""), f":{name}:{snapshot.get('snaptime')}"
+    return mark.removesuffix(suffix) if "snaptime" in snapshot and mark.endswith(suffix) else ""
 
 
 def commit(config: GuestConfig, name: str) -> None:

@@ -4,12 +4,13 @@ from __future__ import annotations
 
 import re
 
+from cluster.errors import Conflict
 from cluster.health import spare_votes
 from cluster.message import Message
 from cluster.model import ClusterState, NodeState
 
 DECLARES_GONE = "0.2.0"  # the first release that can continue without a node that was declared permanently lost
-REPLACES_NODES = ROTATES_KEYS = BINDS_TOKENS = ENCRYPTS_CONFIG_BACKUPS = "0.4.0"
+REPLACES_NODES = ROTATES_KEYS = BINDS_TOKENS = ENCRYPTS_CONFIG_BACKUPS = SCHEDULES_SNAPSHOTS = ROUTES_ALERTS = "0.4.0"
 
 
 def release(version: str) -> tuple[int, ...]:
@@ -20,6 +21,20 @@ def release(version: str) -> tuple[int, ...]:
 def is_before(version: str, other: str) -> bool:
     """False for an unknown (empty) version."""
     return bool(version) and release(version) < release(other)
+
+
+def upgrade_needed(cluster: ClusterState | None, version: str) -> str:
+    """A sentence that names the nodes with an earlier release, which would ignore a newer setting. Empty if none."""
+    if cluster is None or not (older := [node for node in cluster.nodes if is_before(node.version, version)]):
+        return ""
+    return Message(
+        "This setting requires Quire {version} on all nodes. Upgrade {names}.", version=version, names=_names(older)
+    )
+
+
+def require(cluster: ClusterState | None, version: str) -> None:
+    if sentence := upgrade_needed(cluster, version):
+        raise Conflict(sentence)
 
 
 def next_step(cluster: ClusterState) -> str:

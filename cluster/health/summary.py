@@ -10,13 +10,15 @@ from dataclasses import dataclass
 
 from cluster.health.advice import CLOCK_APART_S, DAY_S, in_days
 from cluster.message import Message, headline, joined, listed
-from cluster.model import ClusterState, NodeState, Quorum
+from cluster.model import AlertState, ClusterState, NodeState, Quorum
 
 NAMES_MAX = 3
 CERTIFICATE_S = 7 * DAY_S
 LEVELS = ("bad", "warning", "unknown")
 # Alerts of these kinds are skipped, because the same reason is derived from the state.
 DERIVED_KINDS = {"configuration", "quorum-lost", "node-gone", "link-down", "certificate", "clock", "witness-gone"}
+# Alerts about the workload. They need attention, but the cluster is healthy.
+WORKLOAD_KINDS = {"node-cpu", "guest-cpu", "guest-memory", "guest-filesystem", "guest-stopped", "snapshot-failed"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -123,8 +125,14 @@ def _reasons(cluster: ClusterState, now_s: float) -> Iterator[Reason]:
     yield from (Reason("warning", note.kind, note.short, note.sentence) for note in cluster.host_notes)
     for one in cluster.alerts:
         of_this_store = one.kind == "store-read-only" and one.node == cluster.local_node
-        if one.kind not in DERIVED_KINDS and not of_this_store and not one.silenced:
-            yield Reason("warning", "alert", headline(one.sentence), one.sentence, one.since_s)
+        if one.kind not in DERIVED_KINDS | WORKLOAD_KINDS and not of_this_store and not one.silenced:
+            yield Reason("warning", "alert", _alert_headline(one), one.sentence, one.since_s)
+
+
+def _alert_headline(alert: AlertState) -> str:
+    """Without a failed task's reason, which can be long."""
+    text = alert.sentence
+    return text.params.get("_0", text) if alert.kind == "task-failed" and isinstance(text, Message) else headline(text)
 
 
 def _vote_reasons(cluster: ClusterState) -> Iterator[Reason]:

@@ -59,6 +59,7 @@ class Usage:
     balloon_max: int = 0
     swap: int = 0  # of a container
     pid: int = 0  # of QEMU or of the container's init; 0: unknown
+    root_free: int = 0  # for unprivileged users
 
 
 @dataclass(frozen=True, slots=True)

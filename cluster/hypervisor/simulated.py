@@ -137,6 +137,9 @@ class SimulatedHypervisor:
         self, guest_id: int, command: str, arguments: dict[str, Any] | None = None, wait_s: int = 5
     ) -> Any:
         self._note(guest_id, f"agent {command}", arguments)
+        if command == "guest-get-fsinfo":
+            used = (6 + guest_id % 16) << 30
+            return [{"name": "sda1", "mountpoint": "/", "type": "ext4", "used-bytes": used, "total-bytes": 30 << 30}]
         return _interfaces(guest_id, self._found(guest_id).xml) if command == "guest-network-get-interfaces" else {}
 
     async def console(self, guest_id: int, socket: Path) -> Line:

@@ -24,7 +24,17 @@ from cluster.formats.pool_names import base_name
 from cluster.formats.text import read_text
 from cluster.guests.source import Source
 from cluster.message import Message
-from cluster.storage import detection, durable, images, library, names, os_errors, small_qcow2, untrusted
+from cluster.storage import (
+    detection,
+    durable,
+    images,
+    library,
+    names,
+    os_errors,
+    qcow2_snapshots,
+    small_qcow2,
+    untrusted,
+)
 from cluster.storage.definition import Storage
 from cluster.storage.file_systems import run
 from cluster.storage.headers import HEAD_BYTES, read_head
@@ -186,6 +196,10 @@ class DirectoryVolumes:
     def snapshot_names(self, name: str) -> Sequence[str]:
         path = self._there(name)
         return images.snapshot_names(path) if names.place_of(name).format == "qcow2" else []
+
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        path = self._there(name)
+        return qcow2_snapshots.exclusive_sizes(path) if names.place_of(name).format == "qcow2" else {}
 
     def hand_over(self, name: str, guest: int, file: str = "") -> str:
         place, path = names.place_of(name), self._there(name)

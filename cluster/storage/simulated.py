@@ -115,6 +115,10 @@ class SimulatedVolumes:
         self.look(name)
         return list(self.snapshots.get(name, ()))
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        newest_first, size = reversed(self.snapshot_names(name)), self.look(name)[0].size
+        return {each: size * age // 100 for age, each in enumerate(newest_first, 1)}
+
     def hand_over(self, name: str, guest: int, file: str = "") -> str:
         known, base = self.look(name)[0], names.parse(name).base
         made = self.allocate(guest, known.size, known.format, file)

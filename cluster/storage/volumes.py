@@ -100,6 +100,9 @@ class Volumes(Protocol):
     def snapshot_names(self, name: str) -> Sequence[str]:
         """The snapshots of a volume, oldest first. Raises NotFound."""
 
+    def snapshot_sizes(self, name: str) -> Mapping[str, int]:
+        """The bytes that only each snapshot uses. Empty if the storage cannot report them. Raises NotFound."""
+
     def hand_over(self, name: str, guest: int, file: str = "") -> str:
         """Give an image that no VM has open to another guest, as `file` or under a free name; → its new name. Raises
         Conflict rather than overwrite a file."""
@@ -172,7 +175,7 @@ def check_extension(file: str, format: str) -> None:
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
     "free", "describe", "take", "measure", "is_among", "duplicate", "shares_blocks", "snapshot_names", "dump",
-    "digest", "extents", "attach", "detach", "appliance",
+    "digest", "extents", "attach", "detach", "appliance", "snapshot_sizes",
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",

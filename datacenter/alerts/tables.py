@@ -2,34 +2,28 @@
 
 from __future__ import annotations
 
+import secrets
 import time
 from dataclasses import replace
 from typing import Any
 
+from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.errors import wrong_field
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
+from datacenter.machines import inventory
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, ShowResult
-from datacenter.sheets.fields import INLINE, Choices, Field
+from datacenter.sheets.fields import INLINE, Choices, Field, Layout, Values
 from datacenter.sheets.page import TablePage
 from datacenter.sheets.tables import Column, EmptyState, TableView
 
 SETTINGS, SETTING = "/cluster/alerts/settings", "/cluster/alerts/settings/{type}/{id}"
-HISTORY_SHOWN = 100
-KINDS = (
-    ("quorum-lost", _("Quorum lost"), ""), ("node-gone", _("Node offline"), ""), ("link-down", _("Link down"), ""),
-    ("latency", _("High link latency"), "10"), ("store-read-only", _("Configuration read-only"), ""),
-    ("disk", _("Disk failing or full"), "95"), ("certificate", _("Certificate expiring"), "14"),
-    ("clock", _("Clock skew"), "10"), ("task-failed", _("Task failed"), ""),
-    ("witness-gone", _("QDevice offline"), ""), ("configuration", _("Invalid corosync.conf"), ""),
-    ("backup-failed", _("Backup job failed"), ""), ("backup-unproven", _("Guests without a verified backup"), ""),
-    ("replication-failed", _("Replication failed"), ""), ("ha-failed", _("HA guest not running"), ""),
-    ("ha-unprotected", _("HA failover not possible"), ""), ("storage-full", _("Storage filling up"), "90"),
-    ("storage-health", _("Storage degraded"), ""), ("update-failed", _("Rolling update stopped"), ""),
-    ("renewal-failed", _("Certificate renewal failed"), ""), ("guest-stray", _("Guest on the wrong node"), ""),
-    ("partial-partition", _("Partial network partition"), ""),
-)  # fmt: skip
+HISTORY_SHOWN, SILENCE_S = 100, 2 * 3600
+SEVERITIES = {"info": _("Info"), "warning": _("Warning"), "critical": _("Critical")}
+LEVELS = {"info": "info", "warning": "warning", "critical": "bad"}
+MINIMUMS = {"": _("Any severity"), "warning": _("Warning or critical"), "critical": _("Critical")}
 TYPES = {
     "smtp": _("SMTP"),
     "webhook": _("Webhook"),
@@ -37,7 +31,7 @@ TYPES = {
     "gotify": _("Gotify"),
     "heartbeat": _("Heartbeat"),
 }
-LABELS = {name: label for name, label, _threshold in KINDS}
+SUSTAINED = ("node-cpu", "node-memory", "guest-cpu", "guest-memory")
 # The unit of each threshold, and the label of its field.
 THRESHOLDS = {
     "latency": ("ms", _("Latency threshold (ms)")),
@@ -45,9 +39,21 @@ THRESHOLDS = {
     "storage-full": ("%", _("Storage usage threshold (percent)")),
     "certificate": ("d", _("Days before expiry")),
     "clock": ("s", _("Clock skew threshold (s)")),
+    **dict.fromkeys((*SUSTAINED, "guest-filesystem"), ("%", _("Usage threshold (percent)"))),
 }
-_ANY = (("", _("All alerts")), *((name, words) for name, words, _threshold in KINDS))
-_ID = Field("id", _("Name"), hint=_("Letters, digits, dots and hyphens."))
+_ID = Field("id", _("Name"), hint=_("Letters, digits, dots and hyphens."), required=True)
+_GROUP = Layout(group=_("Alerts to send"))
+_ROUTING = (
+    Field("min-severity", _("Severity"), "choice", choices=tuple(MINIMUMS.items()), optional=True, layout=_GROUP),
+    Field("tag", _("Guest tags"), optional=True, layout=_GROUP),
+    Field(
+        "pool",
+        _("Pools"),
+        hint=_("Comma-separated. With tags or pools, only alerts about guests that have one of them are sent."),
+        optional=True,
+        layout=_GROUP,
+    ),
+)
 _OFF = Field("disable", _("Disabled"), "check")
 _LOCAL = Field("local", _("Allow loopback and link-local addresses (root@pam only)"), "check")
 _COMMENT = Field("comment", _("Comment"), optional=True)
@@ -56,21 +62,25 @@ _COMMENT = Field("comment", _("Comment"), optional=True)
 async def current(request: Any) -> list[dict[str, Any]]:
     rows = await internal_call.ask(request, "GET", "/cluster/alerts/current")
     words = {(0, 0): _("Pending"), (0, 1): _("Silenced"), (1, 0): _("Sent"), (1, 1): _("Sent, now silenced")}
-    if rows and not any(target["on"] and target["type"] != "heartbeat" for target in await targets(request)):
-        words = dict.fromkeys(words, _("No notification targets"))
+    has_targets = rows and any(target["on"] and target["type"] != "heartbeat" for target in await targets(request))
+    unrouted = _("No matching target") if has_targets else _("No notification targets")
     return [
         {
             **row,
-            "state": words[row["told"], row["silenced"]],
-            "alert": status_cell("warning", LABELS.get(row["kind"], row["kind"])),
+            "state": words[row["told"], row["silenced"]] if row["routed"] else unrouted,
+            "level": _severity_cell(row["severity"]),
         }
-        for row in rows
+        for row in sorted(rows, key=lambda row: -list(SEVERITIES).index(row["severity"]))
     ]
+
+
+def _severity_cell(severity: str) -> dict[str, Any]:
+    return status_cell(LEVELS[severity], SEVERITIES[severity])
 
 
 async def history(request: Any) -> list[dict[str, Any]]:
     found = await internal_call.ask(request, "GET", "/cluster/events", {"kind": "alert", "limit": str(HISTORY_SHOWN)})
-    return [{"id": row["id"], "time": int(row["time"]), "node": row["node"], "what": row["sentence"]}
+    return [{"id": row["id"], "time": int(row["time"]), "node": row["node"], "what": row.get("text", row["sentence"])}
             for row in found["events"]]  # fmt: skip
 
 
@@ -79,15 +89,22 @@ async def _of(request: Any, *kinds: str) -> list[dict[str, Any]]:
 
 
 async def rules(request: Any) -> list[dict[str, Any]]:
-    kept = {row["id"]: row for row in await _of(request, "rule")}
-    rows = []
-    for name, words, usual in KINDS:
-        given = kept.get(name, {})
-        threshold = given.get("threshold", usual)
-        limit = f"{threshold} {THRESHOLDS[name][0]}" if name in THRESHOLDS else ""
-        rows.append({"type": "rule", "id": name, "label": words, "threshold": threshold, "limit": limit,
-                     "disable": int("disable" in given), "on": int("disable" not in given)})  # fmt: skip
-    return rows
+    return [
+        {
+            **row,
+            "type": "rule",
+            "label": row["title"],
+            "limit": f"{row['threshold']} {THRESHOLDS[row['id']][0]}" if "threshold" in row else "",
+            "lasts": f"{row['duration']} min" if "duration" in row else "",
+            "level": _severity_cell(row["severity"]),
+            "on": int(not row["disable"]),
+        }
+        for row in await internal_call.ask(request, "GET", "/cluster/alerts/rules")
+    ]
+
+
+async def _titles(request: Any) -> dict[str, str]:
+    return {"": _("All alerts")} | {row["id"]: row["title"] for row in await rules(request)}
 
 
 async def targets(request: Any) -> list[dict[str, Any]]:
@@ -102,6 +119,13 @@ async def targets(request: Any) -> list[dict[str, Any]]:
             "mailto": row.get("to", ""),
             "secret": "",
             "type_name": TYPES[row["type"]],
+            "receives": {
+                "template": "alerts/_routing.html",
+                "is_heartbeat": row["type"] == "heartbeat",
+                "severity": MINIMUMS.get(row.get("min-severity", ""), MINIMUMS[""]),
+                "tags": row.get("tag", ""),
+                "pools": row.get("pool", ""),
+            },
             "where": row.get("url") or f"{row.get('server', '')} → {row.get('to', '')}",
         }
         for row in rows
@@ -109,11 +133,11 @@ async def targets(request: Any) -> list[dict[str, Any]]:
 
 
 async def silences(request: Any) -> list[dict[str, Any]]:
-    rows = await _of(request, "silence")
+    rows, titles = await _of(request, "silence"), await _titles(request)
     return [
         {
             **row,
-            "alert": LABELS.get(row.get("about", ""), _("All alerts")),
+            "alert": titles.get(about := row.get("about", ""), about),
             "node": row.get("node", ""),
             "until": int(row["until"]),
             "state": _("Active") if int(row["until"]) > time.time() else _("Expired"),
@@ -144,9 +168,12 @@ def _fields(kind: str) -> tuple[Field, ...]:
         }.get(kind, "")
         specific = (Field("url", _("URL"), hint=hint), secret)
     if kind == "webhook":
-        hint = _("JSON. Variables: {{ title }}, {{ text }}, {{ kind }}, {{ node }}, {{ cluster }}, {{ word }}")
+        hint = _(
+            "JSON. Variables: {{ title }}, {{ text }}, {{ kind }}, {{ node }}, {{ cluster }}, {{ status }}, "
+            "{{ severity }}, {{ vmid }}"
+        )
         specific = (*specific, Field("template", _("Body template"), hint=hint, optional=True))
-    return (*specific, _COMMENT, _OFF, _LOCAL)
+    return (*specific, _COMMENT, _OFF, _LOCAL, *(() if kind == "heartbeat" else _ROUTING))
 
 
 def _add(kind: str, words: str) -> Action:
@@ -181,7 +208,7 @@ _REMOVE = Action(
 )
 _TEST = Action(
     "test", _("Test"), ApiCall("POST", SETTING), keys=("type", "id"), title=_("Test notification target"),
-    dialog=Dialog(intro=_("Sends a test notification to this target.")),
+    dialog=Dialog(intro=_("Sends a test notification to this target.")), immediate=True,
     on_success=ShowResult("alerts/_tested.html"), guard=MODIFY_CLUSTER,
 )  # fmt: skip
 
@@ -189,32 +216,60 @@ _TEST = Action(
 def _edit_rule(kind: str) -> Action:
     """`kind` is empty for all rules that have no threshold."""
     threshold = (Field("threshold", THRESHOLDS[kind][1], "number", optional=True),) if kind else ()
+    duration = (Field("duration", _("Duration (minutes)"), "number", optional=True),) if kind in SUSTAINED else ()
+    severity = Field("severity", _("Severity"), "choice", choices=tuple(SEVERITIES.items()), optional=True)
     return Action(
         f"edit-{kind}" if kind else "edit",
         _("Edit"),
         ApiCall("PUT", SETTING),
         title=_("Edit alert rule"),
-        fields=(*threshold, _OFF),
+        fields=(*threshold, *duration, severity, _OFF),
         keys=("type", "id"),
         applies=lambda row: kind == (row["id"] if row["id"] in THRESHOLDS else ""),
         guard=MODIFY_CLUSTER,
     )
 
 
-async def _nodes(request: Any) -> dict[str, Choices]:
+async def _silence_choices(request: Any) -> dict[str, Choices]:
     names = sorted(each["node"] for each in await internal_call.ask(request, "GET", "/nodes"))
-    return {"nodes": (("", _("All nodes")), *zip(names, names, strict=True))}
+    guests = await inventory.configured(request.quire_user.username)
+    return {
+        "kinds": tuple((await _titles(request)).items()),
+        "nodes": (("", _("All nodes")), *zip(names, names, strict=True)),
+        "guests": (("", _("Any")), *((str(each.vmid), f"{each.vmid} {each.name}") for each in guests)),
+    }
 
 
-_SILENCE = Action("add", _("Add silence"), ApiCall("PUT", SETTING, fixed={"type": "silence"}),
-               (_ID, Field("about", _("Alert"), "choice", choices=_ANY, optional=True),
-                Field("node", _("Node"), "choice", choices="nodes", optional=True),
-                Field("until", _("Until"), "datetime", _("In UTC.")), _COMMENT),
-               button=Button("plus"), guard=MODIFY_CLUSTER)  # fmt: skip
+async def _new_silence(_request: Any, _row: Values) -> Values:
+    return {"until": int(time.time()) + SILENCE_S}
+
+
+def _named_silence(typed: dict[str, Any]) -> dict[str, Any]:
+    if int(typed["until"]) <= time.time():
+        raise wrong_field("until", gettext("must be in the future"))
+    return typed | {"id": typed["id"] or f"silence-{secrets.token_hex(4)}"}
+
+
+_SILENCE = Action(
+    "add",
+    _("Add silence"),
+    ApiCall("PUT", SETTING, fixed={"type": "silence"}, convert=_named_silence),
+    (
+        Field("about", _("Alert"), "choice", choices="kinds", optional=True),
+        Field("node", _("Node"), "choice", choices="nodes", optional=True, layout=INLINE),
+        Field("vmid", _("Guest"), "choice", choices="guests", optional=True, layout=INLINE),
+        Field("until", _("Until"), "datetime"),
+        Field("id", _("Name"), placeholder=_("auto")),
+        _COMMENT,
+    ),
+    button=Button("plus"),
+    dialog=Dialog(load=_new_silence),
+    guard=MODIFY_CLUSTER,
+)
 
 CURRENT = TableView(
     "current", _("Active alerts"),
-    (Column("alert", _("Alert"), "template"), Column("sentence", _("Message"), "message"), Column("node", _("Node")),
+    (Column("sentence", _("Alert"), "message"), Column("level", _("Severity"), "template"), Column("node", _("Node")),
      Column("since", _("Since"), "datetime"), Column("state", _("Notification"), "label")),
     current,
     EmptyState("check", _("No active alerts"), _("New alerts appear here and are sent to the notification targets.")),
@@ -226,7 +281,8 @@ HISTORY = TableView(
 )  # fmt: skip
 RULES = TableView(
     "rules", _("Rules"),
-    (Column("label", _("Alert"), "label"), Column("limit", _("Threshold")), Column("on", _("Enabled"), "flag")),
+    (Column("label", _("Alert"), "label"), Column("limit", _("Threshold")), Column("lasts", _("Duration")),
+     Column("level", _("Severity"), "template"), Column("on", _("Enabled"), "flag")),
     rules, EmptyState("check", _("No rules")), row_actions=tuple(map(_edit_rule, ("", *THRESHOLDS))),
 )  # fmt: skip
 TARGETS = TableView(
@@ -236,6 +292,7 @@ TARGETS = TableView(
         Column("id", _("Name"), "name"),
         Column("type_name", _("Type")),
         Column("where", _("Destination")),
+        Column("receives", _("Alerts"), "template"),
         Column("on", _("Enabled"), "flag"),
         Column("comment", _("Comment")),
     ),
@@ -255,8 +312,9 @@ TARGETS = TableView(
 SILENCES = TableView(
     "silences", _("Silences"),
     (Column("id", _("Name"), "name"), Column("alert", _("Alert"), "label"), Column("node", _("Node")),
+     Column("vmid", _("Guest")),
      Column("until", _("Until"), "datetime"), Column("state", _("Status"), "label"), Column("comment", _("Comment"))),
     silences, EmptyState("paused", _("No silences"), _("A silence suppresses notifications until it expires.")),
-    actions=(_SILENCE,), row_actions=(replace(_REMOVE, title=_("Remove silence")),), choices=_nodes,
+    actions=(_SILENCE,), row_actions=(replace(_REMOVE, title=_("Remove silence")),), choices=_silence_choices,
 )  # fmt: skip
 PAGE = TablePage("alerts", _("Alerts"), (CURRENT, HISTORY, RULES, TARGETS, SILENCES), reload_on="@events")

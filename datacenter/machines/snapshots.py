@@ -10,10 +10,12 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.control.guest_requests import GuestSnapshots
 from datacenter import gateway
+from datacenter.machines import listed
 from datacenter.machines.containers import of_containers
 from datacenter.machines.dialogs import ONE, on_guest
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import Field, Values
+from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import Column, EmptyState, TableView
 
 CURRENT = "current"  # the API's name for the current state
@@ -65,6 +67,13 @@ def in_tree(rows: Iterable[Values]) -> Iterator[tuple[Values, int]]:
     yield from ((row, 0) for name, row in every.items() if name not in seen)  # an edited file may contain a cycle
 
 
+async def _rollback_effect(request: Any, snapshot: Values) -> Values:
+    row, guest = await listed.machine(request, snapshot["vmid"])
+    may_start = (await Privileges.of(request)).holds("VM.PowerMgmt", f"/vms/{guest.vmid}")
+    is_running = bool(guest.started_s)
+    return {"guest": row["label"], "is_running": is_running, "may_start": may_start, "start": is_running}
+
+
 _DESCRIPTION = Field("description", _("Description"), "textarea")
 TAKE = Action(
     "take",
@@ -85,7 +94,11 @@ ROLL_BACK = Action(
     (Field("start", _("Start after rollback"), "check"),),
     KEYS,
     title=_("Roll back to snapshot"),
-    dialog=Dialog(intro=_("All changes to disks and configuration since this snapshot are lost.")),
+    dialog=Dialog(
+        intro=_("All changes to disks and configuration since this snapshot are lost."),
+        load=_rollback_effect,
+        template="machines/_rollback.html",
+    ),
     dangerous=True,
     button=Button(prominent=True),
     guard=ROLL_BACK_GUARD,

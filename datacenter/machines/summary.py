@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.console_requests import OpenConsole
 from cluster.control.guest_requests import GuestConfig, GuestSnapshots
 from cluster.errors import QuireError
-from cluster.model import NodeState
+from cluster.model import FileSystem, NodeState
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.availability.ha import PATH as HA
@@ -38,12 +38,17 @@ HA_STATES = {
 async def tiles(request: Any, guest: Guest, node: NodeState | None) -> dict[str, Any]:
     config = await _config(request, guest)
     state = next((each for each in node.machines if each.guest_id == guest.vmid), None) if node else None
-    disk_used = state.root_used if state else 0
+    file_system = state.file_system if state else None
+    if file_system and guest.type == "qemu":
+        privs = await Privileges.of(request)
+        if not any(privs.holds(f"VM.GuestAgent.{each}", f"/vms/{guest.vmid}") for each in ("Audit", "Unrestricted")):
+            file_system = None
+    elif not file_system and state and state.root_used and guest.maxdisk:  # from a node with Quire 0.3.0
+        file_system = FileSystem("/", state.root_used, guest.maxdisk)
     return {
         "memory": guest.mem / guest.maxmem if guest.started_s and guest.maxmem else None,
         "host_memory": state.memory_host if state else 0,
-        "disk_used": disk_used,
-        "disk": disk_used / guest.maxdisk if disk_used and guest.maxdisk else None,
+        "file_system": file_system,
         "storages": sorted({each["volume"].partition(":")[0] for each in devices.disks(config)}),
         "nic": next(iter(devices.cards(config)), None),
     }

@@ -3,14 +3,15 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from django.urls import reverse
 from django.utils.translation import gettext, gettext_noop, ngettext
 
+from cluster.control.snapshot_requests import OLD_DAYS
 from cluster.health.advice import advice
-from cluster.health.summary import health
-from cluster.model import AlertState, ClusterState
+from cluster.health.summary import WORKLOAD_KINDS, health
+from cluster.model import SECURITY_UPDATES, AlertState, ClusterState
 from datacenter.language.translation import translate
 from datacenter.machines.inventory import Guest
 from datacenter.summary import figures
@@ -18,6 +19,7 @@ from datacenter.templatetags.widgets import BAD_FROM, WARNING_FROM
 
 _ = gettext_noop
 LEVELS = ("bad", "warning", "unknown", "info")
+SEVERITY_LEVELS = {"critical": "bad", "warning": "warning", "info": "info"}
 NAMES_MAX = 3
 BACKUP_GAPS = {"failed": "bad", "drill-failed": "bad", "no-job": "warning", "no-backup": "info", "unproven": "info"}
 # A label and the URL name of the page with the fix, by the kind of a health reason or an alert.
@@ -50,16 +52,30 @@ class Item:
     url: str
     detail: str = ""
     since_s: float | None = None
+    dialog: str = ""  # opens on the page at `url`
+
+
+def with_guest_names(cluster: ClusterState, guests: Sequence[Guest]) -> ClusterState:
+    """Names the guests that the user may see in the alerts."""
+    names = {guest.vmid: guest.name for guest in guests} if cluster.alerts else {}
+    return replace(cluster, alerts=tuple(alert.named(names.get(alert.guest, "")) for alert in cluster.alerts))
 
 
 def items(
-    cluster: ClusterState, guests: Sequence[Guest], storages: Mapping[tuple[str, str], bool], now_s: float
+    cluster: ClusterState,
+    guests: Sequence[Guest],
+    storages: Mapping[tuple[str, str], bool],
+    old_snapshots: int,
+    now_s: float,
 ) -> list[Item]:
     found = [
         *_of_health(cluster, guests, now_s),
         *_of_guests(guests),
+        *_of_workload(cluster, guests),
         *_of_storages(cluster, storages),
         *_of_backups([guest for guest in guests if not guest.template]),
+        *_of_updates(cluster),
+        *_of_snapshots(old_snapshots),
         *_of_advice(cluster, now_s),
     ]
     return sorted(found, key=lambda item: LEVELS.index(item.level))
@@ -73,19 +89,19 @@ def _of_health(cluster: ClusterState, guests: Sequence[Guest], now_s: float) -> 
     for reason in health(cluster, now_s).reasons:
         key = f"{reason.kind}/{reason.short}"
         label, view = FIXES.get(reason.kind, CLUSTER)
-        url = reverse(view)
+        url, level = reverse(view), reason.level
         if reason.kind == "alert":
             alert = alerts[reason.sentence]
             if _is_listed_by_guest(alert, guests):
                 continue
             label, view = FIXES.get(alert.kind, ALERTS)
-            key, url = alert.key, reverse(view)
+            key, url, level = alert.key, reverse(view), SEVERITY_LEVELS[alert.severity]
         elif reason.kind == "node" and reason.level == "warning":
             node = next(offline).name
             key, label, url = f"node/{node}", _("Show node"), reverse("node", args=[node])
         elif reason.kind in host_notes:
             label, url = _("Show node"), reverse("node", args=[cluster.local_node])
-        yield Item(key, reason.level, translate(reason.sentence), gettext(label), url, since_s=reason.since_s)
+        yield Item(key, level, translate(reason.sentence), gettext(label), url, since_s=reason.since_s)
 
 
 def _is_listed_by_guest(alert: AlertState, guests: Sequence[Guest]) -> bool:
@@ -101,6 +117,38 @@ def _of_guests(guests: Sequence[Guest]) -> Iterator[Item]:
     if found := [guest for guest in guests if guest.status == "io-error"]:
         text = ngettext("{guests} is paused by an I/O error.", "{guests} are paused by an I/O error.", len(found))
         yield Item("io-error", "bad", text.format(guests=_names(found)), gettext("Show storage"), reverse("storage"))
+
+
+def _of_workload(cluster: ClusterState, guests: Sequence[Guest]) -> Iterator[Item]:
+    alerts = [each for each in cluster.alerts if each.kind in WORKLOAD_KINDS and not each.silenced]
+    visible = {guest.vmid for guest in guests} if alerts else set()
+    for alert in (each for each in alerts if not each.guest or each.guest in visible):
+        if alert.kind == "snapshot-failed":
+            fix, url = gettext("Show schedules"), reverse("snapshots-sheet", args=["schedules"])
+        elif alert.guest:
+            fix, url = gettext("Show guest"), reverse("machine", args=[alert.guest])
+        else:
+            fix, url = gettext("Show node"), reverse("node", args=[alert.node])
+        yield Item(
+            alert.key, SEVERITY_LEVELS[alert.severity], translate(alert.sentence), fix, url, since_s=alert.since_s
+        )
+
+
+def _of_updates(cluster: ClusterState) -> Iterator[Item]:
+    counts = {node.name: node.sample.values.get(SECURITY_UPDATES) for node in cluster.nodes if node.sample}
+    if nodes := [f"{name} ({count:.0f})" for name, count in counts.items() if count]:
+        text = gettext("Security updates are pending on {nodes}.").format(nodes=_listed(nodes))
+        yield Item("security-updates", "warning", text, gettext("Show updates"), reverse("updates"))
+
+
+def _of_snapshots(count: int) -> Iterator[Item]:
+    if count:
+        text = ngettext(
+            "%(count)s snapshot is older than %(days)s days.",
+            "%(count)s snapshots are older than %(days)s days.",
+            count,
+        ) % {"count": count, "days": OLD_DAYS}
+        yield Item("old-snapshots", "warning", text, gettext("Show snapshots"), f"{reverse('snapshots')}?kind=old")
 
 
 def _of_storages(cluster: ClusterState, visible: Mapping[tuple[str, str], bool]) -> Iterator[Item]:
@@ -131,12 +179,13 @@ def _of_backups(guests: Sequence[Guest]) -> Iterator[Item]:
         if not found:
             continue
         if status == "no-job":
-            fix, url = gettext("Add to a job"), reverse("backup")
+            fix, url = gettext("Add to a job"), reverse("backup-sheet", args=["guests"])
         elif len(found) == 1:
             fix, url = gettext("Show backups"), reverse("machine-tab", args=[found[0].vmid, "backup"])
         else:
             fix, url = gettext("Show backups"), reverse("backup-sheet", args=["guests"])
-        yield Item(f"backup/{status}", level, _backup_text(status, len(found)).format(guests=_names(found)), fix, url)
+        text = _backup_text(status, len(found)).format(guests=_names(found))
+        yield Item(f"backup/{status}", level, text, fix, url, dialog=f"{url}/assign-all" if status == "no-job" else "")
 
 
 def _backup_text(status: str, count: int) -> str:

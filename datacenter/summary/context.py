@@ -7,6 +7,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.control.what_if_requests import Simulation, WhatIf
+from cluster.health.summary import health
 from cluster.model import ClusterState
 from datacenter import gateway
 from datacenter.machines import inventory
@@ -40,12 +41,14 @@ def build(cluster: ClusterState, facts: Facts, failed: str = "", preview: Previe
     """`failed` is the node that a preview was requested for. It is part of the map's IDs, so that a late update of
     one view cannot overwrite another."""
     guests = inventory.with_usage(facts.guests, cluster)
-    items = attention.items(cluster, guests, facts.storages, time.time())
+    named = attention.with_guest_names(cluster, guests)
+    items = attention.items(named, guests, facts.storages, facts.old_snapshots, time.time())
     shown = ATTENTION_SHOWN + (len(items) == ATTENTION_SHOWN + 1)  # "1 more" would take as much room as the item
     failure = guest_map.failure(preview.node, guests, preview.fates) if preview else None
     rows = guest_map.rows(cluster.guest_nodes, guests, failure)
     return {
         "facts": facts,
+        "health": health(named, time.time()),
         "totals": readings.totals(cluster.nodes),
         "versions": sorted({node.version for node in cluster.nodes if node.version}),
         "counts": figures.guest_counts(guests),

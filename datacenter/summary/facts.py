@@ -6,6 +6,7 @@ from dataclasses import dataclass
 from typing import Any
 
 from cluster.control.job_requests import BackupJobs
+from cluster.control.snapshot_requests import ClusterSnapshots
 from cluster.control.storage_requests import StorageStates
 from cluster.errors import QuireError
 from datacenter import gateway
@@ -27,6 +28,7 @@ class Facts:
     has_backup_job: bool
     next_backup_s: float | None
     problem: str = ""
+    old_snapshots: int = 0
 
 
 async def load(request: Any) -> Facts:
@@ -47,4 +49,12 @@ async def _load(request: Any) -> Facts:
         storages={(row["node"], row["storage"]): row["shared"] for row in storages if row["here"] and row["enabled"]},
         has_backup_job=bool(jobs),
         next_backup_s=min((job["next_s"] for job in jobs if job["next_s"]), default=None),
+        old_snapshots=await _old_snapshots(user),
     )
+
+
+async def _old_snapshots(user: str) -> int:
+    try:
+        return (await gateway.call(ClusterSnapshots(user, "old", limit=0)))["old"]
+    except QuireError:  # the first call parses many configs, and may time out
+        return 0

@@ -13,12 +13,16 @@ def due(kind: str, node: str, word: str = "raised") -> Send:
 
 def test_one_alert_is_a_message_with_its_sentence() -> None:
     (message,) = grouped([due("disk", "beta")])
-    assert (message.title, message.text, message.summary) == ("Disk failing or full", "beta has it.", "beta has it.")
+    assert (message.title, message.text(lambda _: ""), message.summary) == (
+        "Disk failing or full",
+        "beta has it.",
+        "beta has it.",
+    )
 
 
 def test_alerts_of_one_kind_are_one_message_and_those_that_are_over_another() -> None:
     told = grouped([due("disk", "beta"), due("clock", "beta"), due("disk", "gamma"), due("disk", "alpha", "over")])
-    assert [(one.title, one.text) for one in told] == [
+    assert [(one.title, one.text(lambda _: "")) for one in told] == [
         ("Disk failing or full", "beta has it.\ngamma has it."),
         ("Clock skew", "beta has it."),
         ("Resolved: Disk failing or full", "alpha has it."),
@@ -28,5 +32,5 @@ def test_alerts_of_one_kind_are_one_message_and_those_that_are_over_another() ->
 
 def test_a_message_has_no_more_lines_than_can_be_read() -> None:
     (message,) = grouped([due("latency", f"n{number:02}") for number in range(LINES_MAX + 12)])
-    assert len(message.text.splitlines()) == LINES_MAX + 1
-    assert message.text.endswith("And 12 more.")
+    assert len(message.text(lambda _: "").splitlines()) == LINES_MAX + 1
+    assert message.text(lambda _: "").endswith("And 12 more.")

@@ -42,6 +42,7 @@ from tests.api import (
     fake_jobs,
     fake_network,
     fake_replication,
+    fake_snapshots,
     fake_storages,
 )
 from tests.cast import ALICE
@@ -185,6 +186,7 @@ class FakeNode:
             host_requests.CustomCertificateRemove: lambda request: None,
             host_requests.QdeviceStatus: lambda request: {"State": "Connected"},
             node_ask.NodeHistory: lambda request: [{"time": 60}, {"time": 120, **FIGURES}],
+            task_requests.GuestNames: lambda request: [name for _vmid, name in request.guests],
             task_requests.ClusterTasks: lambda request: as_plain([*self.tasks, TASK_OF_BETA]),
             event_ask.ClusterEvents: lambda request: EVENTS,
             status_requests.EngineReport: lambda request: {"running": True, "links": []},
@@ -249,6 +251,7 @@ class FakeNode:
             realm_requests.RealmList: lambda request: [{"realm": "pam", "type": "pam", "default": 1}],
             **fake_storages.answers(self),
             **fake_guests.answers(self, UPID),
+            **fake_snapshots.answers(UPID),
             **fake_jobs.answers(self, UPID),
             **fake_network.answers(UPID),
             ZoneStatuses: lambda request: [],

@@ -289,10 +289,10 @@ def test_an_alert_is_translated_as_a_headline_and_in_the_history() -> None:
     (condition,) = link_conditions("alpha", [LinkState(2, 0, True, 11_000)], {2: node(2)}, 10, ())
     alert = headline(condition.sentence)
     assert alert == "High latency on link 0 from alpha to beta (over 10 ms)"
-    history = Notification((Send("raised", condition, 0.0),)).outcome(Message("no notification targets"))
+    history = Notification((Send("over", condition, 0.0),)).summary
     with translation.override("de"):
         assert translate(alert) == translate(condition.sentence).removesuffix(".") != alert
-        assert translate(history) == f"Hohe Link-Latenz: {translate(alert)}. (keine Benachrichtigungsziele)"
+        assert translate(history) == f"Behoben: {translate(alert)}."
 
 
 def test_an_object_s_name_in_a_list_of_choices_is_not_translated() -> None:

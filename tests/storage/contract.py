@@ -82,6 +82,19 @@ class DiskContract:
         driver("snapshot", name=name, act="apply", snapshot="a_new")
         driver.io(name, "read -P 2 0 1M")
 
+    def test_the_size_of_a_snapshot_is_the_data_that_only_it_holds(self, driver):
+        name = driver.new_disk("write -P 1 0 16M", size=64 * MIB)
+        for snapshot, write in (("first", "write -P 2 0 8M"), ("second", "write -P 3 4M 8M"), ("third", "flush")):
+            driver("snapshot", name=name, act="create", snapshot=snapshot)
+            driver.io(name, write)
+        sizes = driver("snapshot_sizes", name=name)
+        if driver.storage.kind == "zfspool":  # it compresses the data
+            assert sizes.keys() == {"first", "second", "third"}
+        elif driver.storage.kind == "lvmthin":
+            assert sizes == {}
+        else:
+            assert sizes == {"first": 8 * MIB, "second": 4 * MIB, "third": 0}
+
     def test_a_snapshot_is_copied_as_it_was(self, driver):
         name = driver.new_disk("write -P 1 0 1M")
         driver("snapshot", name=name, act="create", snapshot="before")

@@ -81,6 +81,7 @@ SETTINGS = {
     "tags": Setting(_TAGS, "Tags for searching and for backup jobs."),
     "template": flag("The guest is a template: it can be cloned but not started."),
     **internal("snaptime", Integer()),
+    **internal("snapschedule"),
     **internal("parent snapstate migration_target", WORD),
     **internal(
         "unfinished-images unfinished-task unfinished-snapshot unfinished-source unfinished-pause unfinished-target "

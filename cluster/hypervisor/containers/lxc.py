@@ -12,6 +12,7 @@ import os
 import re
 import shutil
 import sys
+import time
 from collections.abc import Callable
 from dataclasses import asdict, dataclass, replace
 from pathlib import Path
@@ -29,7 +30,7 @@ from cluster.guests.keys import Kind
 from cluster.guests.lxc_file import MARK, NIC_HOOK, START_LOG, limits
 from cluster.guests.properties import is_true
 from cluster.hypervisor.base import Abilities, Adopted, Run, RunEvent, Usage
-from cluster.hypervisor.containers import cgroups, nics
+from cluster.hypervisor.containers import cgroups, exits, nics
 from cluster.hypervisor.containers.base import ForeignContainer, Paths, Seed
 from cluster.hypervisor.terminal import run_at_terminal
 from cluster.message import Message
@@ -63,6 +64,8 @@ class LxcContainers:
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: dict[str, _Running] = {}
         self._adopted: Adopted = dict
+        self._watched: dict[str, int] = {}  # the guest IDs of `_known`
+        self._stopping_until_s: dict[int, float] = {}
 
     # --- what there is ----------------------------------------------------------------------------------------------
 
@@ -102,6 +105,8 @@ class LxcContainers:
 
     async def start(self, guest_id: int, config: GuestConfig, paths: Paths) -> list[str]:
         folder = str(FOLDER / self._name(guest_id))
+        self._forget_ended()  # before the log is replaced
+        self._stopping_until_s.pop(guest_id, None)
         if guest_id in self._adopted():
             warnings = await self._work(
                 "launch", START_S, folder=folder, command=[], debug=is_true(config.main.get("debug"))
@@ -124,9 +129,11 @@ class LxcContainers:
         return await asyncio.to_thread(read)
 
     async def shut_down(self, guest_id: int) -> None:
+        self._expect_exit(guest_id)
         await self._ask("lxc-stop", guest_id, "--nowait", "--nokill")
 
     async def stop(self, guest_id: int) -> None:
+        self._expect_exit(guest_id)
         await self._ask("lxc-stop", guest_id, "--kill")
 
     async def ended(self, guest_id: int, timeout_s: float) -> bool:
@@ -219,9 +226,21 @@ class LxcContainers:
     def _is_monitored(self, name: str) -> bool:
         return name in self._known and _lives(self._known[name].monitor)
 
+    def _expect_exit(self, guest_id: int) -> None:
+        """Not for ever: the container may ignore a shutdown request, and crash later."""
+        self._stopping_until_s[guest_id] = time.monotonic() + WORK_S
+
+    def _forget_ended(self) -> None:
+        for name in [name for name, each in self._known.items() if not _lives(each.monitor)]:
+            del self._known[name]
+            guest_id = self._watched.pop(name)
+            is_requested = time.monotonic() < self._stopping_until_s.pop(guest_id, 0)
+            if not is_requested and exits.has_crashed(FOLDER / name / START_LOG):
+                self._tell(guest_id, Run.STOPPED, reason="crashed")
+
     async def _all(self) -> dict[int, _Running | None]:
         """None for one that is just starting."""
-        self._known = {name: each for name, each in self._known.items() if _lives(each.monitor)}
+        self._forget_ended()
         if not (names := _listening() | self._known.keys()):
             return {}
         ids = {name: int(name) for name in names if name.isdecimal() and _file_of(name).startswith(MARK)}
@@ -230,7 +249,7 @@ class LxcContainers:
             if name not in self._known or not _lives(self._known[name].init):
                 with contextlib.suppress(TaskFailed, ValueError, OSError, psutil.Error):  # it has no first process now
                     init = psutil.Process(int(await self._run("lxc-info", "-P", str(FOLDER), "-n", name, "-pH")))
-                    self._known[name] = _found(init)
+                    self._known[name], self._watched[name] = _found(init), ids[name]
         return {guest_id: self._known.get(name) for name, guest_id in ids.items()}
 
     async def _one(self, guest_id: int) -> _Running:
@@ -256,9 +275,9 @@ class LxcContainers:
             raise TaskFailed(report.get("error") or ran.last_error)
         return json.loads(ran.output)
 
-    def _tell(self, guest_id: int, run: Run, pid: int = 0) -> None:
+    def _tell(self, guest_id: int, run: Run, pid: int = 0, reason: str = "") -> None:
         for callback in list(self._callbacks):
-            callback(RunEvent(guest_id, run, pid=pid))
+            callback(RunEvent(guest_id, run, reason, pid))
 
 
 def _listening() -> set[str]:
@@ -294,5 +313,7 @@ def _usage(guest_id: int, running: _Running) -> Usage:
         cards = [line.rpartition(b":")[2].split() for line in lines if not line.lstrip().startswith(b"lo:")]
         usage = replace(usage, net_in=sum(int(one[0]) for one in cards), net_out=sum(int(one[8]) for one in cards))
         disk = os.statvfs(_mounted(guest_id, running, "rootfs"))
-        usage = replace(usage, root_used=(disk.f_blocks - disk.f_bfree) * disk.f_frsize)
+        usage = replace(
+            usage, root_used=(disk.f_blocks - disk.f_bfree) * disk.f_frsize, root_free=disk.f_bavail * disk.f_frsize
+        )
     return usage

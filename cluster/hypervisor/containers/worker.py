@@ -75,7 +75,7 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
 def launch(folder: str, command: list[str], debug: bool) -> list[str]:
     """From the file that is there."""
     place, log = Path(folder), Path(folder, START_LOG)
-    level = "DEBUG" if debug else "ERROR"
+    level = "DEBUG" if debug else "INFO"  # `exits.py` needs INFO
     log.unlink(missing_ok=True)
     if int(_text("/proc/self/oom_score_adj")) < 0:
         Path("/proc/self/oom_score_adj").write_text("0")  # the daemon's protection is not for guests

@@ -23,7 +23,8 @@ class AlertHandlers:
 
     @handles(Alerts, require.privilege("Sys.Audit", "/"))
     async def overview(self, request: Alerts) -> AlertOverview:
-        return self.alerting.overview(Viewer(self.rights, request.user).secrets(settings.PATH))
+        hidden = Viewer(self.rights, request.user).secrets(settings.PATH)
+        return self.alerting.overview(hidden, lambda vmid: self.rights.may(request.user, f"/vms/{vmid}", "VM.Audit"))
 
     @handles(AlertSet, _modify)
     async def set(self, request: AlertSet) -> None:

@@ -11,32 +11,40 @@ from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import lru_cache
 
-from cluster.alerts import conditions, settings
+from cluster.access import user_cfg
+from cluster.alerts import conditions, routing, settings
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
-from cluster.alerts.notification import Notification, grouped
+from cluster.alerts.notification import Notification
 from cluster.alerts.quorum_outage import QuorumOutage
 from cluster.alerts.retries import Retries, Retry
 from cluster.alerts.sender import Sender, has_quorum
-from cluster.control.alert_requests import AlertOverview
+from cluster.alerts.usage_conditions import UsageConditions
+from cluster.control.alert_requests import AlertOverview, AlertRule
 from cluster.errors import Forbidden, InvalidInput, NotFound, wrong_field
+from cluster.events import task_text
 from cluster.events.recorded import Recorded
 from cluster.formats.sections import Section, parse, render
+from cluster.health import releases
 from cluster.message import Message, clipped, joined
 from cluster.model import AlertState, ClusterState, TaskState
+from cluster.node.alerts import usage
 from cluster.node.alerts.delivery import Delivery, deliver
+from cluster.node.alerts.subjects import Subjects
+from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.status.messages import AlertsSaid, encode
+from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Mkdir, Write
 from cluster.replica.tree import AnyOperation
 from cluster.store_files.masks import Secrets
 
 LOOK_EVERY_S = 1.0
-FACTS_EVERY_S = 60.0
+FACTS_EVERY_S, USAGE_EVERY_S = 60.0, 5.0
 LATE_S = 120.0  # how long a one-time condition stays available for sending
 SHARED_MAX = 100
 
@@ -80,7 +88,10 @@ class Alerting(NodeService):
         self._of_peers: dict[int, tuple[Condition, ...]] = {}
         self._passing: list[Passing] = []
         self._outage, self._sender, self._removal = QuorumOutage(), Sender(), removal
-        self.sources = sources
+        self._guests = GuestFiles(options.name, ApiStore(local_store))
+        self._subjects, self._usage = Subjects(self._guests), UsageConditions(options.name)
+        self._of_usage: list[Condition] = []
+        self.sources = (*sources, lambda: self._of_usage)
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
         board.subscribe(AlertsSaid, self._received)
@@ -98,22 +109,32 @@ class Alerting(NodeService):
     # --- looking ----------------------------------------------------------------------------------------------------
 
     async def watch(self) -> None:
-        facts_s = 0.0
+        facts_s = usage_s = 0.0
         while True:
             now_s = time.time()
             if now_s - facts_s >= FACTS_EVERY_S:
                 facts_s, self._facts = now_s, self._read_facts(now_s)
+            if time.monotonic() - usage_s >= USAGE_EVERY_S:
+                self.check_usage(usage_s := time.monotonic())
             self.look(now_s)
             await asyncio.sleep(LOOK_EVERY_S)
 
     def task(self, state: TaskState) -> None:
         if not state.failed:
             return
-        name = f"{state.type} {state.id}".strip()
-        sentence = clipped(
-            Message("Task {task} on {node} failed: {status}", task=name, node=state.node, status=state.status), 400
-        )
+        shareable = replace(state, guest_name="", status=clipped(state.status, 300))
+        sentence = clipped(task_text.sentence(shareable), conditions.SENTENCE_CHARACTERS_MAX)
         self._pass(Condition(f"task-failed/{state.upid}", "task-failed", state.node, sentence, once=True))
+
+    def check_usage(self, monotonic_s: float) -> None:
+        state = self._state()
+        if state and self._local_store.is_open and (node := state.node(state.local_node)):
+            raised = self.dispatcher.current.keys() | self._unresolved()
+            readings = usage.readings(node, self._guests)
+            self._of_usage = self._usage.update(readings, self.settings, monotonic_s, raised.__contains__)
+
+    def _unresolved(self) -> set[str]:
+        return {key for key in self.dispatcher.marks if not self.dispatcher.unsent(key)}
 
     def look(self, now_s: float) -> None:
         state, current = self._state(), self.settings
@@ -130,6 +151,7 @@ class Alerting(NodeService):
             self._pass(outage)
         self._passing = [one for one in self._passing if one.until_s > now_s]
         own = tuple(one for one in (*own, *(each.condition for each in self._passing)) if not current.is_off(one.kind))
+        own = tuple(sorted(own, key=lambda one: one.kind in conditions.NUMEROUS))  # only the first are shared
         if own != self._own:
             self._own = own
             self._share(own=True)
@@ -143,7 +165,9 @@ class Alerting(NodeService):
         due = self.dispatcher.step(now_s, self.leads, active, quiet)
         self._share_marks()
         again = self._retries.due(now_s, self.dispatcher.marks)
-        for work in (*map(self._send, grouped(due)), *map(self._send_again, again)):
+        self._subjects.follow((one.condition for one in self.dispatcher.current.values()), self._unresolved())
+        routes = routing.routed(due, current, self._subjects.of)
+        for work in (*(self._send(*each) for each in routes), *map(self._send_again, again)):
             job = asyncio.get_running_loop().create_task(work)
             self.sending.add(job)
             job.add_done_callback(self.sending.discard)
@@ -162,6 +186,8 @@ class Alerting(NodeService):
                 one.since_s,
                 not unsent(one.condition.key),
                 kept.is_silenced(one.condition, now_s),
+                kept.severity(one.condition.kind),
+                one.condition.guest or one.condition.example,
             )
             for one in self.dispatcher.current.values()
         )
@@ -197,36 +223,23 @@ class Alerting(NodeService):
 
     # --- sending ----------------------------------------------------------------------------------------------------
 
-    async def _send(self, notification: Notification) -> None:
-        targets = tuple(one for one in self.settings.targets if not one.is_on("disable"))
+    async def _send(self, notification: Notification, targets: tuple[Section, ...]) -> None:
         results, left = await self._deliver_all(notification, targets)
         arrived, now_s = any(one.arrived for one in results) or not targets, time.time()
         ended = [self.dispatcher.done(send, arrived, now_s) for send in notification.sends]
         if arrived and left:
             self._retries.add(Retry(notification, left), now_s)
         self._share_marks()
-        if any(ended) or left:
-            where = Message("no notification targets")
-            if targets:
-                where = Message(
-                    "sent to {count} of {total} targets", count=len(targets) - len(left), total=len(targets)
-                )
-            self._record(
-                notification, f"alert-{notification.word}" if any(ended) else "alert-failed", where, targets, results
-            )
+        if any(ended):
+            severity = self.settings.severity(notification.first.kind) if notification.word == "raised" else "info"
+            self._record(notification, notification.word, notification.summary, severity)
+        self._record_deliveries(notification, targets, results)
 
     async def _send_again(self, retry: Retry) -> None:
         results, left = await self._deliver_all(retry.notification, retry.targets)
-        if not left:
-            self._record(
-                retry.notification,
-                f"alert-{retry.notification.word}",
-                Message("sent after a retry"),
-                retry.targets,
-                results,
-            )
-        elif not self._retries.add(replace(retry, targets=left), time.time()):
-            self._record(retry.notification, "alert-failed", Message("retries exhausted"), retry.targets, results)
+        is_last = not left or not self._retries.add(replace(retry, targets=left), time.time())
+        if is_last or len(left) < len(retry.targets):
+            self._record_deliveries(retry.notification, retry.targets, results)
 
     async def _deliver_all(
         self, notification: Notification, targets: tuple[Section, ...]
@@ -236,16 +249,31 @@ class Alerting(NodeService):
         left = (one.left(target) for target, one in zip(targets, results, strict=True))
         return results, tuple(target for target in left if target is not None)
 
-    def _record(
-        self, notification: Notification, code: str, where: str, targets: tuple[Section, ...], results: list[Delivery]
+    def _record_deliveries(
+        self, notification: Notification, targets: tuple[Section, ...], results: list[Delivery]
     ) -> None:
-        failures = (
-            Message("{target}: {answer}", target=target.name, answer=result.answer)
-            for target, result in zip(targets, results, strict=True)
-            if result.left(target)
+        pairs, title = list(zip(targets, results, strict=True)), notification.title
+        if names := ", ".join(target.name for target, result in pairs if not result.left(target)):
+            sentence = Message('Sent the notification "{title}" to {targets}.', title=title, targets=names)
+            self._record(notification, "sent", sentence, "info")
+        if failures := [joined([target.name, result.answer], ": ") for target, result in pairs if result.left(target)]:
+            sentence = Message(
+                'Could not send the notification "{title}" to {reasons}', title=title, reasons=joined(failures, "; ")
+            )
+            self._record(notification, "failed", sentence, "warning")
+
+    def _record(self, notification: Notification, code: str, sentence: str, severity: str) -> None:
+        first = notification.first
+        self._record_event(
+            Recorded(
+                "alert",
+                f"alert-{code}",
+                first.key[:400],
+                clipped(sentence, 400),
+                severity="error" if severity == "critical" else severity,
+                vmid=first.guest or first.example,
+            )
         )
-        sentence = clipped(joined([notification.outcome(where), joined(failures, "; ")]), 400)
-        self._record_event(Recorded("alert", code, notification.first.key[:400], sentence))
 
     async def deliver(self, target: Section, values: dict[str, str]) -> Delivery:
         return await asyncio.to_thread(deliver, target, self._secret(target), values)
@@ -256,10 +284,15 @@ class Alerting(NodeService):
         title = f"[{name or one.node}] {notification.title}"
         return {
             "title": title,
-            "text": notification.text,
+            "text": notification.text(lambda condition: self._subjects.of(condition).name),
             "kind": one.kind,
             "node": one.node,
             "cluster": name,
+            "status": "firing" if notification.word == "raised" else "resolved",
+            "severity": self.settings.severity(one.kind),
+            "vmid": ",".join(
+                dict.fromkeys(str(each.condition.guest) for each in notification.sends if each.condition.guest)
+            ),
             "word": notification.word,
             "link": self._page(),
         }
@@ -274,12 +307,38 @@ class Alerting(NodeService):
 
     # --- asked ------------------------------------------------------------------------------------------------------
 
-    def overview(self, hidden: Secrets) -> AlertOverview:
+    def overview(self, hidden: Secrets, may_see: Callable[[int], bool]) -> AlertOverview:
         listed: list[dict[str, str | bool]] = [
             {"type": one.kind, "id": one.name, **one.properties, "secret": bool(self._secret(one))}
             for one in settings.read(hidden.masked(self._local_store.tree.read(settings.PATH) or b"")).sections
         ]
-        return {"leads": self.leads, "current": list(self._states(time.time())), "settings": listed}
+        current, unrouted, targets = [], [], self.settings.targets
+        for one in self._states(time.time()):
+            subject = self._subjects.of(self.dispatcher.current[one.key].condition)
+            current.append(one.named(subject.name) if one.guest and may_see(one.guest) else one)
+            if not any(routing.matches(target, one.severity, subject) for target in targets):
+                unrouted.append(one.key)
+        rules = [self._rule(kind) for kind in conditions.KINDS]
+        return {"leads": self.leads, "current": current, "settings": listed, "rules": rules, "unrouted": unrouted}
+
+    def _rule(self, kind: str) -> AlertRule:
+        kept = self.settings
+        rule = AlertRule(
+            id=kind, title=conditions.KINDS[kind], severity=kept.severity(kind), disable=int(kept.is_off(kind))
+        )
+        if kind in conditions.THRESHOLDS:
+            rule["threshold"] = int(kept.thresholds[kind])
+        if kind in conditions.DURATIONS:
+            rule["duration"] = int(kept.durations[kind])
+        return rule
+
+    def _check_routing(self, section: Section) -> None:
+        if settings.needs_routing_release(section):
+            releases.require(self._state(), releases.ROUTES_ALERTS)
+        if pools := section.listed("pool"):
+            known = user_cfg.parse(self._local_store.tree.read(user_cfg.PATH) or b"").pools
+            if unknown := [each for each in pools if each not in known]:
+                raise wrong_field("pool", Message("pool '{pool}' does not exist", pool=unknown[0]))
 
     async def test(self, kind: str, name: str) -> Delivery:
         """Raises NotFound."""
@@ -287,13 +346,15 @@ class Alerting(NodeService):
         if target is None:
             raise NotFound(Message("There is no such target."))
         text = f"This is a test notification for the target {name}, sent by {self._options.name}."
-        values = dict.fromkeys(settings.VALUES, "") | {"title": "Test notification", "text": text, "word": "test"}
+        values = dict.fromkeys(settings.VALUES, "") | {"title": "Test notification", "text": text}
+        values |= {"status": "test", "word": "test", "severity": "info"}
         return await self.deliver(target, values)
 
     async def change(self, section: Section | None, kind: str, name: str, secret: str | None, user: str) -> None:
         """Creates or replaces a setting; None deletes it. Raises InvalidInput, NotFound."""
         if section is not None:
             settings.check(section)
+            self._check_routing(section)
             if section.is_on("local") and user != "root@pam":
                 raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
         tree = self._local_store.tree

@@ -106,6 +106,15 @@ class Backups(NodeService):
 
         return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
 
+    def report_failure(self, given: Given, user: str, failure: QuireError) -> str:
+        """Turns a job's run that cannot start into a failed task, and mails its report. Returns the UPID."""
+
+        async def work(task: Task) -> None:
+            await self._mail.send(task, {**options.DEFAULTS, **self._read_conf()[0], **given}, failure.message)
+            raise failure
+
+        return self._tasks.start("vzdump", "", user, work)
+
     def start_restore_test(self, request: RunRestoreTest) -> str:
         """Starts a restore test and returns its UPID."""
         self._files.find(request.vmid)

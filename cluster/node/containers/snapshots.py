@@ -17,7 +17,7 @@ from cluster.guests.volume_ids import on_pool
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.config.files import GuestFiles
-from cluster.node.guests.lifecycle.snapshots import record_kept
+from cluster.node.guests.lifecycle.snapshots import Precondition, record_kept
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
@@ -38,14 +38,14 @@ class ContainerSnapshots:
         )
         self._checks = SnapshotChecks(disks)
 
-    def take(self, guest_id: int, name: str, user: str, description: str = "") -> str:
+    def take(self, guest_id: int, name: str, user: str, description: str = "", *, schedule: str = "") -> str:
         snapshots.prepare(self._operations.find(guest_id).config, name, 0)  # validate before the task starts
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
             if found.config.main.get("template") == "1":
                 raise Conflict("you can't take a snapshot if it's a template")
-            snapshots.prepare(found.config, name, int(time.time()), description)
+            snapshots.prepare(found.config, name, int(time.time()), description, schedule=schedule)
             snapshots.commit(found.config, name)
             in_pools, files = _by_type(found.config.main)
             check_owner(guest_id, in_pools, f"Cannot create snapshot '{name}'", "Detach the volume first.")
@@ -66,7 +66,7 @@ class ContainerSnapshots:
 
         return self._operations.start("vzsnapshot", guest_id, user, work)
 
-    def delete(self, guest_id: int, name: str, user: str) -> str:
+    def delete(self, guest_id: int, name: str, user: str, *, precondition: Precondition | None = None) -> str:
         self._files.here(guest_id)
 
         def finish(config: GuestConfig) -> None:
@@ -75,6 +75,8 @@ class ContainerSnapshots:
 
         async def work(task: Task) -> None:
             found = self._files.here(guest_id)
+            if precondition:
+                precondition(found.config)
             copies = _own(snapshots.find(found.config, name), guest_id).values()
             in_pools = name if any(map(on_pool, copies)) else ""
             async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies, in_pools):

@@ -42,6 +42,7 @@ from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.runtime.strays import Strays
 from cluster.node.guests.status.addresses import AddressWatch
 from cluster.node.guests.status.cpu_watch import CpuWatch
+from cluster.node.guests.status.file_systems import FileSystemWatch
 from cluster.node.guests.status.requirement_watch import RequirementWatch
 from cluster.node.guests.status.usage_history import UsageHistory
 from cluster.node.guests.status.watch import GuestWatch
@@ -110,6 +111,7 @@ class Guests(NodeService):
         self.addresses = AddressWatch(
             files, hypervisor, container_host, self.watcher.running, self.watcher.set_addresses
         )
+        self.file_systems = FileSystemWatch(files, hypervisor, self.watcher.running, self.watcher.set_file_systems)
         self._cpus = CpuWatch(files, hypervisor, is_protected, self.watcher.show_unsupported)
         self._publish = say
         self._is_ready = quorum.is_present
@@ -236,6 +238,7 @@ class Guests(NodeService):
             group.create_task(self._requirements.watch(self._is_ready))
             group.create_task(self.usage.watch())
             group.create_task(self.addresses.watch())
+            group.create_task(self.file_systems.watch())
             group.create_task(self.power.firmware.watch())
             group.create_task(self.power.devices.watch())
             group.create_task(self.power.hooks.watch())

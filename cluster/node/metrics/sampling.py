@@ -18,18 +18,20 @@ from cluster.node.status.schedule import BEAT_S, until_beat_s
 
 class Sampling(NodeService):
     """`recorded` is the number of this node's newest event; `read` is what is asked instead of this host, where the
-    host is a pretended one."""
+    host is a pretended one. `extra` returns figures that other services keep."""
 
     def __init__(
         self,
         say: Callable[[Sampled], None],
         recorded: Callable[[], int],
         read: Callable[[float], Sample] | None = None,
+        extra: Callable[[], dict[str, float]] = dict,
     ) -> None:
+        self._extra = extra
         self._say, self._recorded, self._read = say, recorded, read or Readings().next
 
     async def watch(self) -> None:
         while True:
             reading = await asyncio.to_thread(self._read, time.time())
-            self._say(Sampled(reading.time_s, reading.values, self._recorded()))
+            self._say(Sampled(reading.time_s, reading.values | self._extra(), self._recorded()))
             await asyncio.sleep(until_beat_s(BEAT_S, time.time()))

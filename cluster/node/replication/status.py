@@ -7,6 +7,7 @@ from typing import cast
 
 from cluster.alerts.condition import Condition
 from cluster.control.replication_requests import JobStatus
+from cluster.events.task_text import guest_label
 from cluster.message import Message
 from cluster.node.replication.replicas import present_disks
 from cluster.replica.tree import Tree
@@ -48,8 +49,8 @@ def conditions(tree: Tree, node: str) -> Iterator[Condition]:
             last = records.outcome_of(tree, job)
             if last.failures >= FAILURES_TO_ALERT:
                 sentence = Message(
-                    "Replication of guest {guest_id} to {target} failed: {error}",
-                    guest_id=job.guest_id,
+                    "Replication of {guest} to {target} failed: {error}",
+                    guest=guest_label(job.guest_id, ""),
                     target=job.target,
                     error=last.error,
                 )

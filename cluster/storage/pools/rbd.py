@@ -7,6 +7,7 @@ import re
 import time
 import uuid
 from collections.abc import Iterator, Sequence
+from itertools import zip_longest
 from typing import Any
 
 from cluster.errors import Conflict, Unavailable
@@ -130,6 +131,18 @@ class RbdPool:
         with self.opened(name) as image:
             return self._snapshots(image)
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        """The objects that changed both before and after each snapshot. It requires fast-diff, like `_used`."""
+        with self.opened(name) as image:
+            if not image.features() & self._rbd.RBD_FEATURE_FAST_DIFF or image.flags():
+                return {}
+            names, sizes = self._snapshots(image), {}
+            before = _changed_objects(image, None, names[0]) if names else {}
+            for snapshot, following in zip_longest(names, names[1:]):
+                after = _changed_objects(image, snapshot, following)
+                sizes[snapshot], before = sum(before[at] for at in before.keys() & after.keys()), after
+            return sizes
+
     def create_snapshot(self, name: str, snapshot: str) -> None:
         with self.opened(name, writable=True) as image:
             image.create_snap(snapshot)
@@ -203,3 +216,18 @@ class RbdPool:
             whole_object=True,
         )
         return sum(lengths)
+
+
+def _changed_objects(image: Any, start: str | None, end: str | None) -> dict[int, int]:
+    """The length of each by its offset; 0 for a discarded one. None is the image's creation, or its current state."""
+    found: dict[int, int] = {}
+    image.set_snap(end)
+    image.diff_iterate(
+        0,
+        image.size(),
+        start,
+        lambda at, length, exists: found.update({at: length * exists}),
+        include_parent=False,
+        whole_object=True,
+    )
+    return found

@@ -26,6 +26,9 @@ class RbdVolumes(PoolVolumes):
         self._rbd = RbdPool(storage)
         super().__init__(storage, self._rbd)
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        return self._rbd.snapshot_sizes(self._existing(name).name)
+
     def note_clients(self, name: str) -> bool:
         """Record who has the image open. Returns whether any client has.
 

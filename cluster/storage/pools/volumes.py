@@ -59,6 +59,11 @@ class PoolVolumes:
     def snapshot_names(self, name: str) -> Sequence[str]:
         return [each for each in self._pool.snapshots(self._existing(name).name) if not is_internal(each)]
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        """LVM does not report which blocks a thin snapshot shares."""
+        self._existing(name)
+        return {}
+
     def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
         """The fields of `ForeignData`. `known` are the snapshots in the guest's config."""
         return {"snapshots": [each for each in self.snapshot_names(name) if each not in known]}

@@ -114,6 +114,10 @@ class ZfsPool:
     def snapshots(self, name: str) -> Sequence[str]:
         return [full.partition("@")[2] for (full,) in self._of_snapshots(name, "name")]
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        rows = _table("zfs", "list", "-Hp", "-t", "snapshot", "-d", "1", "-o", "name,used", self.dataset(name))
+        return {full.partition("@")[2]: int(used) for full, used in rows}
+
     def snapshots_with(self, name: str, user_property: str) -> Sequence[str]:
         rows = self._of_snapshots(name, f"name,{user_property}")
         return [full.partition("@")[2] for full, value in rows if value != "-"]

@@ -38,6 +38,9 @@ class ZfsVolumes(PoolVolumes):
         self._zfs = ZfsPool(storage)
         super().__init__(storage, self._zfs)
 
+    def snapshot_sizes(self, name: str) -> dict[str, int]:
+        return self._zfs.snapshot_sizes(self._existing(name).name)
+
     def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
         return super().foreign_data(name, known) | {
             "properties": sorted(self.properties(name).get("", ())),

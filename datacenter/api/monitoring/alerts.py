@@ -6,20 +6,22 @@ from typing import Annotated, Any, Literal
 
 from msgspec import UNSET, Meta, UnsetType
 
-from cluster.control.alert_requests import AlertRemove, Alerts, AlertSet, AlertTest
+from cluster.control.alert_requests import AlertRemove, AlertRule, Alerts, AlertSet, AlertTest
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.permission import AUDIT, perm
-from datacenter.api.types import Flag, NodeName, Text, Time
+from datacenter.api.types import Flag, GuestId, NodeName, Text, Time
 
 Kind = Literal[
     "quorum-lost", "node-gone", "link-down", "latency", "store-read-only", "disk", "certificate", "clock",
     "witness-gone", "task-failed", "configuration", "backup-failed", "backup-unproven", "replication-failed",
     "ha-failed", "ha-unprotected", "storage-full", "storage-health", "update-failed", "renewal-failed",
-    "guest-stray", "partial-partition",
+    "guest-stray", "partial-partition", "snapshot-failed", "node-cpu", "node-memory", "guest-cpu", "guest-memory",
+    "guest-filesystem", "guest-stopped",
 ]  # fmt: skip
+Severity = Literal["info", "warning", "critical"]
 Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "heartbeat", "silence"]
 Id = Annotated[
     str,
@@ -38,10 +40,16 @@ class SettingParameters(Parameters, kw_only=True):
     id: Id
 
 
-class SetParameters(SettingParameters, kw_only=True):
+class SetParameters(SettingParameters, kw_only=True, rename="kebab"):
     disable: bool = False
     local: bool = False
     threshold: Time | None = None
+    duration: Annotated[int, Meta(ge=1, le=1440, description="a number of minutes from 1 to 1440")] | None = None
+    severity: Severity | None = None
+    min_severity: Severity | None = None
+    tag: Text | None = None
+    pool: Text | None = None
+    vmid: GuestId | None = None
     about: Kind | None = None
     node: NodeName | None = None
     until: Time | None = None
@@ -59,7 +67,7 @@ class SetParameters(SettingParameters, kw_only=True):
 
 class AlertRow(Row, kw_only=True):
     """An active alert. `told` indicates whether a notification was sent to a target; `silenced` indicates that
-    notifications are currently suppressed."""
+    notifications are currently suppressed; `routed` indicates that a target receives this alert."""
 
     key: str
     kind: str
@@ -68,6 +76,9 @@ class AlertRow(Row, kw_only=True):
     since: float
     told: Flag
     silenced: Flag
+    routed: Flag
+    severity: str
+    vmid: int | UnsetType = UNSET
 
 
 class SettingRow(OpenRow):
@@ -95,6 +106,9 @@ async def alerts(call: Call, _params: Parameters) -> list[dict[str, Any]]:
             "since": one.since_s,
             "told": int(one.told),
             "silenced": int(one.silenced),
+            "routed": int(one.key not in found["unrouted"]),
+            "severity": one.severity,
+            **({"vmid": one.guest} if one.guest else {}),
         }
         for one in found["current"]
     ]
@@ -105,10 +119,16 @@ async def settings(call: Call, _params: Parameters) -> list[dict[str, Any]]:
     return [{**one, "secret": int(one["secret"])} for one in found["settings"]]
 
 
+async def rules(call: Call, _params: Parameters) -> list[AlertRule]:
+    return (await gateway.call(Alerts(user=call.user)))["rules"]
+
+
 async def put(call: Call, params: SetParameters) -> None:
-    names = {"mailfrom": "from", "mailto": "to"}
+    names = {"mailfrom": "from", "mailto": "to", "min_severity": "min-severity"}
     given = {name: getattr(params, name) for name in params.__struct_fields__ if name not in ("type", "id", "secret")}
     plain = {names.get(name, name): _text(value) for name, value in given.items() if value not in (None, False, "")}
+    if params.threshold == 0 and params.id.startswith(("node-", "guest-")):
+        plain["threshold"] = "0"  # to be refused; for the other rules, 0 has always selected the default
     value = None if params.secret is None else Secret(params.secret)
     await gateway.call(AlertSet(params.type, params.id, plain, value, call.user))
 
@@ -129,6 +149,7 @@ def _text(value: Any) -> str:
 _SETTING = "/cluster/alerts/settings/{type}/{id}"
 ENDPOINTS = (
     Endpoint("GET", "/cluster/alerts/current", "List the active alerts.", alerts, AUDIT, returns=list[AlertRow]),
+    Endpoint("GET", "/cluster/alerts/rules", "List the alert rules in effect.", rules, AUDIT, returns=list[AlertRule]),
     Endpoint(
         "GET", "/cluster/alerts/settings", "List the alert rules, notification targets and silences.", settings, AUDIT,
         returns=list[SettingRow],

@@ -29,7 +29,7 @@ async def test_the_url_is_called_repeatedly_gets_no_alerts_and_a_failure_is_reco
         events = (await node.ask(ClusterEvents(user="root@pam", kinds=["alert"])))["events"]
     assert {(path, body) for path, _, body in target.asked} == {("/push/key?status=up", b"")}
     failure, alert = sorted(each["sentence"] for each in events)
-    assert failure == "Heartbeat uptime failed: 404 Not Found" and "no notification targets" in alert
+    assert failure == "Heartbeat uptime failed: 404 Not Found" and alert.endswith("on alpha failed: it broke")
 
 
 async def test_the_url_is_not_called_while_the_store_is_stalled(tmp_path, target, monkeypatch):

@@ -38,4 +38,4 @@ async def test_a_refused_recipient_gets_the_mail_later_and_the_others_no_second_
             assert mailbox.mails[1].rcpt_tos == ["c@d.example"]
             told = (await node.ask(ClusterEvents(user="root@pam", kinds=["alert"])))["events"]
     kept = " ".join(one["sentence"] for one in told)
-    assert "refused c@d.example: 451 try again later" in kept and "sent after a retry" in kept
+    assert "refused c@d.example: 451 try again later" in kept and 'Sent the notification "Task failed" to ops.' in kept

@@ -7,6 +7,7 @@ from pathlib import Path
 import pytest
 
 from cluster.control.backup_requests import BackUp
+from cluster.control.job_requests import RunBackupJob
 from cluster.formats.sections import render
 from cluster.replica.operations import Write
 from tests.node.alerts.test_delivery import mail_server, mail_to
@@ -40,3 +41,17 @@ async def test_the_log_is_mailed_as_the_options_select(tmp_path: Path) -> None:
     assert good["Subject"] == "vzdump backup status (alpha): backup successful"
     assert "Finished Backup of VM 100" in good.get_content()
     assert failed["Subject"].endswith("backup failed") and "Backup of VM 999 failed" in failed.get_content()
+
+
+async def test_a_job_mails_its_report_even_if_it_cannot_start(tmp_path: Path) -> None:
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
+        await Office(node).machine()
+        with mail_server() as mailbox:
+            await node.change(Write("alerts.cfg", render([mail_to(mailbox, "ops@b.example")])))
+            for storage in ("local", "gone"):
+                job = f"vzdump: nightly\n\tschedule 2099-01-01\n\tvmid 100\n\tstorage {storage}\n\tmailto a@b.example\n"
+                await node.write("jobs.cfg", job)
+                (run,) = await node.ask(RunBackupJob("nightly"))
+                await node.daemon.tasks.wait(run["upid"], 100)
+    good, failed = (each.content for each in mailbox.mails if each.rcpt_tos == ["a@b.example"])
+    assert b"backup successful" in good and b"backup failed" in failed and b"gone" in failed

@@ -31,6 +31,9 @@ from cluster.node.guests.volumes.quiescing import reporter, resume_interrupted
 from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks, is_own
 from cluster.node.guests.volumes.state_volumes import copy_state
 
+# Runs when a queued task gets its turn, and raises to prevent it: the name may mean another snapshot by then.
+Precondition = Callable[[GuestConfig], object]
+
 
 class GuestSnapshots:
     def __init__(
@@ -55,7 +58,9 @@ class GuestSnapshots:
             current["parent"] = parent
         return [*rows, current]
 
-    def take(self, guest_id: int, name: str, user: str, description: str = "", memory: bool = False) -> str:
+    def take(
+        self, guest_id: int, name: str, user: str, description: str = "", memory: bool = False, *, schedule: str = ""
+    ) -> str:
         snapshots.prepare(
             self._operations.find(guest_id).config, name, 0, description
         )  # validate before the task starts
@@ -86,7 +91,7 @@ class GuestSnapshots:
             def begin(config: GuestConfig) -> None:
                 if snapshots.kept_volumes(config, config.main) != [*disks, *states.items()]:
                     raise Changed(f"The disks of VM {guest_id} were changed concurrently. Try again.")
-                snapshots.prepare(config, name, int(self._now_s()), description, kept)
+                snapshots.prepare(config, name, int(self._now_s()), description, kept, schedule)
 
             await self._operations.lock(task, guest_id, "snapshot", snapshot=name, prepare=begin)
             try:
@@ -125,10 +130,14 @@ class GuestSnapshots:
         values = self._files.settings(guest_id)
         await snapshot_running(self._hypervisor, self._disks, guest_id, disks, name, values, reporter(task), note_pause)
 
-    def delete(self, guest_id: int, name: str, user: str, force: bool = False) -> str:
+    def delete(
+        self, guest_id: int, name: str, user: str, force: bool = False, *, precondition: Precondition | None = None
+    ) -> str:
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:
+            if precondition:
+                precondition(self._files.here(guest_id).config)
             await self.forget(task, guest_id, name, force)
 
         return self._operations.start("qmdelsnapshot", guest_id, user, work)

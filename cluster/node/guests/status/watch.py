@@ -13,7 +13,7 @@ from cluster.errors import QuireError
 from cluster.hypervisor.base import Abilities, Hypervisor, Run, RunEvent, Usage
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
-from cluster.model import MachineState, Unmet
+from cluster.model import FileSystem, MachineState, Unmet
 from cluster.node.status.messages import Machines
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 
@@ -71,6 +71,10 @@ class GuestWatch:
         """The guests' IP addresses. They are sent with the next measurement."""
         self._addresses = tuple(addresses.items())
 
+    def set_file_systems(self, by_vm: Mapping[int, FileSystem]) -> None:
+        """They are sent with the next measurement."""
+        self._watches[0].file_systems = by_vm
+
     def show_waiting(self, waiting: Mapping[int, str]) -> None:
         """What guests are waiting for after a boot. It is sent once, however many change in this turn of the loop."""
         self._waiting = tuple(sorted(waiting.items()))
@@ -108,6 +112,7 @@ class MachineWatch:
         self._before: dict[int, tuple[float, int]] = {}  # time and CPU time
         self._changed: set[int] = set()  # guests with an event since the last measurement began
         self.abilities = Abilities(kvm=True)  # no problem until the first check
+        self.file_systems: Mapping[int, FileSystem] = {}
         hypervisor.subscribe(self._on_event)
 
     def tell(self) -> None:
@@ -156,6 +161,7 @@ class MachineWatch:
         self._before[usage.guest_id] = (now_s, usage.cpu_ns)
         passed_s = now_s - before_s
         cores = (usage.cpu_ns - before_ns) / 1e9 / passed_s if passed_s > 0 else 0.0
+        root = FileSystem("/", usage.root_used, usage.root_used + usage.root_free) if usage.root_used > 0 else None
         return MachineState(
             usage.guest_id,
             usage.run.value,
@@ -170,4 +176,5 @@ class MachineWatch:
             usage.root_used,
             usage.swap,
             usage.pid,
+            root or self.file_systems.get(usage.guest_id),
         )

@@ -1,0 +1,1 @@
+"""Snapshots across guests: the list with its sizes, bulk deletion, and schedules."""

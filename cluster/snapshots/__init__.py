@@ -1,0 +1,1 @@
+"""Snapshot schedules: their file, when they are due, and what their retention deletes. Pure."""

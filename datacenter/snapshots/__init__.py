@@ -1,0 +1,1 @@
+"""The Snapshots page: all snapshots of the cluster, and the snapshot schedules."""

@@ -1,0 +1,61 @@
+"""Thresholds with a duration, and the file systems that a guest agent reports."""
+
+import pytest
+
+from cluster.alerts.condition import Condition
+from cluster.alerts.dispatch import Dispatcher
+from cluster.alerts.settings import Settings
+from cluster.alerts.usage_conditions import Reading, UsageConditions, guest_readings
+from cluster.model import FileSystem, MachineState
+from cluster.node.guests.status.file_systems import fullest
+
+
+def raised_at(load):
+    usage, raised, times = UsageConditions("alpha"), set(), []
+    for now_s in range(0, 3600, 5):
+        found = usage.update([Reading("guest-cpu", load(now_s), 100)], Settings(), now_s, raised.__contains__)
+        if raised := {each.key for each in found}:
+            times.append(now_s)
+    return times
+
+
+def test_only_sustained_usage_raises_an_alert_and_it_does_not_flap():
+    assert raised_at(lambda now_s: now_s % 1200 < 600) == []
+    assert raised_at(lambda now_s: 0.6 if now_s == 500 else 1 if now_s < 1000 else 0.93) == list(range(900, 3600, 5))
+    assert raised_at(lambda now_s: now_s < 1000)[-1] < 1060
+
+
+def test_memory_that_the_guest_does_not_report_is_not_judged():
+    state = MachineState(100, "running", 0, memory_host=1 << 30)
+    assert [each.kind for each in guest_readings(state, 1, 1 << 30)] == ["guest-cpu"]
+
+
+def test_a_thousand_busy_guests_do_not_hide_an_offline_node():
+    keys, dispatcher = [*(f"guest-cpu/{each}" for each in range(1000)), "node-gone/beta"], Dispatcher(lambda _: None)
+    for now_s in (0, 10):
+        dispatcher.step(now_s, True, {key: Condition(key, key.partition("/")[0], "a", "") for key in keys}, bool)
+    assert "node-gone/beta" in dispatcher.current
+
+
+@pytest.mark.parametrize(
+    ("key", "guest"),
+    [
+        ("ha-failed/vm:100", 100),
+        ("guest-stray/7/100", 100),
+        ("replication-failed/100-0", 100),
+        ("node-cpu/100", 0),
+        ("snapshot-failed/100/daily", 100),
+        ("snapshot-failed/daily", 0),
+        ("task-failed/UPID:a:1:1:1:qmstart:100:u@pam:", 100),
+    ],
+)
+def test_the_guest_of_an_alert_follows_from_its_key(key, guest):
+    assert Condition(key, key.partition("/")[0], "alpha", "").guest == guest
+
+
+def test_read_only_media_and_invalid_reports_are_ignored():
+    rows = [("/", "ext4", 1, 10), ("/v\nar", "xfs", 8, 10), ("D:\\", "CDFS", 5, 5), ("/snap", "squashfs", 5, 5)]
+    rows += [("/a", "xfs", 0, 0), ("/b", "xfs", 1 << 70, 1 << 70), ("/c", "xfs", "9", 9)]
+    reported = [dict(zip(("mountpoint", "type", "used-bytes", "total-bytes"), row, strict=True)) for row in rows]
+    assert fullest([None, {}, *reported]) == FileSystem("/var", 8, 10)
+    assert fullest({}) is None
