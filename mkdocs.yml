@@ -65,6 +65,7 @@ nav:
           - tasks/rescue.md
       - Administration:
           - tasks/web-ui.md
+          - tasks/options.md
           - tasks/users.md
           - tasks/certificates.md
           - tasks/hardening.md
@@ -73,6 +74,7 @@ nav:
           - tasks/config-files.md
       - Monitoring:
           - tasks/summary.md
+          - tasks/activity.md
           - tasks/alerts.md
           - tasks/metrics.md
   - Reference:

@@ -1,4 +1,4 @@
-"""The manual's screenshots: the steps of the tutorial, done in the web UI, and the Summary of the showcase."""
+"""The manual's screenshots: the steps of the tutorial, done in the web UI, and the showcase's dialogs and Summary."""
 
 from __future__ import annotations
 
@@ -10,13 +10,14 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Locator, Page, ViewportSize, expect
 
-from demo import pages
+from demo import dialog_pictures, pages
 from demo.availability import runs_on
 from demo.browser import chromium, visitor_context
 from demo.visitor import Visit, Visited, eventually, visit
 
 WIDTH, HEIGHT = 1440, 900
 MEDIUM, LOW = ViewportSize(width=1280, height=720), ViewportSize(width=1280, height=470)
+TALL = ViewportSize(width=WIDTH, height=1500)
 WAIT_S = 120
 SETTLED = "() => !document.querySelector('.htmx-request, .htmx-added, [data-asking]')"
 CHARTS = "[data-charts] canvas"
@@ -35,6 +36,23 @@ def take_all(into: Path, first_address: str) -> Iterator[Path]:
                 yield from _fail_over(page, cluster, into)
         with _demo(first_address, "--showcase") as cluster:
             yield from _showcase(browser, cluster.first, into)
+
+
+def take_dialogs(into: Path, first_address: str, only: str) -> Iterator[Path]:
+    """Only the task pages' dialogs that have `only` in their name."""
+    with chromium() as browser, _demo(first_address, "--showcase") as cluster:
+        yield from _dialogs(browser, cluster.first, into, only)
+
+
+def _dialogs(browser: Browser, node: Visited, into: Path, only: str = "") -> Iterator[Path]:
+    with _signed_in(browser, node) as page:
+        page.set_viewport_size(TALL)
+        for name in dialog_pictures.DIALOGS:
+            if only in name:
+                dialog = dialog_pictures.open_dialog(page, node.url, name)
+                yield _take(dialog, into / f"{name}.png")
+                page.keyboard.press("Escape")
+                expect(dialog).to_have_count(0)
 
 
 def _create_and_join(browser: Browser, cluster: Visit, into: Path) -> Iterator[Path]:
@@ -89,9 +107,8 @@ def _create_vm(page: Page, node: Visited, into: Path) -> Iterator[Path]:
     dialog.get_by_label("Node", exact=True).select_option("alpha")
     dialog.get_by_label("User").fill("alice")
     dialog.get_by_label("Password").fill("change-me")
-    dialog.get_by_text("Advanced").click()
-    dialog.get_by_label("Storage").select_option("nas")
-    page.set_viewport_size({"width": WIDTH, "height": 1200})
+    dialog.get_by_label("Storage", exact=True).select_option("nas")
+    page.set_viewport_size(TALL)
     yield _take(dialog, into / "create-vm.png")
     dialog.get_by_label("Image", exact=True).select_option(label="None (empty disk)")  # download nothing
     dialog.get_by_role("button", name="Create", exact=True).click()
@@ -136,7 +153,9 @@ def _running_on(node: Visited) -> str:
 
 
 def _showcase(browser: Browser, node: Visited, into: Path) -> Iterator[Path]:
-    time.sleep(SETTLE_S)
+    settled_at = time.monotonic() + SETTLE_S
+    yield from _dialogs(browser, node, into)
+    time.sleep(max(0.0, settled_at - time.monotonic()))
     for theme in ("light", "dark"):
         with _signed_in(browser, node, theme) as page:
             page.goto(f"{node.url}/datacenter/summary")

@@ -60,3 +60,8 @@ def test_the_site_loads_nothing_from_other_hosts(site: Path) -> None:
     external = re.compile(r"""<(?:script|link|img|iframe)\b[^>]*(?:src|href)="(?:https?:)?//|url\(["']?https?:""")
     files = [*site.rglob("*.html"), *site.rglob("*.css")]
     assert [file.name for file in files if external.search(file.read_text(encoding="utf-8"))] == []
+
+
+def test_no_page_needs_what_the_content_security_policy_forbids(site: Path) -> None:
+    inline = re.compile(r"<script(?! src=)|<style|<\w[^<>]* (?:style|on[a-z]+)=")
+    assert [page.name for page in site.rglob("*.html") if inline.search(page.read_text(encoding="utf-8"))] == []
