@@ -11,7 +11,6 @@ from cluster.availability import master
 from cluster.availability.inputs import Inputs
 from cluster.message import Message
 
-NO_MAJORITY = Message("The remaining nodes have no quorum, so failover is not possible.")
 DISARMED = Message("High availability is disarmed.")
 IN_ERROR = Message("The guest is in the error state. Fix the cause, then retry.")
 DISABLED = Message("HA is disabled for the guest.")
@@ -35,7 +34,7 @@ def predict(inputs: Inputs, failed: Set[str], fenceable: Set[str], *, has_majori
     off = tuple(node for node in revoked.fences if node in fenceable and inputs.agent(node).is_active)
     outcome = master.decide(replace(after_failure, status=revoked, lapsed=tuple(revoked.fences), off=off))
     moves = {move.sid: move for move in outcome.moves if move.how == "recover"}
-    predictions = []
+    predictions, no_quorum = [], _why_no_quorum(inputs, failed)
     for sid, service in outcome.status.service_status.items():
         guest, starts = inputs.guests[sid], inputs.resources[sid].state == "started"
         if guest.node not in failed:
@@ -48,9 +47,20 @@ def predict(inputs: Inputs, failed: Set[str], fenceable: Set[str], *, has_majori
         reasons = {"fence": _why_not_fenced(inputs, sid, guest.node), "error": IN_ERROR, "stopped": DISABLED}
         reason = reasons.get(service.state, service.reason)
         reason = guest.tie if guest.places == () and service.state == "fence" else reason
-        reason = DISARMED if inputs.status.disarm else reason if has_majority else NO_MAJORITY
+        reason = DISARMED if inputs.status.disarm else reason if has_majority else no_quorum
         predictions.append(Prediction(sid, guest.node, "", reason, starts))
     return predictions
+
+
+def _why_no_quorum(inputs: Inputs, failed: Set[str]) -> str:
+    node, *others = sorted(failed) or [""]
+    if others or not inputs.is_online(node):
+        return Message("The remaining nodes have no quorum, so failover is not possible.")
+    if len(inputs.hosts) == 1:
+        return Message("There is no other node.")
+    if all(host.online for host in inputs.hosts.values()):
+        return Message("If {node} fails, the cluster loses quorum.", node=node)
+    return Message("If {node} also fails, the cluster loses quorum.", node=node)
 
 
 def _why_not_fenced(inputs: Inputs, sid: str, node: str) -> str:

@@ -6,7 +6,7 @@ master, is conditional on the files that the check has read, so only one of two 
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Set
 from enum import Enum, auto
 
 from msgspec.structs import replace
@@ -61,6 +61,16 @@ class Reservations:
     def opponents(self, guest_id: int) -> frozenset[int]:
         """The guests that must be on other nodes."""
         return frozenset(map(resources.guest_of, self._related(guest_id, self._rules.apart)))
+
+    def separation(self, guest_id: int, together: Set[int]) -> str:
+        """Why the guest may not share a node with the guests in `together`; empty if it may."""
+        sid = self._files.sid(guest_id) or ""
+        for other in self._related(guest_id, self._rules.apart):
+            if resources.guest_of(other) in together:
+                rule = self._rules.anti_affinity_rule(sid, other)
+                params = {"rule": rule, "sid": sid, "other": other}
+                return Message("HA rule {rule} separates {sid} from {other}. Select only one of them.", **params)
+        return ""
 
     def obstacle(self, guest_id: int, target: str) -> str:
         """Why the guest may not migrate to `target`; empty if it may."""

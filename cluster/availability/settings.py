@@ -11,6 +11,7 @@ from cluster.formats.sections import is_true
 
 PATH = "datacenter.cfg"
 POLICIES = ("conditional", "freeze", "failover", "migrate")
+MAX_WORKERS = 4  # the default of `max_workers`, wherever that option applies
 HOLD_STEP_S = 10.0  # the unit of `ha-auto-rebalance-hold-duration`
 
 
@@ -23,7 +24,7 @@ class Settings(msgspec.Struct, frozen=True, omit_defaults=True):
     margin: float = 0.1
     method: str = "bruteforce"
     hold_s: float = 3 * HOLD_STEP_S
-    workers: int = 4
+    workers: int = MAX_WORKERS
 
 
 def parse(data: bytes) -> Settings:
@@ -40,7 +41,7 @@ def parse(data: bytes) -> Settings:
         is_true(crs.get("ha-rebalance-on-start", "0")), is_true(crs.get("ha-auto-rebalance", "0")),
         fraction("threshold", 0.3), fraction("margin", 0.1), crs.get("ha-auto-rebalance-method", "bruteforce"),
         _number(crs.get("ha-auto-rebalance-hold-duration"), 3) * HOLD_STEP_S,
-        max(int(_number(values.get("max_workers"), 4)), 1),
+        max(int(_number(values.get("max_workers"), MAX_WORKERS)), 1),
     )  # fmt: skip
 
 

@@ -105,6 +105,14 @@ class MigrateGuests(Request[TaskStarted], tag="guest.migrate-all"):
     user: str = "root@pam"
 
 
+class PlanMigrations(Request[list[PlannedMigration]], tag="guest.migrate-all-plan"):
+    """What `MigrateGuests` would do."""
+
+    target: str
+    vmids: list[int] = []
+    user: str = "root@pam"
+
+
 class Placement(Request[PlacementStatus], tag="placement"):
     user: str = "root@pam"
 

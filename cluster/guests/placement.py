@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
 
 from cluster.guests.migration import Host, Migrant, Plan
@@ -47,6 +47,15 @@ def emptying(
         if not best.hindrances:
             hosts[best.target] = _after(hosts[best.target], migrant, best)
     return found
+
+
+def in_turn(migrants: Iterable[Migrant], source: Host, target: Host) -> Iterator[tuple[Migrant, Plan]]:
+    """Plans each migration with the memory and space that the earlier ones leave on `target`."""
+    for migrant in migrants:
+        planned = plan(migrant, source, target)
+        yield migrant, planned
+        if not planned.hindrances:
+            target = _after(target, migrant, planned)
 
 
 def advice(migrants: Iterable[Migrant], source: Host, others: Sequence[Host]) -> Advice | None:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import binascii
+import hashlib
 import re
 from urllib.parse import quote, unquote
 
@@ -49,6 +50,15 @@ def check(value: str) -> None:
                     "has a truncated or damaged key in line {number}; copy the whole key as one line", number=number
                 )
             )
+
+
+def describe(line: str) -> tuple[str, str, str] | None:
+    """The type, OpenSSH fingerprint and comment of a public key; None for any other line."""
+    key = None if line.startswith("#") else _KEY.search(line)
+    if key is None or not _is_complete(key[1], key[2]):
+        return None
+    digest = hashlib.sha256(base64.b64decode(key[2] + "=" * (-len(key[2]) % 4))).digest()
+    return key[1], "SHA256:" + base64.b64encode(digest).decode().rstrip("="), line[key.end() :].strip()
 
 
 def _lines(text: str) -> list[str]:

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.availability.settings import MAX_WORKERS
 from datacenter.sheets.fields import Kind
 
 
@@ -129,8 +130,8 @@ APPLIED: dict[str, Input | Structured] = {
     ),
     "max_workers": Input(
         _("Max. parallel workers"),
-        "4",
-        _("For HA and maintenance mode."),
+        str(MAX_WORKERS),
+        _("For HA, maintenance mode, bulk migration and hibernation."),
         _("Enter a whole number of at least 1."),
         "number",
     ),
@@ -152,7 +153,23 @@ APPLIED: dict[str, Input | Structured] = {
         _("A node that reaches only part of the majority withdraws until its links are stable."),
     ),
     "setup-checklist": Input(_("Show setup checklist"), _("Yes")),
-    "description": Input(_("Notes"), kind="textarea"),
+    "tag-style": Structured(
+        _("Tag style"),
+        {
+            "shape": Input(
+                _("Shape"), words={"full": _("Full"), "circle": _("Circle"), "dense": _("Dense"), "none": _("None")}
+            ),
+            "ordering": Input(_("Sort order"), words={"config": _("As configured"), "alphabetical": _("Alphabetical")}),
+            "case-sensitive": Input(_("Case-sensitive")),
+            "color-map": Input(
+                _("Tag colors"),
+                hint=_("Example: prod:ff0000, test:0000ff"),
+                expected=_("Enter tags with hexadecimal colors."),
+                is_list=True,
+            ),
+        },
+    ),
+    "description": Input(_("Notes"), kind="textarea", hint=_("Markdown is supported.")),
 }
 
 # API clients can read and write these, but nothing in Quire acts on them.
@@ -173,22 +190,6 @@ STORED_ONLY: dict[str, Input | Structured] = {
             "origin": Input(_("Origin"), expected=_URL),
             "id": Input("ID"),
             "allow-subdomains": Input(_("Allow subdomains")),
-        },
-    ),
-    "tag-style": Structured(
-        _("Tag style"),
-        {
-            "shape": Input(
-                _("Shape"), words={"full": _("Full"), "circle": _("Circle"), "dense": _("Dense"), "none": _("None")}
-            ),
-            "ordering": Input(_("Sort order"), words={"config": _("As configured"), "alphabetical": _("Alphabetical")}),
-            "case-sensitive": Input(_("Case-sensitive")),
-            "color-map": Input(
-                _("Tag colors"),
-                hint=_("Example: prod:ff0000, test:0000ff"),
-                expected=_("Enter tags with hexadecimal colors."),
-                is_list=True,
-            ),
         },
     ),
     "user-tag-access": Structured(

@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from cluster.access import domains, hashes, reserve, sessions, tfa, user_cfg
+from cluster.access import domains, hashes, reserve, saved_keys, sessions, tfa, user_cfg
 from cluster.access.hashes import Hashes
 from cluster.access.sessions import Sessions
 from cluster.access.tfa import SecondFactors
@@ -149,6 +149,7 @@ class Draft:
                 changed[file.path] = text
         if user_cfg.PATH in changed:
             changed.update(guest_lifecycle.pruned_trash(self.tree, self.users))
+            changed.update(dict.fromkeys(self._orphaned_keys()))
         changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}
         operations: list[AnyOperation] = [
             Expect(path, "" if (old := self.tree.read(path)) is None else digest_of(old)) for path in changed
@@ -158,6 +159,11 @@ class Draft:
                 operations.append(Mkdir(path.rpartition("/")[0], parents=True))
             operations.append(Remove(path, missing_ok=True) if new is None else Write(path, new))
         return operations
+
+    def _orphaned_keys(self) -> list[str]:
+        """The saved SSH keys of deleted users, which must not pass to a new user with the same name."""
+        stored = {f"{saved_keys.FOLDER}/{each.name}" for each in self.tree.listing(saved_keys.FOLDER) or ()}
+        return sorted(stored.difference(map(saved_keys.path_of, self.users.users))) if stored else []
 
     def _copy(self, file: _File[T]) -> T:
         if file not in self._copies:

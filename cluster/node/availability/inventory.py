@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable, Mapping, Set
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from cluster.availability.files import Files
@@ -27,6 +27,8 @@ from cluster.node.guests.status.listing import cores_and_memory
 from cluster.node.replication.replicas import present_disks, replica_times, shared
 from cluster.replica.tree import Tree
 from cluster.replication.volumes import local_disks
+
+Places = tuple[tuple[str, ...] | None, str, dict[str, int]]  # the `places`, `tie` and `copies` of a `Guest`
 
 
 @dataclass(frozen=True, slots=True)
@@ -83,7 +85,28 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
 
 def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: Mapping[str, NodeState]) -> Guest:
     facts = guest_facts(tree, node, sid)
-    places, tie, replicas = _places(tree, sid, node, facts, nodes)
+    places = _places(tree, sid, node, facts, nodes, _local_volumes(tree, sid, facts))
+    return _placed(sid, node, facts, state, nodes, places)
+
+
+def proposed_guest(tree: Tree, sid: str, node: str, config: GuestConfig, nodes: Mapping[str, NodeState]) -> Guest:
+    """The guest as the master would see it with this config, which may request new volumes."""
+    facts, local = _facts(config), local_disks(config, shared(tree))
+    present = {each.volume for each in present_disks(tree, guest_of(sid))}
+    if not facts.tie and (
+        new := next((each for each in local if each.volume not in present or not each.is_wanted), None)
+    ):
+        tie = Message("Disk {key} is on the local storage {storage}.", key=new.key, storage=storage_of(new.volume))
+        facts = replace(facts, tie=tie)
+    places = _places(tree, sid, node, facts, nodes, [each.volume for each in local])
+    states = (each for each in (nodes[node].machines if node in nodes else ()) if each.guest_id == guest_of(sid))
+    return _placed(sid, node, facts, next(states, None), nodes, places)
+
+
+def _placed(
+    sid: str, node: str, facts: GuestFacts, state: MachineState | None, nodes: Mapping[str, NodeState], found: Places
+) -> Guest:
+    places, tie, replicas = found
     guest_id = guest_of(sid)
     unfit = {
         name: reason for name, each in nodes.items() if name != node and (reason := unmet_for(guest_id, each.unmet))
@@ -105,13 +128,12 @@ def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: M
 
 
 def _places(
-    tree: Tree, sid: str, node: str, facts: GuestFacts, nodes: Mapping[str, NodeState]
-) -> tuple[tuple[str, ...] | None, str, dict[str, int]]:
-    """The `places`, `tie` and `copies` of a `Guest`."""
+    tree: Tree, sid: str, node: str, facts: GuestFacts, nodes: Mapping[str, NodeState], local: list[str]
+) -> Places:
     if facts.tie:
         return (), facts.tie, {}
     targets, tie, replicas = [name for name in nodes if name != node and not nodes[name].is_witness], "", {}
-    if local := _local_volumes(tree, sid, facts):
+    if local:
         replicas = replica_times(tree, guest_of(sid))
         targets = [name for name in targets if name in replicas]
         tie = Message("Disk {volume} is on {node}, and no other online node has a replica.", volume=local[0], node=node)
@@ -133,8 +155,11 @@ def _places(
 
 @lru_cache(maxsize=8192)
 def _parse_facts(data: bytes, kind: Kind) -> GuestFacts:
-    config = parse(data, kind)
-    at_start = next_start(config)
+    return _facts(parse(data, kind))
+
+
+def _facts(config: GuestConfig) -> GuestFacts:
+    kind, at_start = config.kind, next_start(config)
     attached = {key: value for key, value in at_start.main.items() if is_drive(key) or is_mount(key)}
     volumes = [each for each in volumes_of(GuestConfig(kind, attached)) if is_of_host(each) or not is_iso(each)]
     before = {each.volume for each in local_disks(config, ())}

@@ -16,6 +16,7 @@ from cluster.availability.resources import kind_of
 from cluster.availability.status import Service
 from cluster.availability.timing import fence_delay_s
 from cluster.control.availability_requests import ConfigFile, Failover, HaStatus, NodeRow, ServiceRow
+from cluster.events.task_text import guest_label
 from cluster.message import Message
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
@@ -137,7 +138,7 @@ class Report:
         return list(status_lines(self.inputs(), states, quorate=self._driver.observe().writable))
 
     def simulate_failure(self, failed: Set[str]) -> list[Failover]:
-        failovers: list[Failover] = codec.to_builtins(self._predict(self.inputs(), failed))
+        failovers: list[Failover] = codec.to_builtins(self.predict(self.inputs(), failed))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def summary(self, wall_s: float) -> AvailabilityState | None:
@@ -159,26 +160,28 @@ class Report:
         inputs = self.inputs()
         for sid, service in inputs.status.service_status.items():
             if is_stuck(inputs, service):
-                text = Message("{sid} is not running. {reason}", sid=sid, reason=service.reason)
+                guest = guest_label(resources.guest_of(sid), "")
+                text = Message("HA cannot run {guest}. {reason}", guest=guest, reason=service.reason)
                 yield Condition(f"ha-failed/{sid}", "ha-failed", self._name, text)
         exposed = [each for each in await self._predict_each_node(inputs) if each.starts and not each.target]
         if exposed and not inputs.status.disarm and not inputs.status.fences:
+            guest_id = resources.guest_of(exposed[0].sid)
             text = Message(
-                "{sid} cannot fail over from {source}. {reason}",
-                sid=exposed[0].sid,
+                "HA cannot fail over {guest} from {source}. {reason}",
+                guest=guest_label(guest_id, ""),
                 source=exposed[0].source,
                 reason=exposed[0].reason,
             )
-            yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, text)
+            yield Condition("ha-unprotected/guests", "ha-unprotected", self._name, text, example=guest_id)
 
     async def _predict_each_node(self, inputs: Inputs) -> list[Prediction]:
         found = []
         for node in sorted({guest.node for guest in inputs.guests.values()}):
-            found += self._predict(inputs, {node})
+            found += self.predict(inputs, {node})
             await asyncio.sleep(0)  # with thousands of guests all nodes together take a second
         return found
 
-    def _predict(self, inputs: Inputs, failed: Set[str]) -> list[Prediction]:
+    def predict(self, inputs: Inputs, failed: Set[str]) -> list[Prediction]:
         has_majority = self._membership.has_majority_without(failed)
         return predict(inputs, failed, self._driver.fenceable(), has_majority=has_majority)
 

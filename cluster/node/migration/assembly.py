@@ -31,6 +31,7 @@ from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish
+from cluster.node.migration.remote_start import start_clone
 from cluster.node.migration.restart import Restart
 from cluster.node.migration.speed import Speeds, Zeros
 from cluster.node.migration.survey import Surveyor
@@ -108,6 +109,7 @@ class Migration:
             messages.FinishVolume: self.arrival.finish_volume,
             messages.Connect: self.arrival.connect,
             messages.Holds: self.arrival.holds,
+            messages.StartClone: lambda request: start_clone(files, power, runner, request),
             messages.SendBack: lambda request: self.maintenance.move(
                 Wish(request.guest_id, request.node, purpose=Purpose.REQUIRED), request.user
             ),

@@ -102,6 +102,10 @@ class MigrationHandlers:
         target = self._other_node(request.target)
         return {"upid": self.maintenance.migrate_all(request.vmids, target, request.user, request.workers)}
 
+    @handles(requests.PlanMigrations, require.on_guests("VM.Migrate"))
+    async def plan_all(self, request: requests.PlanMigrations) -> list[requests.PlannedMigration]:
+        return await self.maintenance.preview_all(request.vmids, self._other_node(request.target), request.user)
+
     @handles(requests.Placement, require.privilege("VM.Audit", "/vms"))
     async def placement(self, request: requests.Placement) -> requests.PlacementStatus:
         mode, advice = self.maintenance.noted(), await self.balance.advice()

@@ -17,6 +17,7 @@ from cluster import codec
 from cluster.availability.files import Files
 from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of
+from cluster.availability.settings import MAX_WORKERS
 from cluster.control.migration_requests import Blocker, PlannedMigration
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
@@ -38,7 +39,6 @@ from cluster.node.peer_lines import OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Mkdir, Remove, Write
 
-WORKERS = 2
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
 NO_RESTART = Hindrance(Message("A running container requires a restart migration."))
@@ -96,19 +96,15 @@ class Maintenance:
             return Noted()  # a hand-written file also enables maintenance mode
 
     async def preview(self, selection: Selection) -> list[PlannedMigration]:
-        return [
-            {
-                "vmid": migrant.guest_id,
-                "name": migrant.config.main.get(migrant.config.kind.name_key, ""),
-                "running": int(migrant.running),
-                "restarts": int(migrant.restarts),
-                "target": "" if planned.hindrances else planned.target,
-                "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
-                "hindrances": blockers(planned.hindrances),
-                "losses": blockers(_losses(planned)),
-            }
-            for migrant, planned in await self._plan(selection)
-        ]
+        return [_row(migrant, planned) for migrant, planned in await self._plan(selection)]
+
+    async def preview_all(self, wanted: Sequence[int], target: str, user: str) -> list[PlannedMigration]:
+        """What `migrate_all` would do. Here `losses` has all warnings."""
+        if not (guests := [self._files.here(each) for each in self._chosen(wanted, user)]):
+            return []
+        now = await self._planning.situation(guests, [target])
+        plans = placement.in_turn(now.migrants, now.source, now.others[0])
+        return [_row(migrant, planned) | {"losses": blockers(planned.warnings)} for migrant, planned in plans]
 
     async def _plan(self, selection: Selection) -> list[tuple[Migrant, Plan]]:
         if not (guests := self._planning.surveyor.machines()):
@@ -169,12 +165,15 @@ class Maintenance:
         return self._alone("maintenanceend", user, work)
 
     def migrate_all(self, wanted: Sequence[int], target: str, user: str, workers: int | None) -> str:
+        moves = {each: partial(self.move, Wish(each, target), user) for each in self._chosen(wanted, user)}
+        return self._tasks.start("migrateall", "", user, lambda task: self._move_all(task, moves, workers, MOVE_S))
+
+    def _chosen(self, wanted: Sequence[int], user: str) -> list[int]:
         """Without `wanted`, all guests that the user may migrate. The guests of an affinity rule migrate together."""
         here, reservations = set(self._files.own_ids()), self._planning.reservations(Purpose.OPTIONAL)
         chosen = {each for each in here if (each in wanted or not wanted) and self._may(user, each)}
         chosen |= {other for each in chosen for other in reservations.companions(each) & here if self._may(user, other)}
-        moves = {each: partial(self.move, Wish(each, target), user) for each in self._in_order(chosen)}
-        return self._tasks.start("migrateall", "", user, lambda task: self._move_all(task, moves, workers, MOVE_S))
+        return self._in_order(chosen)
 
     def check_permission(self, user: str, guest_id: int) -> None:
         """Raises Forbidden. Migrating a guest also migrates its companions, which restarts containers."""
@@ -222,7 +221,7 @@ class Maintenance:
                     for guest_id in (first, *sorted(waiting.keys() & companions)):
                         together.create_task(migrate(guest_id, waiting.pop(guest_id)))
 
-        count = min(workers or whole(self._planning.option("max_workers"), WORKERS) or WORKERS, AT_ONCE)
+        count = min(workers or whole(self._planning.option("max_workers"), 0) or MAX_WORKERS, AT_ONCE)
         try:
             async with time_limit(deadline_s), asyncio.TaskGroup() as group:
                 for _ in range(count):
@@ -252,6 +251,19 @@ class Maintenance:
     async def _note(self, noted: Noted, user: str) -> None:
         folder = Mkdir(self._path.rpartition("/")[0], parents=True)
         await self._store.propose([folder, Write(self._path, codec.to_json(noted) + b"\n")], user)
+
+
+def _row(migrant: Migrant, planned: Plan) -> PlannedMigration:
+    return {
+        "vmid": migrant.guest_id,
+        "name": migrant.config.main.get(migrant.config.kind.name_key, ""),
+        "running": int(migrant.running),
+        "restarts": int(migrant.restarts),
+        "target": "" if planned.hindrances else planned.target,
+        "size": planned.disk_bytes + (migrant.memory_used if migrant.live else 0),
+        "hindrances": blockers(planned.hindrances),
+        "losses": blockers(_losses(planned)),
+    }
 
 
 def blockers(hindrances: Iterable[Hindrance]) -> list[Blocker]:

@@ -151,6 +151,13 @@ class SendBack(msgspec.Struct, frozen=True, tag="send-back"):
     user: str
 
 
+class StartClone(msgspec.Struct, frozen=True, tag="start-clone"):
+    """Returns when the VM, which the caller has cloned for this node, is running."""
+
+    guest_id: int
+    user: str
+
+
 _Volumes = FetchDisc | Fetch | FetchState | FinishVolume
-Call = ListAddresses | Measure | Survey | Listen | Expect | Prepare | _Volumes | Connect | Holds | SendBack
+Call = ListAddresses | Measure | Survey | Listen | Expect | Prepare | _Volumes | Connect | Holds | SendBack | StartClone
 Message = Call | Probe | Pull

@@ -154,6 +154,10 @@ class Planning:
         migrants = [replace(each, constraints=_constraints(reservations, each.guest_id, others)) for each in migrants]
         return Situation(source, migrants, others, running)
 
+    async def hosts(self, nodes: Iterable[str]) -> list[Host]:
+        """Surveys other nodes, for no guest in particular."""
+        return await asyncio.gather(*(self._host(name, Survey(), [{}]) for name in nodes))
+
     async def _replicas(self, guest_id: int) -> dict[str, Replica]:
         replicas = for_migration(self._store.tree, guest_id)
         volumes = {volume for each in replicas.values() for volume in each.volumes}

@@ -10,6 +10,7 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control import guest_requests as requests
 from cluster.control.backup_requests import RestoreBackup
+from cluster.control.deployment_requests import DeployVm
 from cluster.errors import InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import Kind
@@ -121,6 +122,22 @@ class CloneParameters(OfGuest, kw_only=True):
     bwlimit: Count | None = None
 
 
+class Deployment(OfGuest, kw_only=True):
+    """The settings replace the template's, and an empty one is deleted. The boot disk grows to `disk-size`."""
+
+    newid: GuestId | None = None
+    storage: StorageId | None = None
+    target: NodeName | None = None
+    pool: PoolId | None = None
+    disk_size: Text | None = msgspec.field(default=None, name="disk-size")
+    start: bool = False
+    ha_managed: bool = msgspec.field(default=False, name="ha-managed")
+
+
+_CUSTOMIZABLE = "name sockets cores vcpus cpu memory balloon net0 tags onboot ciuser cipassword sshkeys ipconfig0"
+DeployedGuest = with_keys("DeployedGuest", Deployment, {key: KEYS[key] for key in _CUSTOMIZABLE.split()})
+
+
 class DestroyParameters(OfGuest, kw_only=True):
     """It can be brought back for seven days, unless it is deleted `for-good`."""
 
@@ -153,11 +170,13 @@ def check_supported(params: Creation) -> None:
 
 
 async def create(call: Call, params: Any) -> str:
-    check_supported(params)
     if params.archive:
+        check_supported(params)
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
     values = given(params)
     start = params.start or (params.live_restore and any("import-from=" in each for each in values.values()))
+    if params.ha_managed:
+        return await begun(DeployVm(values, call.user, params.vmid, params.pool or "", start, True, params.bwlimit))
     request = requests.CreateGuest(values, params.vmid, start, call.user, params.bwlimit, params.pool or "")
     return await begun(request)
 
@@ -233,6 +252,22 @@ async def clone(call: Call, params: CloneParameters) -> str:
     return await begun(request)
 
 
+async def deploy(call: Call, params: Any) -> str:
+    request = DeployVm(
+        given(params),
+        call.user,
+        params.newid,
+        params.pool or "",
+        params.start,
+        params.ha_managed,
+        template=params.vmid,
+        storage=params.storage or "",
+        target=params.target or "",
+        disk_size=params.disk_size or "",
+    )
+    return await begun(request)
+
+
 async def template(call: Call, params: TemplateParameters) -> str | None:
     started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user, disk=params.disk or ""))
     return started["upid"] if started else None
@@ -279,6 +314,7 @@ ENDPOINTS = (
         pending, AUDIT, OfGuest, list[PendingRow],
     ),
     post("/clone", "Clone a VM or template.", clone, CLONE, CloneParameters),
+    post("/deploy", "Create a VM from a template, with its own settings.", deploy, CLONE, DeployedGuest),
     post("/template", "Convert a VM to a template.", template, ALLOCATE, TemplateParameters),
     Endpoint("DELETE", GUEST, "Delete a VM.", destroy, ALLOCATE, DestroyParameters, Upid, on_node=True),
 )  # fmt: skip

@@ -58,6 +58,11 @@ class MigrateAllParameters(Several, kw_only=True):
     with_local_disks: bool = msgspec.field(default=False, name="with-local-disks")
 
 
+class PlanAllParameters(OfNode, kw_only=True):
+    target: NodeName
+    vms: NameList | None = None
+
+
 class EmptyingParameters(OfNode, kw_only=True):
     stopped: bool = False
     restart: bool = False
@@ -141,6 +146,12 @@ async def migrate_all(call: Call, params: MigrateAllParameters) -> str:
     return await begun(requests.MigrateGuests(params.target, guest_ids(params.vms), workers, call.user))
 
 
+async def plan_all(call: Call, params: PlanAllParameters) -> list[requests.PlannedMigration]:
+    rows = await gateway.call(requests.PlanMigrations(params.target, guest_ids(params.vms), call.user), TASK_TIMEOUT_S)
+    await hide_names(call, rows)
+    return rows
+
+
 async def emptying(call: Call, params: EmptyingParameters) -> list[requests.PlannedMigration]:
     rows = await gateway.call(requests.PlanMaintenance(params.stopped, params.restart, call.user), TASK_TIMEOUT_S)
     await hide_names(call, rows)
@@ -180,6 +191,8 @@ ENDPOINTS = (
         MIGRATE, PlanParameters, PlanRow, on_node=True,
     ),
     post("/migrate", "Migrate a VM to another node.", migrate, MIGRATE, MigrateParameters),
+    Endpoint("GET", "/nodes/{node}/migrateall", "Check which guests of a node can migrate to another node.", plan_all,
+             EACH, PlanAllParameters, list[EmptyingRow], on_node=True),
     Endpoint("POST", "/nodes/{node}/migrateall", "Migrate the guests on a node to another node.", migrate_all, EACH,
              MigrateAllParameters, Upid, on_node=True),
     Endpoint(

@@ -129,6 +129,7 @@ class ResourceStorage(Row, kw_only=True):
     status: Literal["available", "unknown"]
     disk: int | UnsetType = UNSET
     maxdisk: int | UnsetType = UNSET
+    avail: int | UnsetType = UNSET
     reason: str | UnsetType = UNSET
     since: float | UnsetType = UNSET
     metadata_used_fraction: float | UnsetType = UNSET
@@ -190,6 +191,7 @@ async def resource_storages(call: Call) -> list[ResourceStorage]:
             plugintype=each["type"], content=each["content"], shared=flag(each["shared"]),
             status="available" if each["active"] else "unknown",
             disk=each["used"] if each["active"] else UNSET, maxdisk=each["total"] if each["active"] else UNSET,
+            avail=each["avail"] if each["active"] else UNSET,
             **_trouble(each),
         )
         for each in await _states(call)

@@ -6,6 +6,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
+from cluster.availability.settings import MAX_WORKERS
 from cluster.control.hibernation_requests import HibernateGuests
 from cluster.control.responses import TaskStarted
 from cluster.errors import QuireError, TaskFailed
@@ -20,7 +21,7 @@ from cluster.node.guests.status.listing import whole
 from cluster.node.guests.tasks import Task
 from cluster.node.tasks.task_runner import TaskRunner
 
-WORKERS, SAVE_S = 2, 6 * 3600.0
+SAVE_S = 6 * 3600.0
 
 
 @dataclass(frozen=True)
@@ -37,7 +38,7 @@ class BulkHibernation:
 
     async def _run(self, request: HibernateGuests, task: Task) -> None:
         option = read_key_values(self.files.read(OPTIONS) or b"").values.get("max_workers", "")
-        workers = request.workers or whole(before_comment(option), 0) or WORKERS
+        workers = request.workers or whole(before_comment(option), 0) or MAX_WORKERS
         failed: list[int] = []
 
         async def attempt(guest_id: int) -> None:

@@ -2,17 +2,46 @@
 
 from __future__ import annotations
 
+from dataclasses import dataclass, field, replace
+
+from cluster.errors import wrong_field
 from cluster.guests import cloud_init
 from cluster.guests.config import Values
-from cluster.guests.drives import DriveWish, Wish, is_base, owner_of, read_wish
+from cluster.guests.drives import DriveWish, Wish, check_size, is_base, owner_of, read_wish
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import series_name
 from cluster.guests.layout import cloned_meta
-from cluster.guests.properties import parse_properties
+from cluster.guests.machine import disk_size
+from cluster.guests.properties import parse_properties, size_bytes, size_text
 from cluster.guests.volume_ids import file_of, on_pool
+from cluster.message import Message
+from cluster.node.guests.status.listing import boot_disk
 from cluster.storage import names
 
 NOT_CLONED = ("lock", "parent", "template", "smbios1", "vmgenid", "description", "protection")
+
+
+@dataclass(frozen=True, slots=True)
+class Customization:
+    """How a full clone differs from its source. An empty value deletes its key."""
+
+    values: Values = field(default_factory=dict)
+    disk_size: str = ""  # of the boot disk
+    start: bool = False
+
+
+def with_disk_size(wishes: list[DriveWish], values: Values, text: str) -> list[DriveWish]:
+    """Raises InvalidInput."""
+    if not (key := boot_disk(values)):
+        raise wrong_field("disk-size", Message("The template has no disk."))
+    if (size := size_bytes(text)) is None:
+        raise wrong_field("disk-size", Message("must be like {example}", example="32G"))
+    if size < (current := disk_size(values[key])):
+        raise wrong_field(
+            "disk-size", Message("The template's disk has {size} and cannot shrink.", size=size_text(current))
+        )
+    check_size("disk-size", size)
+    return [replace(each, size=size) if each.key == key else each for each in wishes]
 
 
 def settings(source: Values, now_s: int) -> Values:

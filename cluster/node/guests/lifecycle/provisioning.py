@@ -45,6 +45,7 @@ from cluster.storage import progress
 from cluster.store_files.guest_lifecycle import Change
 
 TRIES = 50  # while other nodes take the free IDs
+Activate = Callable[[Task, int], Awaitable[None]]  # puts the finished VM into service, which includes starting it
 
 log = logging.getLogger(__name__)
 
@@ -58,13 +59,16 @@ class OtherNode:
     check_access: Callable[[Iterable[str]], Awaitable[None]]  # to volumes: a storage may be marked as shared by mistake
 
     def check_shares(self, storages: set[str]) -> None:
-        if local := ", ".join(sorted(storages - self.shared)):
-            reason = Message(
-                "{node} does not share the storage {storage}: choose a shared one for the clone",
-                node=self.name,
-                storage=local,
-            )
-            raise InvalidInput(f"{reason}.", fields={"target": reason})
+        if local := storages - self.shared:
+            reason = not_shared(self.name, local)
+            raise InvalidInput(reason, fields={"target": reason})
+
+
+def not_shared(node: str, storages: Iterable[str]) -> str:
+    names = ", ".join(sorted(storages))
+    return Message(
+        "Node {node} does not share the storage {storage}. Select a shared storage.", node=node, storage=names
+    )
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +106,7 @@ class Provisioning:
         start: bool = False,
         limit_kib_s: int | None = None,
         pool: str = "",
+        activate: Activate | None = None,
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. Raises InvalidInput, and Conflict if the ID is in use."""
         values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
@@ -121,9 +126,8 @@ class Provisioning:
         await self._machines.devices.resolver.check_settings(values)
         self._disks.check_formats(wishes)
         self._room.check_disks(wishes)
-        if start and "hugepages" not in values:
-            memory = parse_properties(values.get("memory", ""), "current")
-            self._room.check_memory(int(memory.get("current", MEMORY_MIB)))
+        if start:
+            self._check_memory(values)
         sources = self._operations.sources(wishes)
         claim = await self.reserve(proposal, "create")
         guest_id = claim.guest_id
@@ -137,10 +141,29 @@ class Provisioning:
                 self._disks.ownership.check_attachable(guest_id, values)  # it may have waited
                 made = await self._make_disks(task, guest_id, wishes, planned, limit_kib_s)
             await self._finish(task, guest_id, made)
-            if start:
+            if activate:
+                await activate(task, guest_id)
+            elif start:
                 await self._machines.power_on(task, guest_id)
 
         return self._operations.start("qmcreate", guest_id, user, work, reads=sources), guest_id
+
+    def _check_memory(self, values: Values) -> None:
+        if "hugepages" not in values:
+            memory = parse_properties(values.get("memory", ""), "current")
+            self._room.check_memory(int(memory.get("current", MEMORY_MIB)))
+
+    def _admit_custom(self, custom: cloning.Customization, user: str, guest_id: int | None, pool: str) -> Values:
+        """The normalized settings. They require the same permissions as those of any new VM."""
+        if drives := sorted(key for key in custom.values if is_drive(key) or key.startswith(("unused", "cdrom"))):
+            raise wrong_field(drives[0], "cannot be changed while cloning")
+        given = {key: value for key, value in custom.values.items() if value}
+        values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
+        config = GuestConfig(Kind.MACHINE, self._completed(values))
+        self._operations.admission.admit(
+            Proposal(user, guest_id, None, config, requested=custom.values, pool=pool, start=custom.start)
+        )
+        return values
 
     def _completed(self, values: Values) -> Values:
         return creation.completed(values, self._random, int(self._now_s()), mac_prefix=self._files.mac_prefix())
@@ -279,8 +302,11 @@ class Provisioning:
         target: OtherNode | None = None,
         limit_kib_s: int | None = None,
         pool: str = "",
+        custom: cloning.Customization | None = None,
+        activate: Activate | None = None,
     ) -> tuple[str, int]:
         """A template gets a linked clone unless `full` is set. Returns and raises like `create`."""
+        overrides = self._admit_custom(custom, user, guest_id, pool) if custom else {}
 
         def admitted(new_id: int | None) -> tuple[Proposal, list[DriveWish]]:
             source = self._operations.find(source_id).config
@@ -293,10 +319,16 @@ class Provisioning:
             values = snapshots.settings_of(source, snapshot) if snapshot else source.main
             given = {"name": name or f"Copy-of-VM-{source.main.get('name', source_id)}"}
             given = creation.checked(Kind.MACHINE, given | ({"description": description} if description else {}))
-            values = self._completed(cloning.settings(values, int(self._now_s())) | given)
+            values = {key: value for key, value in values.items() if not custom or key not in custom.values}
+            values = self._completed(cloning.settings(values, int(self._now_s())) | overrides | given)
             linked_id = source_id if is_template and not full else None
             drives = (cloning.drive(key, values[key], storage, format, linked_id) for key in values if is_drive(key))
             wishes = [replace(each if format else self._disks.inheriting(each), snapshot=snapshot) for each in drives]
+            if custom and custom.disk_size:
+                wishes = cloning.with_disk_size(wishes, values, custom.disk_size)
+                self._room.check_disks(wishes)
+            if custom and custom.start and target is None:
+                self._check_memory(values)
             copied = {each.key: each.source for each in wishes if each.wish is not Wish.THERE}
             proposal = Proposal(
                 user,
@@ -328,8 +360,11 @@ class Provisioning:
                 if target is not None:
                     await target.check_access(planned.values())
             await self._finish(task, guest_id, made, target.name if target else "")
+            if activate:
+                await activate(task, guest_id)
 
-        upid = self._operations.start("qmclone", guest_id, user, work, reads=[source_id], subject=str(source_id))
+        type_, subject = ("qmcreate", guest_id) if custom else ("qmclone", source_id)
+        upid = self._operations.start(type_, guest_id, user, work, reads=[source_id], subject=str(subject))
         return upid, guest_id
 
     def make_template(self, guest_id: int, user: str, disk: str = "") -> str:

@@ -66,11 +66,15 @@ def cores_and_memory(values: Values) -> tuple[int, int]:
 
 
 def boot_disk_size(values: Values) -> int:
-    """The size of the boot disk: the first disk in the boot order, otherwise the first disk."""
+    return disk_size(values.get("rootfs") or values.get(boot_disk(values), ""))
+
+
+def boot_disk(values: Values) -> str:
+    """The key of a VM's first disk in the boot order, otherwise of its first disk."""
     disks = [key for key in values if _is_data_disk(key, values[key])]
     order = parse_properties(values.get("boot", ""), "legacy").get("order", values.get("bootdisk", "")).split(";")
     ranked = [*(key for key in order if key in disks), *sorted(disks, key=creation.boot_rank)]
-    return disk_size(values.get("rootfs") or (values[ranked[0]] if ranked else ""))
+    return ranked[0] if ranked else ""
 
 
 def _is_data_disk(key: str, value: str) -> bool:
