@@ -15,10 +15,11 @@ from cluster.errors import InvalidInput
 from datacenter import gateway
 from datacenter.account.qr import code_of
 from datacenter.api import internal_call
+from datacenter.guest_forms import saved_keys
 from datacenter.permissions import auth_methods
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, Redirect, ShowResult
 from datacenter.sheets.fields import Field, Values
-from datacenter.sheets.tables import Column, EmptyState, Link, TableView
+from datacenter.sheets.tables import TILES, Column, EmptyState, Link, TableView
 
 HERE = "/account"
 SECRET_BYTES = 20
@@ -51,7 +52,7 @@ ME = TableView(
         Column("groups", _("Groups"), "tags"), Column("expire", _("Expires"), "datetime"),
     ),
     _me,
-    EmptyState("user", _("User not found"), _("Sign in again.")),
+    template=TILES,
     row_actions=(
         Action(
             "password", _("Change password"), ApiCall("PUT", "/access/password", convert=_twice),
@@ -222,4 +223,4 @@ SESSIONS = TableView(
     ),
 )
 
-TABLES = {table.name: table for table in (ME, FACTORS, TOKENS, SESSIONS)}
+TABLES = {table.name: table for table in (ME, FACTORS, TOKENS, saved_keys.TABLE, SESSIONS)}

@@ -7,14 +7,18 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence, PreviewHaState
+from cluster.events.task_text import guest_label
+from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.availability.ha import PATH
 from datacenter.availability.common import change, notes, overview
 from datacenter.cells import guest_cell, status_cell
 from datacenter.firewall.places import guest_of
-from datacenter.sheets.actions import ApiCall, Button, Dialog
-from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, Choices, Field, Values
-from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
+from datacenter.guest_forms.config import PREVIEW_S
+from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
+from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, Field, Select, Values
+from datacenter.sheets.tables import TILES, Column, EmptyState, Notes, TableView
 
 # Proxmox VE's word: ours, and its level.
 STATES = {
@@ -25,6 +29,7 @@ STATES = {
     "recovery": (_("No eligible node"), "bad"), "error": (_("Error"), "bad"),
     **dict.fromkeys(("migrate", "relocate", "request_start_balance"), (_("Migrating"), "running")),
 }  # fmt: skip
+NAMED_MAX = 5  # guests that the status lists by name
 ARMED = {"": _("Armed"), "disarming": _("Disarming"), "disarmed": _("Disarmed")}
 WANTED = (
     ("started", _("Running")),
@@ -69,16 +74,12 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
     return sorted(rows, key=lambda row: row["guest"]["vmid"])
 
 
-async def _choices(request: Any) -> dict[str, Choices]:
-    every = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"})
-    free = (each for each in every if "hastate" not in each and not each.get("template"))
-    return {"guests": tuple((str(each["vmid"]), f"{each['vmid']} {each['name']}") for each in free)}
-
-
 async def _lamps(request: Any) -> list[dict[str, Any]]:
     told = await overview(request)
     disarm = told["status"].get("disarm", {}).get("state", "disarming") if "disarm" in told["status"] else ""
-    fates = [each["fate"] for each in told["services"] if each["fate"] and each["fate"]["starts"]]
+    fates = [
+        each["fate"] | {"name": each["name"]} for each in told["services"] if each["fate"] and each["fate"]["starts"]
+    ]
     exposed = [each for each in fates if not each["target"]]
     if not fates and not disarm:
         return []
@@ -86,7 +87,8 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
     lamp = {
         "template": "availability/_lamp.html",
         "count": len(exposed),
-        "nodes": sorted({e["source"] for e in exposed}),
+        "guests": [guest_label(int(each["sid"][3:]), each["name"]) for each in exposed[:NAMED_MAX]],
+        "more": len(exposed[NAMED_MAX:]),
     }
     return [{"armed": armed, "lamp": lamp, "master": told["status"].get("master_node", ""), "disarm": disarm}]
 
@@ -105,12 +107,31 @@ async def _as_it_is(request: Any, _row: Values) -> Values:
     return {"state": "stopped" if is_off else "started"}
 
 
-_LEAD = _("If the node fails or loses quorum, the guest is restarted on another node.")
+async def _check(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    return await gateway.call(PreviewHaState(values["sid"], values["state"], request.quire_user.username), PREVIEW_S)
+
+
+async def _with_guests(request: Any, action: Action, _keys: Values) -> Action:
+    """Selecting a guest presets its current state, so that enabling HA neither starts nor stops it."""
+    every = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"})
+    free = {str(each["vmid"]): each for each in every if "hastate" not in each and not each.get("template")}
+    presets = {sid: {"state": "stopped" if each["status"] == "stopped" else "started"} for sid, each in free.items()}
+    choices = tuple((sid, f"{sid} {each['name']}") for sid, each in free.items())
+    guest = Field("sid", _("Guest"), "choice", choices=choices, select=Select(presets=presets))
+    state = replace(SETTINGS[0], value=next((each["state"] for each in presets.values()), "started"))
+    return replace(action, fields=(guest, state, *SETTINGS[1:]))
+
+
 ADD = change(
-    "add", _("Add guest"), ApiCall("POST", "/resources"),
-    (Field("sid", _("Guest"), "choice", choices="guests"), *SETTINGS), title=_("Enable HA"),
-    dialog=Dialog(intro=_LEAD, submit=_("Enable HA")), button=Button("plus"),
-)  # fmt: skip
+    "add",
+    _("Add guest"),
+    ApiCall("POST", "/resources"),
+    SETTINGS,
+    title=_("Enable HA"),
+    dialog=Dialog(submit=_("Enable HA")),
+    button=Button("plus"),
+    check=_check,
+)
 OF_ROW = (
     change(
         "retry",
@@ -126,6 +147,7 @@ OF_ROW = (
         ApiCall("PUT", "/resources/{sid}"),
         SETTINGS,
         title=_("Edit HA settings"),
+        check=_check,
         keys=("sid",),
         applies=lambda row: "now" in row,
     ),
@@ -145,7 +167,8 @@ GUESTS = TableView(
     (Column("guest", _("Guest"), "template"), Column("node", _("Node"), "name"), *_COLUMNS,
      Column("comment", _("Comment"))),
     _rows, EmptyState("shield", _("No HA guests"), _("Add a guest to restart it on another node when its node fails.")),
-    actions=(ADD,), row_actions=OF_ROW, choices=_choices, notes=Notes(notes, _("Some settings are ignored:")),
+    actions=(replace(ADD, prepare=_with_guests),), row_actions=OF_ROW,
+    notes=Notes(notes, _("Some settings are ignored:")),
 )  # fmt: skip
 OF_GUEST = TableView(
     "availability",
@@ -157,7 +180,6 @@ OF_GUEST = TableView(
         replace(
             ADD,
             label=_("Enable HA"),
-            fields=SETTINGS,
             keys=("sid",),
             dialog=replace(ADD.dialog, load=_as_it_is),
             applies=lambda row: "now" not in row,
@@ -175,6 +197,7 @@ LAMPS = TableView(
     ),
     _lamps,
     EmptyState(),
+    template=TILES,
     row_actions=(
         change(
             "disarm",

@@ -9,7 +9,9 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence, PreviewHaRule
 from cluster.errors import InvalidInput
+from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.availability.ha import PATH
 from datacenter.availability.common import change, overview
@@ -100,7 +102,13 @@ def _node_parameters(values: dict[str, Any]) -> dict[str, Any]:
     return others | {"nodes": ",".join(f"{node}:{text}" if text else node for node, text in priorities.items())}
 
 
-_ADD: dict[str, Any] = {"button": Button(menu=_("Add rule")), "dialog": Dialog(submit=_("Add"))}
+async def _check(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    type_ = "node-affinity" if "nodes" in values else "resource-affinity"
+    settings = {name: text for name, text in values.items() if name not in ("rule", "type")}
+    return await gateway.call(PreviewHaRule(values["rule"] or "new", type_, settings, request.quire_user.username))
+
+
+_ADD: dict[str, Any] = {"button": Button(menu=_("Add rule")), "dialog": Dialog(submit=_("Add")), "check": _check}
 RULES = TableView(
     "rules",
     _("Rules"),
@@ -140,6 +148,7 @@ RULES = TableView(
             ApiCall("PUT", "/rules/{rule}", convert=_node_parameters),
             NODE_FIELDS,
             title=_("Edit node affinity rule"),
+            check=_check,
             keys=("rule",),
             applies=lambda row: "nodes" in row,
             prepare=_with_nodes,
@@ -150,6 +159,7 @@ RULES = TableView(
             ApiCall("PUT", "/rules/{rule}"),
             GUEST_FIELDS,
             title=_("Edit guest affinity rule"),
+            check=_check,
             keys=("rule",),
             applies=lambda row: "nodes" not in row,
         ),

@@ -79,7 +79,7 @@ async def storage_choices(request: Any, content: str, node: str = "") -> Choices
     found: dict[str, tuple[int, int]] = {}
     for each in await storages(request, content):
         if each["status"] == "available" and node in ("", each["node"]):
-            told = (each.get("shared", 0), each["maxdisk"] - each["disk"])
+            told = (each.get("shared", 0), each["avail"])
             found[each["storage"]] = min(found.get(each["storage"], told), told)
     return tuple(
         (name, gettext("%(storage)s, %(free)s GiB free") % {"storage": name, "free": left // GIB})

@@ -1,15 +1,19 @@
-"""Reads and writes the config of the guest that a request is about."""
+"""Reads, previews and writes the config of the guest that a request is about."""
 
 from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
-from typing import Any
+from typing import Any, Literal
 
 from cluster.control.guest_requests import GuestConfig as ReadConfig
+from cluster.control.preview_requests import Consequence, PreviewChange, PreviewNewGuest
+from cluster.guests import schema
 from cluster.guests.keys import Kind
 from datacenter import gateway
 from datacenter.api import internal_call
+
+PREVIEW_S = 30.0  # it may survey the other nodes
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,7 +32,10 @@ class Guest:
 
 async def load(request: Any) -> Guest:
     """Raises NotFound, Forbidden."""
-    vmid = int(request.resolver_match.kwargs["vmid"])
+    return await of_guest(request, int(request.resolver_match.kwargs["vmid"]))
+
+
+async def of_guest(request: Any, vmid: int) -> Guest:
     found = await gateway.call(ReadConfig(vmid, user=request.quire_user.username))
     pending = dict(found["pending"])
     deleted = {key.strip().removeprefix("!") for key in pending.pop("delete", "").split(",") if key.strip()}
@@ -48,6 +55,32 @@ async def load(request: Any) -> Guest:
 async def call(request: Any, guest: Guest, method: str, below: str, parameters: Mapping[str, str]) -> Any:
     path = f"/nodes/{{node}}/{guest.kind.value}/{{vmid}}/{below}"
     return await internal_call.ask(request, method, path, {**parameters, "node": guest.node, "vmid": guest.vmid})
+
+
+async def preview(request: Any, guest: Guest, changes: Mapping[str, str]) -> list[Consequence]:
+    """What `save` would do to the guest's failover and backups."""
+    if not changes:
+        return []
+    return await gateway.call(PreviewChange(guest.vmid, dict(changes), request.quire_user.username), PREVIEW_S)
+
+
+async def preview_new(
+    request: Any, params: Mapping[str, Any], type_: Literal["qemu", "lxc"] = "qemu", **more: Any
+) -> list[Consequence]:
+    """Whether HA and backups would cover a guest that is created with these API parameters."""
+    guest_id = str(params.get("vmid", ""))
+    question = PreviewNewGuest(
+        params["node"],
+        request.quire_user.username,
+        type_,
+        {key: str(value) for key, value in params.items() if schema.find(Kind(type_), key)},
+        int(guest_id) if guest_id.isdecimal() and len(guest_id) < 10 else None,
+        params.get("pool", ""),
+        ha=params.get("ha-managed") == "1",
+        start=params.get("start") == "1",
+        **more,
+    )
+    return await gateway.call(question, PREVIEW_S)
 
 
 async def save(request: Any, guest: Guest, changes: Mapping[str, str]) -> None:

@@ -1,8 +1,9 @@
-"""The dialog Create Container, from a template or an OCI image."""
+"""The dialog Create container, from a template or an OCI image."""
 
 from __future__ import annotations
 
 from collections.abc import Sequence
+from dataclasses import replace
 from typing import Any
 
 from django.utils.translation import gettext
@@ -10,11 +11,12 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
-from datacenter.guest_forms.create_vm import GUEST_ID, NODE, START, chosen_storage
+from datacenter.guest_forms import create_vm, saved_keys
+from datacenter.guest_forms.create_vm import GUEST_ID, NODE, ON_BOOT, START, TAGS, VLAN, chosen_storage
 from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.volumes import gib
 from datacenter.sheets.actions import Action, ApiCall
-from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Select, Values
+from datacenter.sheets.fields import ADVANCED, INLINE, Choices, Field, Select, Values
 
 # systemd needs nesting as well. In an unprivileged container it grants no rights on the host.
 NESTING = "nesting=1,keyctl=1"
@@ -37,32 +39,31 @@ def template_choices(library: Sequence[Values], catalog: Sequence[Values]) -> Ch
 
 def settings(values: dict[str, Any]) -> dict[str, Any]:
     """The dialog's input as parameters of the API."""
-    bridge, address, gateway = (values.pop(name, "") for name in ("bridge", "address", "gateway"))
+    network, address = create_vm.attachment(values, "bridge"), create_vm.ip_config(values)
     if not values["ostemplate"]:
         raise InvalidInput("no template", fields={"ostemplate": gettext(_TEMPLATE_HINT)})
-    if address and not bridge:
+    if address and not network:
         raise InvalidInput("no bridge", fields={"bridge": gettext("Select a bridge for the IP address.")})
-    if bad := [name for name, text in (("address", address), ("gateway", gateway)) if "," in text]:
-        raise InvalidInput("invalid address", fields=dict.fromkeys(bad, gettext("Commas are not allowed here.")))
     config = {"storage": chosen_storage(values), "rootfs": gib(values)}
     del values["size"]
-    if bridge:
-        six = "6" if ":" in address else ""
-        nic = {"name": "eth0", "bridge": bridge, f"ip{six}": address or "dhcp", f"gw{six}": gateway, "firewall": "1"}
-        config["net0"] = ",".join(f"{name}={value}" for name, value in nic.items() if value)
+    if network:
+        attached = (f"{name}={text}" for name, text in network.items())
+        config["net0"] = ",".join(("name=eth0", *attached, address or "ip=dhcp", "firewall=1"))
+    if keys := create_vm.all_keys(values, "ssh-public-keys"):
+        config["ssh-public-keys"] = keys
     if values.pop("nesting") == "1":
         config["features"] = NESTING
-    return values | config
+    return create_vm.without_defaults(values) | config
 
 
 CREATE = Action(
     "container",
     _("Create"),
-    ApiCall("POST", "/nodes/{node}/lxc", convert=settings),
+    ApiCall("POST", "/nodes/{node}/lxc"),
     (
         Field("hostname", _("Hostname"), layout=INLINE, optional=True),
         NODE,
-        POOL,
+        replace(POOL, layout=INLINE),
         Field(
             "ostemplate",
             _("Template"),
@@ -74,20 +75,19 @@ CREATE = Action(
         Field("cores", _("Cores"), "number", value="1", layout=INLINE, optional=True, placeholder=_("Unlimited")),
         Field("memory", _("Memory (MiB)"), "number", value="512", layout=INLINE, required=True),
         Field("size", _("Disk size (GiB)"), value="8", layout=INLINE, required=True, parameter="rootfs"),
-        Field("ssh-public-keys", _("SSH public key"), "textarea", optional=True, placeholder="ssh-ed25519 AAAA…"),
-        Field("password", _("Root password"), "password", optional=True, autocomplete="new-password", layout=INLINE),
+        Field("storage", _("Storage"), "choice", choices="roots", layout=INLINE),
         Field("bridge", _("Network"), "choice", choices="bridges", value=None, layout=INLINE, parameter="net0"),
+        VLAN,
+        Field("address", _("IP address (CIDR)"), placeholder="DHCP", layout=INLINE, parameter="net0.ip net0.ip6"),
+        Field("gateway", _("Gateway"), layout=INLINE, parameter="net0.gw net0.gw6"),
+        TAGS,
         START,
-        Field("storage", _("Storage"), "choice", choices="roots", layout=ADVANCED_INLINE),
+        ON_BOOT,
+        saved_keys.SAVED,
+        saved_keys.entry_field("ssh-public-keys"),
+        saved_keys.REMEMBER,
+        Field("password", _("Root password"), "password", optional=True, autocomplete="new-password", layout=INLINE),
         GUEST_ID,
-        Field(
-            "address",
-            _("IP address (CIDR)"),
-            placeholder="DHCP",
-            layout=ADVANCED_INLINE,
-            parameter="net0.ip net0.ip6",
-        ),
-        Field("gateway", _("Gateway"), layout=ADVANCED_INLINE, parameter="net0.gw net0.gw6"),
         Field(
             "nesting",
             "Nesting",
@@ -97,5 +97,6 @@ CREATE = Action(
             layout=ADVANCED,
         ),
     ),
-    title=_("Create Container"),
+    dialog=create_vm.WIDE,
+    title=_("Create container"),
 )

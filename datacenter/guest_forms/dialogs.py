@@ -16,10 +16,12 @@ from django.utils.functional import lazy
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence
 from cluster.errors import Changed, InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.privileges import privileges_for
+from cluster.guests.volume_ids import storage_of
 from datacenter.guest_forms import config, lookups, volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
@@ -36,6 +38,8 @@ _requires_text: Callable[[str], str] = lazy(
     lambda privilege: gettext("Requires the privilege {privilege}.").format(privilege=privilege), str
 )
 Perform = Callable[[Any, Guest, str, Values], Awaitable[Any]]  # takes the request, the guest, the key and the input
+Check = Callable[[Any, Guest, str, Values], Awaitable[list[Consequence]]]
+_CHECKED_OPTIONS = ("memory", "tags")  # besides devices, these decide about failover and backups
 Run = Callable[[Any, dict[str, Any]], Awaitable[Any]]
 
 
@@ -55,6 +59,11 @@ def editing(form: Form, parent: Form | None = None) -> Action:
             with _errors_of(key if form.series else ""):
                 await config.save(request, guest, form.changes(guest.kind, key, guest.config, values))
 
+        async def check(request: Any, values: dict[str, Any]) -> list[Consequence]:
+            return await config.preview(request, guest, form.changes(guest.kind, key, guest.config, values))
+
+        if (form.series and not parent) or form.name in _CHECKED_OPTIONS:
+            action = replace(action, check=check)
         title = f"{gettext(label)}: {owner.title(key)}"
         fields = tuple(each.field(choices) for each in inputs)
         return _guarded(replace(action, title=title, fields=fields), guest, form.keys_for(key), run)
@@ -116,14 +125,18 @@ def attaching(addition: Addition) -> Action:
     )
 
 
-def operating(action: Action, perform: Perform, subject: str = "") -> Action:
-    """An action on one config key."""
+def operating(action: Action, perform: Perform, subject: str = "", check: Check | None = None) -> Action:
+    """An action on one config key. Among storages, the key's own is offered last."""
 
     async def prepare(request: Any, action: Action, keys: Values) -> Action:
         guest, key = await config.load(request), keys["key"]
         if key not in guest.config:
             raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
         choices = await lookups.for_guest(request, guest, _sources(action.fields))
+        own = storage_of(volumes.volume_of(guest.config[key]))
+        choices = {name: tuple(sorted(found, key=lambda each: each[0] == own)) for name, found in choices.items()}
+        if check:
+            action = replace(action, check=lambda request, values: check(request, guest, key, values))
         fields = (*_volume_facts(guest, key), *(_with_choices(each, choices) for each in action.fields))
         action = replace(
             action, title=f"{gettext(action.label)}: {gettext(subject) if subject else key}", fields=fields
@@ -218,7 +231,7 @@ async def _new_device(request: Any, action: Action, addition: Addition, guest: G
     found: dict[str, Bound] = {name: each for inputs in by_bus.values() for name, each in inputs.items()}
     inputs = [found[each.field_name] for each in form.inputs if each.field_name in found]
     choices = await lookups.for_guest(request, guest, [*_sources(addition.fields), *(i.input.lookup for i in inputs)])
-    free = {bus: _free_keys(guest, bus) for bus in buses}
+    free = {bus: free_keys(guest, bus) for bus in buses}
     number = next((keys[0].removeprefix(bus) for bus, keys in free.items() if keys), "")
 
     def field_of(bound: Bound) -> Field:
@@ -229,9 +242,15 @@ async def _new_device(request: Any, action: Action, addition: Addition, guest: G
             one = replace(one, value=choices["bridges"][0][0])
         return one if len(supported) == len(buses) else replace(one, when=("bus", *supported))
 
-    async def run(request: Any, values: dict[str, Any]) -> None:
+    def device(values: Values) -> tuple[str, str]:
         key, base = _chosen_key(free, values), addition.base(values)
-        value = form.changes(guest.kind, key, {key: base}, values).get(key, base)
+        return key, form.changes(guest.kind, key, {key: base}, values).get(key, base)
+
+    async def check(request: Any, values: dict[str, Any]) -> list[Consequence]:
+        return await config.preview(request, guest, dict([device(values)]))
+
+    async def run(request: Any, values: dict[str, Any]) -> None:
+        key, value = device(values)
         with _errors_of(key):
             await config.save(request, guest, {key: value})
 
@@ -242,10 +261,10 @@ async def _new_device(request: Any, action: Action, addition: Addition, guest: G
     if len(buses) > 1:
         places = tuple((bus, f"{BUSES[bus]} ({keys[0]})") for bus, keys in free.items() if keys)
         fields.insert(0, Field("bus", _("Bus"), "choice", choices=places, layout=INLINE))
-    return replace(action, fields=tuple(fields), run=run)
+    return replace(action, fields=tuple(fields), run=run, check=check)
 
 
-def _free_keys(guest: Guest, series: str) -> list[str]:
+def free_keys(guest: Guest, series: str) -> list[str]:
     first = schema.find(guest.kind, f"{series}0")
     keys = (f"{series}{number}" for number in range(first.count if first else 0))
     return [key for key in keys if key not in guest.config and key not in guest.current]

@@ -10,9 +10,10 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.appliances import plan
+from cluster.control.preview_requests import Consequence
 from datacenter.api import internal_call
 from datacenter.api.guests.appliances import METADATA
-from datacenter.guest_forms import lookups
+from datacenter.guest_forms import config, lookups
 from datacenter.guest_forms.create_vm import GUEST_ID, NAT, NODE, START, chosen_storage
 from datacenter.guest_forms.labels import VM_OS_TYPES
 from datacenter.guest_forms.pools import POOL, pool_choices
@@ -66,6 +67,10 @@ async def _prepare(request: Any, action: Action, keys: Values) -> Action:
             request, action.call.method, action.call.path, _settings(metadata, values, formats) | {"node": node}
         )
 
+    async def check(request: Any, values: dict[str, Any]) -> list[Consequence]:
+        formats = dict.fromkeys(dict(storages), "raw")
+        return await config.preview_new(request, _settings(metadata, values, formats) | {"node": node})
+
     fields = (
         Field("name", _("Name"), layout=INLINE, optional=True),
         Field("ostype", _("OS type"), "choice", choices=tuple(VM_OS_TYPES.items()), layout=INLINE),
@@ -90,7 +95,7 @@ async def _prepare(request: Any, action: Action, keys: Values) -> Action:
         Field("unique", _("Generate new MAC addresses and IDs"), "check", layout=ADVANCED),
     )
     title = f"{gettext('Import VM')}: {keys['source'].rpartition('/')[2]}"
-    return replace(action, title=title, fields=fields, dialog=replace(action.dialog, load=fill), run=run)
+    return replace(action, title=title, fields=fields, dialog=replace(action.dialog, load=fill), run=run, check=check)
 
 
 def _disk_fields(metadata: plan.Metadata, storages: Choices) -> Iterator[Field]:

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import re
+from collections import Counter
 from collections.abc import Iterable, Sequence
 from typing import Any
 
@@ -11,20 +12,29 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.errors import QuireError
+from cluster.guests import snapshots
+from cluster.guests.config import GuestConfig
+from cluster.guests.volume_ids import storage_of
 from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.guest_forms import boot
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.host_devices import pci_choices, usb_choices
+from datacenter.sheets import consequences
 from datacenter.sheets.fields import Choices, Values
+from datacenter.sheets.privileges import Privileges
 
 GIB = 1 << 30
 _DOCKER_BRIDGE = re.compile(r"(docker|podman|cni-podman)[0-9]+|br-[0-9a-f]{12}")  # without DHCP
 
 
+def is_opening(request: Any) -> bool:
+    return request.method == "GET" and not consequences.is_requested(request)
+
+
 async def for_guest(request: Any, guest: Guest, names: Iterable[str]) -> dict[str, Choices]:
-    """Submitting a dialog needs none of them."""
-    wanted = sorted(set(names) - {""}) if request.method == "GET" else []
+    """Checking or submitting a dialog needs none of them."""
+    wanted = sorted(set(names) - {""}) if is_opening(request) else []
     return dict(zip(wanted, await asyncio.gather(*(_lookup(request, guest, name) for name in wanted)), strict=True))
 
 
@@ -56,15 +66,26 @@ def bridge_choices(by_node: Sequence[Sequence[Values]]) -> Choices:
 
 async def storages(request: Any, node: str, content: str) -> Choices:
     rows = await _rows(request, "/nodes/{node}/storage", node=node, content=content, enabled="1")
-    return storage_choices({each["storage"]: each.get("avail", 0) for each in rows})
+    if content == "iso":
+        return storage_choices(rows)
+    return storage_choices(allocatable(rows, await Privileges.of(request)))
 
 
-def storage_choices(free_bytes: dict[str, int]) -> Choices:
-    """The storage with the most free space comes first."""
-    return tuple(
-        (name, gettext("%(storage)s (%(free)s GiB free)") % {"storage": name, "free": free // GIB})
-        for name, free in sorted(free_bytes.items(), key=lambda each: (-each[1], each[0]))
-    )
+def allocatable(rows: Iterable[Values], privs: Privileges) -> list[Values]:
+    return [each for each in rows if privs.holds("Datastore.AllocateSpace", f"/storage/{each['storage']}")]
+
+
+def storage_choices(rows: Iterable[Values]) -> Choices:
+    """The first is preselected: shared storage, which allows failover, unless it is full; then by free space."""
+
+    def order(row: Values) -> tuple[bool, bool, int, str]:
+        return row.get("avail", 0) < GIB, not row.get("shared"), -row.get("avail", 0), row["storage"]
+
+    def label(row: Values) -> str:
+        shared, local = gettext("{storage} (shared, {free} GiB free)"), gettext("{storage} (local, {free} GiB free)")
+        return (shared if row.get("shared") else local).format(storage=row["storage"], free=row.get("avail", 0) // GIB)
+
+    return tuple((row["storage"], label(row)) for row in sorted(rows, key=order))
 
 
 async def catalog(request: Any) -> list[dict[str, Any]]:
@@ -89,8 +110,10 @@ async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
         rows = await _rows(request, f"/cluster/{name}")
         return tuple((row["id"], " · ".join(filter(None, (row["id"], row.get("description"))))) for row in rows)
     choices = await storages(request, guest.node, name)
-    if name != "iso":
-        return choices
+    if name != "iso":  # beside the guest's other disks, a new one keeps its failover and replication working
+        disks = snapshots.data_disks(GuestConfig(guest.kind), dict(guest.config))
+        used = Counter(storage_of(volume) for _key, volume in disks)
+        return tuple(sorted(choices, key=lambda each: -used[each[0]]))
     path = "/nodes/{node}/storage/{storage}/content"
     found = (_rows(request, path, node=guest.node, storage=each, content="iso") for each, _ in choices)
     volumes = sorted(each["volid"] for rows in await asyncio.gather(*found) for each in rows)

@@ -24,6 +24,7 @@ from datacenter.guest_forms import (
 from datacenter.guest_forms import volume_actions as volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
+from datacenter.guest_forms.reassign import reassigning
 from datacenter.guest_forms.volumes import UNUSED
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
 from datacenter.sheets.privileges import Privileges
@@ -161,6 +162,7 @@ SECTIONS: dict[str, tuple[TableView, ...]] = {
             dialogs.attaching(vm_drives.NEW_DISK),
             volumes.resizing("disk"),
             volumes.moving("images", *_VM_VOLUMES, fields=(vm_drives.TARGET_FORMAT,)),
+            reassigning("disk"),
             volumes.detaching(*_VM_VOLUMES),
             _removing(
                 "cd-drive",
@@ -200,6 +202,7 @@ SECTIONS: dict[str, tuple[TableView, ...]] = {
             dialogs.attaching(container.NEW_MOUNT_POINT),
             volumes.resizing("rootfs", "mount"),
             volumes.moving("rootdir", "rootfs", "mount", intro=_("The container must be stopped.")),
+            reassigning("mount"),
             volumes.detaching("mount"),
             _removing("bind-mount", "device"),
             volumes.DELETE,

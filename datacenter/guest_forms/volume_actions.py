@@ -6,10 +6,11 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence
 from cluster.guests.keys import Kind
 from datacenter.guest_forms import config, dialogs
 from datacenter.guest_forms.config import Guest
-from datacenter.guest_forms.volumes import gib, size_field, storage_field
+from datacenter.guest_forms.volumes import gib, size_field, storage_field, volume_of
 from datacenter.sheets.actions import Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field, Values
 
@@ -37,13 +38,23 @@ def moving(content: str, *forms: str, fields: tuple[Field, ...] = (), intro: str
         parameters = {name: values[name] for name in ("storage", "format", "delete") if values.get(name)}
         await config.call(request, guest, "POST", f"move_{what}", {**parameters, what: key, "digest": guest.digest})
 
+    async def check(request: Any, guest: Guest, key: str, values: Values) -> list[Consequence]:
+        moved = guest.config[key].replace(volume_of(guest.config[key]), f"{values['storage']}:1", 1)
+        return await config.preview(request, guest, {key: moved})
+
     delete = Field("delete", _("Delete source"), "check", _("Otherwise the source is kept as an unused disk."))
     fields = (storage_field(content, _("Target storage")), *fields, delete)
-    return _on_volume("move", _("Move storage"), fields, move, forms, intro)
+    return _on_volume("move", _("Move storage"), fields, move, forms, intro, check)
 
 
 def _on_volume(
-    name: str, label: str, fields: tuple[Field, ...], perform: dialogs.Perform, forms: tuple[str, ...], intro: str = ""
+    name: str,
+    label: str,
+    fields: tuple[Field, ...],
+    perform: dialogs.Perform,
+    forms: tuple[str, ...],
+    intro: str = "",
+    check: dialogs.Check | None = None,
 ) -> Action:
     action = Action(
         name,
@@ -54,4 +65,4 @@ def _on_volume(
         applies=lambda row: row["form"] in forms and row["exists"] and row["is_on_storage"],
         guard=dialogs.permission("unused0"),
     )
-    return dialogs.operating(action, perform)
+    return dialogs.operating(action, perform, check=check)

@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 from django.http import HttpResponse
@@ -15,7 +16,7 @@ from django.views.decorators.http import require_http_methods
 from cluster.errors import Conflict, NotFound, QuireError
 from datacenter.api import internal_call
 from datacenter.backups.fields import storage_choices
-from datacenter.machines import actions, dialogs, listed, migration, power
+from datacenter.machines import actions, bulk_migration, dialogs, listed, migration, power
 from datacenter.machines.containers import of_container
 from datacenter.machines.lifecycle import DELETE
 from datacenter.machines.listed import tags_of
@@ -41,7 +42,7 @@ class BulkAction:
 
 
 def _tags(tags: Iterable[str]) -> dict[str, Any]:
-    return {"tags": ";".join(sorted(tags))} if tags else {"delete": "tags"}
+    return {"tags": ";".join(dict.fromkeys(tags))} if tags else {"delete": "tags"}
 
 
 def _tagging(name: str, label: str) -> Action:
@@ -74,11 +75,10 @@ MIGRATE = replace(
     fields=(migration.TARGET, Field("max-workers", _("Parallel migrations"), "number", optional=True, layout=ADVANCED)),
     dialog=replace(
         migration.MIGRATE.dialog,
-        intro=_("Running VMs are migrated live. Running containers are restarted."),
         load=_migration_targets,
         preview="",
     ),
-    call=replace(migration.MIGRATE.call, fixed=None, path="/nodes/{node}/migrateall"),
+    call=replace(migration.MIGRATE.call, fixed=None, path=bulk_migration.PATH),
 )
 BACKUP = replace(
     actions.BACKUP,
@@ -94,9 +94,10 @@ BULK_ACTIONS = {
         BulkAction(MIGRATE, per_node="vms"),
         BulkAction(BACKUP, per_node="vmid"),
         *map(BulkAction, (power.REBOOT, power.PAUSE, power.RESUME, power.STOP, actions.SNAPSHOT)),
-        BulkAction(_tagging("tag", _("Add tags")), lambda row, values: _tags({*row["tags"], *tags_of(values["tags"])})),
+        BulkAction(_tagging("tag", _("Add tags")), lambda row, values: _tags([*row["tags"], *tags_of(values["tags"])])),
         BulkAction(
-            _tagging("untag", _("Remove tags")), lambda row, values: _tags({*row["tags"]} - {*tags_of(values["tags"])})
+            _tagging("untag", _("Remove tags")),
+            lambda row, values: _tags([tag for tag in row["tags"] if tag not in tags_of(values["tags"])]),
         ),
         BulkAction(DELETE),
     )
@@ -119,10 +120,14 @@ async def dialog(request: Any, name: str) -> HttpResponse:
         action = replace(
             bulk.action, keys=(), dialog=replace(bulk.action.dialog, template="machines/_bulk_dialog.html")
         )
+        if bulk.action is MIGRATE:
+            action = replace(action, check=partial(bulk_migration.check, guests))
         return await views.standalone(request, action, values=values)
     try:
         if not guests:
             raise Conflict(gettext("None of the selected guests is in a state that allows this action."))
+        if bulk.action is MIGRATE:
+            await bulk_migration.require_compatible(request, guests)
         failures = await _run(request, bulk, guests)
     except QuireError as error:
         return views.error_response(request, bulk.action, error)

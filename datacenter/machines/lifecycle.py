@@ -6,11 +6,16 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.guest_requests import GuestSnapshots
+from cluster.control.preview_requests import Consequence
+from cluster.errors import QuireError
+from datacenter import gateway
+from datacenter.guest_forms import config, lookups
 from datacenter.guest_forms.pools import POOL, pool_choices
 from datacenter.machines.dialogs import action, on_guest
-from datacenter.machines.migration import nodes, storage_choices
+from datacenter.machines.migration import CONTENT, nodes
 from datacenter.sheets.actions import ApiCall, Button, Dialog
-from datacenter.sheets.fields import INLINE, Field, Values
+from datacenter.sheets.fields import INLINE, Choices, Field, Select, Values
 
 ALLOCATE = _("Requires VM.Allocate on this guest.")
 
@@ -21,11 +26,30 @@ async def _clone_defaults(request: Any, row: Values) -> Values:
     return {
         "name": f"{row['name'][:61]}-2".replace(" ", "-"),
         "modes": (*modes, ("1", _("Full clone"))),
-        "storages": await storage_choices(request, row, row["node"]),
+        "storages": (("", _("Same as source")), *await lookups.storages(request, row["node"], CONTENT[row["type"]])),
+        "snapshots": await _snapshots(request, row["vmid"]),
         "pool": None,  # the source's pool would give its users access to the clone
         "pools": await pool_choices(request, row["vmid"]),
         "targets": (("", row["node"]), *((name, name) for name in others)),
     }
+
+
+async def _snapshots(request: Any, vmid: int) -> Choices:
+    """Newest first, after the current state. Empty for a guest without snapshots."""
+    try:
+        rows = await gateway.call(GuestSnapshots(vmid, user=request.quire_user.username))
+    except QuireError:  # this node has no hypervisor
+        return ()
+    names = [each["name"] for each in reversed(rows) if each["name"] != "current" and not each.get("snapstate")]
+    return (("", _("Current state")), *((name, name) for name in names)) if names else ()
+
+
+async def _check_clone(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    source = await config.load(request)
+    clone = {"node": values.get("target", source.node), "vmid": values.get("newid", ""), "pool": values.get("pool", "")}
+    return await config.preview_new(
+        request, clone, source=source.vmid, snapshot=values.get("snapname", ""), storage=values.get("storage", "")
+    )
 
 
 CLONE = action(
@@ -36,6 +60,9 @@ CLONE = action(
         Field("name", _("Name"), optional=True, layout=INLINE),
         Field("newid", _("ID"), "number", placeholder=_("auto"), optional=True, layout=INLINE),
         POOL,
+        Field(
+            "snapname", _("Snapshot"), "choice", choices="snapshots", optional=True, select=Select(hide_if_empty=True)
+        ),
         Field("full", _("Mode"), "choice", choices="modes", optional=True),
         Field("storage", _("Target storage"), "choice", choices="storages", optional=True, when=("full", "1")),
         Field(
@@ -49,6 +76,7 @@ CLONE = action(
     ),
     button=Button("copy"),
     dialog=Dialog(load=_clone_defaults),
+    check=_check_clone,
     guard=on_guest("VM.Clone", _("Requires VM.Clone on this guest.")),
     applies=lambda row: row["status"] in ("running", "paused", "stopped", "template") and not row["adopted"],
 )

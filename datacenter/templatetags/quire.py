@@ -20,6 +20,8 @@ from datacenter.membership import link_cells, words
 from datacenter.nodes import readings
 from datacenter.tasks import state as task_state
 
+_NAME_PARAMETERS = ("node", "name", "target", "storage", "volume", "disk", "key", "sid")  # their case is significant
+
 register = template.Library()
 register.filter(translate)
 register.filter("description", task_state.description)
@@ -203,7 +205,9 @@ def listed(value: Any) -> list[str]:
 def sentence(words: str) -> str:
     """A fragment such as "must be a number", translated, as a sentence of its own."""
     text = translate(words).strip()
-    return text[:1].upper() + text[1:] + ("" if text.endswith((".", "!", "?")) else ".")
+    params = getattr(words, "params", {})
+    starts_with_name = any(text.startswith(params[each]) for each in _NAME_PARAMETERS if params.get(each))
+    return (text if starts_with_name else text[:1].upper() + text[1:]) + ("" if text.endswith((".", "!", "?")) else ".")
 
 
 @register.filter(name="json")

@@ -68,10 +68,13 @@ async def test_the_api_creates_nothing_if_the_pool_is_refused(node: Alone, pool:
     assert node.daemon.local_store.tree.read(FILE) is None
 
 
-async def test_ha_managed_is_refused_instead_of_ignored(node: Alone) -> None:
+async def test_ha_managed_is_applied_or_refused(node: Alone) -> None:
+    bob = await bob_with(node, "/vms:bob@pve:PVEVMAdmin")
+    assert await post(bob, "qemu", vmid=100, **{"ha-managed": 1}) == 403
     bob = await bob_with(node, "/:bob@pve:Administrator")
-    assert await post(bob, "qemu", vmid=100, **{"ha-managed": 1}) == 400
-    assert await post(bob, "qemu", vmid=100, **{"ha-managed": 0}) == 200
+    assert await post(bob, "qemu", vmid=100, archive="vm:backup/a.vma", **{"ha-managed": 1}) == 400
+    assert await post(bob, "qemu", vmid=100, **{"ha-managed": 1}) == 200
+    await shows(bob, "/machines/100/availability", "Stopped (with failover)")
 
 
 async def test_the_pool_field_offers_only_what_is_accepted(node: Alone) -> None:
