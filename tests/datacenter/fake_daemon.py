@@ -37,6 +37,7 @@ from cluster.control import job_requests as job_ask
 from cluster.control import link_requests as paths_ask
 from cluster.control import migration_requests as moving
 from cluster.control import node_requests as node_ask
+from cluster.control import snapshot_requests as snapshot_ask
 from cluster.control import storage_requests as storage_ask
 from cluster.control import token_requests as joining
 from cluster.control import what_if_requests as ahead
@@ -181,7 +182,15 @@ class FakeDaemon:
             job_ask.BackupCoverage: lambda request: [],
             job_ask.BackupJobs: lambda request: {"jobs": self.backup_jobs, "drill": DRILL, "notes": [], "digest": ""},
             ha_ask.SimulateFailure: lambda request: self.fates,
-            alert_ask.Alerts: lambda request: {"leads": True, "current": [], "settings": self.alert_settings},
+            alert_ask.Alerts: lambda request: {
+                "leads": True,
+                "current": [],
+                "settings": self.alert_settings,
+                "rules": [],
+                "unrouted": [],
+            },
+            snapshot_ask.ClusterSnapshots: lambda request: {"rows": [], "total": 0, "old": 0},
+            snapshot_ask.SnapshotSchedules: lambda request: [],
             storage_ask.Storages: lambda request: [],
             storage_ask.Pools: lambda request: [],
             ZoneStatuses: lambda request: [],

@@ -162,9 +162,4 @@ class BackupWork:
             return self._backups.start(values, user)
         except QuireError as error:
             reasons = joined(Message("{key} {reason}.", key=key, reason=reason) for key, reason in error.fields.items())
-            failure = QuireError(reasons or error.message)
-
-        async def fail(_task: TaskContext) -> None:
-            raise failure
-
-        return self._tasks.start("vzdump", "", user, fail)
+            return self._backups.report_failure(values, user, QuireError(reasons or error.message))
