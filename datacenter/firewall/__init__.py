@@ -1,1 +1,1 @@
-"""The page Datacenter → Firewall, and the tab of that name of a guest."""
+"""The page Datacenter → Firewall, and the Firewall sections of nodes and guests."""

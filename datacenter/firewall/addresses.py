@@ -7,7 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api.network.firewall import rows_of
-from datacenter.firewall.places import COMMENT, change, guest_of, problem, read
+from datacenter.firewall.places import COMMENT, change, problem, read, scope_of
 from datacenter.sheets.actions import ApiCall, Button
 from datacenter.sheets.fields import Choices, Field
 from datacenter.sheets.tables import Column, EmptyState, TableView
@@ -18,7 +18,7 @@ _COLUMNS = (Column("name", _("Name"), "name"), Column("address", _("IP/CIDR")), 
 
 def _shown(request: Any, row: dict[str, Any]) -> dict[str, Any]:
     address = "!" * row.get("nomatch", 0) + row.get("cidr", "")
-    return row | guest_of(request) | {"address": address, "remark": problem(row) or row.get("comment", "")}
+    return row | scope_of(request) | {"address": address, "remark": problem(row) or row.get("comment", "")}
 
 
 async def _aliases(request: Any) -> list[dict[str, Any]]:
@@ -68,7 +68,7 @@ def sets(path: str, advice: str) -> TableView:
         actions=(
             change(
                 "create",
-                _("Create IP set"),
+                _("Add IP set"),
                 ApiCall("POST", f"{path}/ipset"),
                 (NAME, COMMENT),
                 button=Button("plus"),

@@ -10,9 +10,22 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
 from datacenter.api.network.firewall import rows_of
-from datacenter.firewall.places import CLUSTER, COMMENT, GUEST, NODE, change, guest_of, problem, read
+from datacenter.firewall.places import (
+    CLUSTER,
+    COMMENT,
+    GUEST,
+    NODE,
+    change,
+    instant_change,
+    may,
+    problem,
+    read,
+    scope_of,
+    table_url,
+)
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
 from datacenter.sheets.fields import ADVANCED, ADVANCED_INLINE, INLINE, Choices, Field, Values
+from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import Column, EmptyState, TableView
 
 ACTIONS: Choices = (("ACCEPT", _("Accept")), ("DROP", _("Drop")), ("REJECT", _("Reject")))
@@ -49,7 +62,8 @@ _MATCH = (
 _NO_RULE = {"template": "firewall/_match.html"}
 _SERVICE = ("macro", "proto", "dport", "icmp-type")
 _COLUMNS = (
-    Column("pos", _("Position")),
+    Column("position", _("Position"), "template"),
+    Column("switch", _("Enabled"), "template"),
     Column("way", _("Direction"), "label"),
     Column("rule", _("Action"), "template"),
     Column("match", _("Service"), "template"),
@@ -59,8 +73,18 @@ _COLUMNS = (
 )
 
 
-def _shown(rules: list[dict[str, Any]], about: Values) -> list[dict[str, Any]]:
-    return [{**row, **about, **_cells(row), "is_rule": True, "to": row["pos"]} for row in rules]
+def _shown(rules: list[dict[str, Any]], about: Values, privs: Privileges, url: str) -> list[dict[str, Any]]:
+    rows = ({**row, **about, **_cells(row), "is_rule": True, "to": row["pos"]} for row in rules)
+    return [row | _controls(row, privs, url) for row in rows]
+
+
+def _controls(row: Values, privs: Privileges, url: str) -> dict[str, Any]:
+    keys = {key: row[key] for key in ("node", "group", "pos", "digest") if key in row}
+    control = {"url": url, "rule": keys, "label": row["label"], "allowed": may(privs, row)}
+    return {
+        "position": {"template": "firewall/_position.html", **control},
+        "switch": {"template": "firewall/_switch.html", "enabled": row.get("enable"), **control},
+    }
 
 
 def _cells(rule: dict[str, Any]) -> dict[str, Any]:
@@ -84,19 +108,22 @@ async def _with_macro(request: Any, rule: Values) -> Values:
 
 
 async def _own(request: Any) -> list[dict[str, Any]]:
-    return _shown(rows_of(await read(request), "rules"), guest_of(request))
+    rules = rows_of(await read(request), "rules")
+    return _shown(rules, scope_of(request), await Privileges.of(request), table_url(request, "rules"))
 
 
 async def _of_nodes(request: Any) -> list[dict[str, Any]]:
-    return _shown(await internal_call.ask_nodes(request, f"{NODE}/rules"), {})
+    rules = await internal_call.ask_nodes(request, f"{NODE}/rules")
+    return _shown(rules, {}, await Privileges.of(request), table_url(request, "nodes"))
 
 
 async def _of_groups(request: Any) -> list[dict[str, Any]]:
     file, found = await read(request), []
+    privs, url = await Privileges.of(request), table_url(request, "groups")
     for group in rows_of(file, "groups"):
         found += [
-            group | {"is_rule": False, "rule": _NO_RULE, "match": _NO_RULE},
-            *_shown(rows_of(file, "rules", group["group"]), {"group": group["group"]}),
+            group | dict.fromkeys(("position", "switch", "rule", "match"), _NO_RULE) | {"is_rule": False},
+            *_shown(rows_of(file, "rules", group["group"]), {"group": group["group"]}, privs, url),
         ]
     return found
 
@@ -160,6 +187,9 @@ def _of_rule(path: str, *keys: str) -> tuple[Action, ...]:
                (Field("to", _("Position"), "number"),), keys, title=_("Move rule"), applies=lambda row: row["is_rule"]),
         change("remove", _("Remove"), ApiCall("DELETE", one), keys=keys, title=_("Remove rule"),
                applies=lambda row: row["is_rule"]),
+        instant_change("enable", _("Enable"), ApiCall("PUT", one, fixed={"enable": "1"}), keys),
+        instant_change("disable", _("Disable"), ApiCall("PUT", one, fixed={"enable": "0"}), keys),
+        instant_change("reorder", _("Move rule"), ApiCall("PUT", one, convert=_moved), (*keys, "to")),
     )  # fmt: skip
 
 
@@ -180,14 +210,15 @@ NODE_RULES = replace(
     row_actions=_of_rule(f"{NODE}/rules", "node"),
     empty=EmptyState("shield", _("No rules"), _("Node rules are evaluated before datacenter rules.")),
 )  # fmt: skip
+HOST_RULES = replace(_table(NODE), empty=NODE_RULES.empty)
 _GROUP = f"{CLUSTER}/groups/{{group}}"
 GROUPS = TableView(
     "groups", _("Security groups"), (Column("group", _("Security group"), "name"), *_COLUMNS), _of_groups,
     EmptyState("shield", _("No security groups"),
                _("A security group is a set of rules that nodes and guests can share.")),
     actions=(
-        change("create", _("Create group"), ApiCall("POST", f"{CLUSTER}/groups"),
-               (Field("group", _("Name")), COMMENT), title=_("Create security group"), button=Button("plus")),
+        change("create", _("Add group"), ApiCall("POST", f"{CLUSTER}/groups"),
+               (Field("group", _("Name")), COMMENT), title=_("Add security group"), button=Button("plus")),
         _adding(_GROUP, Field("group", _("Security group"), "choice", choices="groups"))[0],
     ),
     row_actions=(

@@ -1,10 +1,9 @@
-"""The tables that say how a firewall stands: its options, its state on each node, its trials and its log."""
+"""The tables that say how a firewall stands: its options, its state on each node, and its log."""
 
 from __future__ import annotations
 
 from typing import Any
 
-from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.firewall_requests import FirewallConfig
@@ -12,13 +11,13 @@ from cluster.errors import QuireError
 from cluster.message import joined
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
-from datacenter.firewall.places import CLUSTER, GUARD, GUEST, NODE, change, guest_of, place_of, read
+from datacenter.firewall.places import CLUSTER, GUEST, NODE, change, place_of, read, scope_of
 from datacenter.firewall.rules import ACTIONS, ENABLED, LEVELS, WAYS
 from datacenter.machines import listed
-from datacenter.sheets.actions import Action, ApiCall, Dialog
+from datacenter.sheets.actions import ApiCall, Dialog
 from datacenter.sheets.fields import ADVANCED, Field
 from datacenter.sheets.privileges import Privileges
-from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
+from datacenter.sheets.tables import TILES, Column, EmptyState, Notes, TableView
 
 LOG_ROWS = 100
 STATES = {
@@ -49,11 +48,28 @@ def _effective(file: FirewallConfig) -> dict[str, Any]:
 
 
 async def _options(request: Any) -> list[dict[str, Any]]:
-    row = _effective(await read(request))
-    return [row | guest_of(request) | {way: dict(ACTIONS)[row[f"policy_{way}"]] for way in ("in", "out")}]
+    file = await read(request)
+    row = _effective(file) | scope_of(request)
+    state = ("warning", _("Not filtering")) if file["disabled"] else ("good", _("Enabled"))
+    row["state"] = status_cell(*(state if row["enable"] else STATES["off"]))
+    if "node" in row:
+        row |= await _host_state(request, row["node"], is_filtering=not file["disabled"])
+    for way in ("in", "out"):
+        row[way] = dict(ACTIONS).get(row.get(f"policy_{way}", ""))
+        row[f"log_{way}"] = dict(LEVELS).get(row.get(f"log_level_{way}", ""), _("No logging"))
+    return [row]
 
 
-async def _filled(request: Any, _row: Any) -> dict[str, Any]:
+async def _host_state(request: Any, node: str, *, is_filtering: bool) -> dict[str, Any]:
+    try:
+        status = await internal_call.ask(request, "GET", f"{NODE}/status", {"node": node})
+    except QuireError as error:
+        return {"state": status_cell("unknown", _("Unknown"), error.message)}
+    loaded = {"state": status_cell(*STATES[status["state"]], status["problem"])}
+    return {"local_network": status["local_network"], **(loaded if is_filtering else {})}
+
+
+async def current_options(request: Any, _row: Any) -> dict[str, Any]:
     return (await _options(request))[0]
 
 
@@ -73,23 +89,16 @@ async def _nodes(request: Any) -> list[dict[str, Any]]:
     return rows
 
 
-async def _trials(request: Any) -> list[dict[str, Any]]:
-    guest = guest_of(request)
-    return [
-        row | {"label": row["place"].rpartition("/")[2] or gettext("Datacenter")}
-        for row in await internal_call.ask(request, "GET", f"{CLUSTER}/trials")
-        if not guest or row["place"] == place_of(guest)
-    ]
-
-
 async def _logged(request: Any) -> list[dict[str, Any]]:
     """Of a node that does not answer, or not to this caller, there is nothing."""
     asked = {"newest": 1, "limit": LOG_ROWS}
-    if guest := guest_of(request):
-        machine, _figures = await listed.machine(request, guest["vmid"])
-        path = f"{GUEST}/log".replace("qemu", machine["type"])
+    if scope := scope_of(request):
+        path = f"{NODE}/log"
+        if "vmid" in scope:
+            machine, _figures = await listed.machine(request, scope["vmid"])
+            path, scope["node"] = f"{GUEST}/log".replace("qemu", machine["type"]), machine["node"]
         try:
-            rows = await internal_call.ask(request, "GET", path, {**asked, **guest, "node": machine["node"]})
+            rows = [scope | row for row in await internal_call.ask(request, "GET", path, asked | scope)]
         except QuireError:
             rows = []
     else:
@@ -103,16 +112,11 @@ async def _logged(request: Any) -> list[dict[str, Any]]:
     ]  # fmt: skip
 
 
-def _options_table(path: str, more: tuple[Field, ...], intro: str) -> TableView:
-    columns = (
-        Column("enable", _("Enabled"), "flag"),
-        *(Column(each.name[7:], each.label, "label") for each in _POLICIES),
-    )
-    fields = (ENABLED, *_POLICIES, *more)
+def _options_table(path: str, fields: tuple[Field, ...], columns: tuple[Column, ...], intro: str = "") -> TableView:
     return TableView(
         "policy",
         _("Options"),
-        columns,
+        (Column("state", _("Status"), "template"), *columns),
         _options,
         EmptyState(),
         row_actions=(
@@ -120,22 +124,32 @@ def _options_table(path: str, more: tuple[Field, ...], intro: str) -> TableView:
                 "edit",
                 _("Edit"),
                 ApiCall("PUT", f"{path}/options"),
-                fields,
+                (ENABLED, *fields),
                 title=_("Edit firewall options"),
-                dialog=Dialog(submit=_("Save"), load=_filled),
+                dialog=Dialog(submit=_("Save"), load=current_options),
             ),
         ),
         intro=intro,
+        template=TILES,
         notes=Notes(_notes, _("Some settings are ignored:")),
     )
 
 
+_POLICY_TILES = (Column("in", _("Input policy"), "label"), Column("out", _("Output policy"), "label"))
+_LOG_TILES = (Column("log_in", _("Input log level"), "label"), Column("log_out", _("Output log level"), "label"))
 POLICY = _options_table(
     CLUSTER,
-    (),
+    _POLICIES,
+    _POLICY_TILES,
     _("Cluster traffic is always allowed. By default, the local network can reach the web UI and SSH."),
 )
-GUEST_POLICY = _options_table(GUEST, (*_LOGGING, *_OF_GUEST), "")
+GUEST_POLICY = _options_table(GUEST, (*_POLICIES, *_LOGGING, *_OF_GUEST), _POLICY_TILES)
+HOST_POLICY = _options_table(
+    NODE,
+    _LOGGING,
+    (Column("local_network", _("Local network")), *_LOG_TILES),
+    _("The datacenter's rules and policies apply after this node's rules."),
+)
 NODES = TableView(
     "state", _("Nodes"),
     (
@@ -146,15 +160,6 @@ NODES = TableView(
     _nodes, EmptyState(),
     row_actions=(change("edit", _("Edit"), ApiCall("PUT", f"{NODE}/options"),
                         (ENABLED, *_LOGGING), ("node",), title=_("Edit firewall options")),),
-)  # fmt: skip
-TRIALS = TableView(
-    "trials", _("Pending confirmation"),
-    (Column("label", _("Firewall"), "name"), Column("until", _("Reverts at"), "datetime")), _trials, EmptyState(),
-    row_actions=tuple(
-        Action(name, label, ApiCall(method, f"{CLUSTER}/trials"), keys=("place",), guard=GUARD)
-        for name, label, method in (("keep", _("Confirm"), "POST"), ("undo", _("Revert"), "DELETE"))
-    ),
-    intro=_("Confirm the change if everything still works. Otherwise it is reverted automatically."),
 )  # fmt: skip
 LOG = TableView(
     "log", _("Log"),

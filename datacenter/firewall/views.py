@@ -13,7 +13,7 @@ from django.views.decorators.http import require_GET, require_http_methods
 from cluster.errors import QuireError
 from datacenter.api import internal_call
 from datacenter.api.permission import AUDIT
-from datacenter.firewall import addresses, rules, state
+from datacenter.firewall import addresses, banners, rules, state
 from datacenter.firewall.places import CLUSTER, GUEST, NODE
 from datacenter.pages import fragment, needs
 from datacenter.session.page import page
@@ -41,16 +41,19 @@ REACH = Action(
 SETS = addresses.sets(
     CLUSTER, _("The IP set “management” can reach the web UI and SSH. The IP set “blacklist” is blocked.")
 )
+_BANNERS = (banners.notices(state.POLICY), banners.PENDING)
 PAGE = TablePage(
     "firewall", _("Firewall"),
     (rules.RULES, rules.NODE_RULES, rules.GROUPS, SETS, state.LOG),
     above={
-        "rules": (state.TRIALS, replace(state.POLICY, actions=(REACH,))), "nodes": (state.TRIALS, state.NODES),
-        "groups": (state.TRIALS,), "sets": (state.TRIALS, addresses.aliases(CLUSTER)),
+        "rules": (*_BANNERS, replace(state.POLICY, actions=(REACH,))), "nodes": (*_BANNERS, state.NODES),
+        "groups": _BANNERS, "sets": (*_BANNERS, addresses.aliases(CLUSTER)),
     },
 )  # fmt: skip
+OF_NODE = (banners.notices(state.HOST_POLICY), banners.PENDING, state.HOST_POLICY, rules.HOST_RULES, state.LOG)
 OF_GUEST = (
-    state.TRIALS, state.GUEST_POLICY, rules.GUEST_RULES, addresses.aliases(GUEST),
+    banners.notices(state.GUEST_POLICY), banners.PENDING, state.GUEST_POLICY, rules.GUEST_RULES,
+    addresses.aliases(GUEST),
     addresses.sets(GUEST, _("The IP set “ipfilter-net0” lists the allowed source addresses of net0.")), state.LOG,
 )  # fmt: skip
 
