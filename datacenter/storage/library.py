@@ -91,7 +91,7 @@ def _row(place: dict[str, str], volume: dict[str, Any]) -> dict[str, Any]:
         "kind": _("VM to import") if is_appliance else KINDS[volume["content"]],
         "is_appliance": is_appliance,
         "content": volume["content"],
-        "size": volume["used"] or volume["size"],
+        "size": volume["size"],
         "made": volume["ctime"],
         "label": f"{file} · {where}",
     }

@@ -18,11 +18,12 @@ from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.page import TablePage
 from datacenter.sheets.tables import Column, EmptyState, TableView
-from datacenter.storage.types import LABELS, TYPES, features, location
+from datacenter.storage.types import LABELS, RESTIC, TYPES, api_type, features, location, type_of
 from datacenter.storage.usage import places, usage
 
 DENIED = _("Requires Datastore.Allocate on /storage.")
 GUARD = Guard(lambda privs, row: privs.holds("Datastore.Allocate", "/storage"), DENIED)
+ROOT_ONLY = Guard(lambda privs, row: privs.is_root, _("Only root@pam can add a restic storage."))
 LOCAL = "local"
 _ONE = "/storage/{storage}"
 CONTENT: Choices = (
@@ -39,14 +40,15 @@ _NAME = Field("storage", _("Name"), hint=_("Letters, digits, dots and hyphens.")
 _CONTENT = Field("content", _("Content"), "multiple", choices=CONTENT, value="images,rootdir")
 _NODES = Field("nodes", _("Nodes"), "multiple", _("Select none to use the storage on all nodes."), choices="nodes")
 _DISABLE = Field("disable", _("Disabled"), "check", layout=ADVANCED)
-_SECRETS = ("password", "keyring")
+_SECRETS = ("password", "keyring", "secret-key")
 
 
 def _editable(kind: str) -> tuple[Field, ...]:
     if kind == LOCAL:
         return (_CONTENT, _DISABLE, *retention_fields(advanced=True))
-    can, spec = KINDS[kind], TYPES[kind]
+    can, spec = KINDS[api_type(kind)], TYPES[kind]
     content = replace(_CONTENT, choices=tuple(each for each in CONTENT if each[0] in can.content), value=spec.content)
+    content = replace(content, layout=ADVANCED) if kind == RESTIC else content
     return (content, _NODES, *spec.editable, _DISABLE, *(() if can.is_pool else retention_fields(advanced=True)))
 
 
@@ -69,11 +71,13 @@ def content_cell(content: str) -> dict[str, Any]:
 
 
 def _row(storage: dict[str, Any], states: list[dict[str, Any]]) -> dict[str, Any]:
-    label, path = LABELS.get(storage["type"], storage["type"]), location(storage)
+    label, path = LABELS.get(type_of(storage), storage["type"]), location(storage)
+    node = min(states, key=lambda each: each["status"] != "available")["node"] if states else ""
     return {
         "sparse": 0,  # its field is preselected only for a new storage
         **storage,
         **retention_values(storage.get("prune-backups", "")),
+        "link": {"template": "storage/_name.html", "name": storage["storage"], "node": node},
         "uses": content_cell(storage.get("content", "")),
         "kind": {"template": "storage/_type.html", "label": label, "path": path},
         "use": usage(states, shared=bool(storage.get("shared"))),
@@ -94,6 +98,8 @@ def _given(values: dict[str, Any]) -> dict[str, Any]:
 
 def new_storage(values: dict[str, Any]) -> dict[str, Any]:
     """The parameters of the Add dialog's input. One field names both the volume group and its thin pool."""
+    if "again" in values and values.pop("again") != values["password"]:
+        raise wrong_field("again", gettext("Passwords do not match"))
     if values["type"] == "lvmthin":
         group, _slash, pool = values["thinpool"].removeprefix("/dev/").rpartition("/")
         if not group:
@@ -125,11 +131,12 @@ def _add(kind: str) -> Action:
     return _storage_action(
         f"add-{kind}",
         spec.label,
-        ApiCall("POST", "/storage", fixed={"type": kind}, convert=new_storage),
+        ApiCall("POST", "/storage", fixed={"type": api_type(kind)}, convert=new_storage),
         title=spec.title,
         fields=(_NAME, *located, *_editable(kind)),
         dialog=Dialog(intro=spec.intro, submit=_("Add"), load=fill, template="storage/_add.html"),
         button=Button(menu=_("Add storage")),
+        guard=ROOT_ONLY if kind == RESTIC else GUARD,
     )
 
 
@@ -145,7 +152,7 @@ def _edit(kind: str) -> Action:
         title=_("Edit storage"),
         fields=(*connection, *_editable(kind), Field("digest", "", "hidden")),
         keys=("storage",),
-        applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else row["type"]),
+        applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else type_of(row)),
     )
 
 
@@ -163,7 +170,7 @@ STORAGES = TableView(
     "storages",
     _("Storage"),
     columns=(
-        Column("storage", _("Name"), "name"),
+        Column("link", _("Name"), "template"),
         Column("kind", _("Type"), "template"),
         Column("use", _("Usage"), "usage"),
         Column("places", _("Nodes"), "places"),

@@ -9,6 +9,9 @@ from django.utils.translation import gettext_noop as _
 from cluster.storage.kinds import DISKS, KINDS
 from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
 
+REPOSITORY = "restic-repository"
+RESTIC = "restic"  # in the API, a directory storage with a repository
+
 
 @dataclass(frozen=True, slots=True)
 class StorageType:
@@ -112,8 +115,42 @@ TYPES = {
         scanned="thinpool",
         intro=_("To create a pool on empty disks, open a node's Disks page."),
     ),
+    RESTIC: StorageType(
+        "restic",
+        _("Add restic storage"),
+        (
+            Field(
+                REPOSITORY, _("Repository"), hint=_("A path, sftp:user@host:/path or s3:host/bucket."), required=True
+            ),
+            Field(
+                "password",
+                _("Repository password"),
+                "password",
+                _("Keep a copy outside the cluster. Without it, no backup can be restored."),
+                required=True,
+                autocomplete="new-password",
+            ),
+            Field("again", _("Confirm password"), "password", autocomplete="new-password"),
+            Field("path", _("Staging directory"), hint=_("Needs space for the largest guest."), required=True),
+        ),
+        (Field("shared", _("Shared"), "check", _("All nodes reach the same repository and staging directory.")),),
+        (
+            Field("username", _("S3 access key ID"), layout=INLINE),
+            Field("secret-key", _("S3 secret key"), "password", autocomplete="new-password", layout=INLINE),
+        ),
+        content="backup",
+        intro=_("Deduplicated and encrypted backups. Install restic on every node. SFTP uses root's SSH keys."),
+    ),
 }
 LABELS = {name: each.label for name, each in TYPES.items()}
+
+
+def type_of(storage: Values) -> str:
+    return RESTIC if REPOSITORY in storage else str(storage["type"])
+
+
+def api_type(kind: str) -> str:
+    return "dir" if kind == RESTIC else kind
 
 
 def location(storage: Values) -> str:
@@ -124,11 +161,13 @@ def location(storage: Values) -> str:
         return f"//{storage.get('server')}/{storage.get('share')}{storage.get('subdir', '')}"
     if storage["type"] == "lvmthin":
         return f"{storage.get('vgname')}/{storage.get('thinpool')}"
-    return str(storage.get("pool") or storage.get("path", ""))
+    return str(storage.get(REPOSITORY) or storage.get("pool") or storage.get("path", ""))
 
 
 def features(kind: str) -> list[tuple[str, bool]]:
     """Labels, each with whether the type supports it."""
+    if kind == RESTIC:
+        return [(_("Backups"), True)]
     can = KINDS[kind]
     holds_disks = set(DISKS) <= set(can.content)
     snapshots = _("Snapshots") if can.is_pool or not holds_disks else _("Snapshots (qcow2)")

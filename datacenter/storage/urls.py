@@ -5,7 +5,7 @@ from __future__ import annotations
 from django.urls import path
 
 from datacenter.session.page import moved_to
-from datacenter.storage import ceph, content, library, probes, tables
+from datacenter.storage import ceph, library, probes, tables, views
 
 urlpatterns = [
     *library.PAGE.urls(),
@@ -14,6 +14,7 @@ urlpatterns = [
     path("datacenter/storage/test/<str:kind>", probes.test, name="storage-test"),
     *tables.PAGE.urls(),
     path("datacenter/ceph", ceph.ceph_page, name="ceph"),
-    path("storage/<str:node>/<str:storage>", content.content_page, name="node-storage"),
-    path("storage/<str:node>/<str:storage>/<str:action>", content.action),
+    path("storage/<str:node>/<str:storage>", views.storage_page, name="node-storage"),
+    path("storage/<str:node>/<str:storage>/<str:tab>", views.storage_page, name="storage-tab"),
+    path("storage/<str:node>/<str:storage>/<str:tab>/<str:action>", views.dialog),
 ]
