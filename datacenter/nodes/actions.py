@@ -200,7 +200,7 @@ def _membership(cluster: ClusterState, node: NodeState, privs: Privileges) -> li
     disabled = "" if privs.is_root else gettext("Requires root@pam.")
     rename = Entry(gettext("Rename"), "edit", reverse("rename-node", args=[node.name]), disabled)
     if node.local:
-        return [rename, Entry(gettext("Leave Cluster"), "trash", reverse("leave"), disabled, dangerous=True)]
+        return [rename, Entry(gettext("Leave cluster"), "trash", reverse("leave"), disabled, dangerous=True)]
     url = reverse("remove-node", args=[node.name])
     remove = Entry(gettext("Remove from cluster"), "trash", url, disabled, dangerous=True)
     reinstall = Entry(gettext("Reinstall"), "node", reverse("reinstall-node", args=[node.name]), disabled)

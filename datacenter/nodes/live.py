@@ -24,9 +24,10 @@ async def head(update: Update) -> list[str]:
 @topic("node-summary", interval_s=1.0)
 async def summary(update: Update) -> list[str]:
     node = await _permitted_node(update)
-    if not update.metrics_only:
+    # A node that has just come online reports its capacity with its first sample.
+    if not update.metrics_only or (node.online and not update.state["guests"]["allocated"]["cpu"].physical):
         update.state["guests"] = await views.guest_counts(update.request, update.snapshot.cluster, node.name)
-    templates = ("nodes/_tiles.html", "nodes/_details.html")
+    templates = ("nodes/_tiles.html", "nodes/_details.html", "nodes/_capacity.html")
     return [update.render(template, node=node, guests=update.state["guests"]) for template in templates]
 
 

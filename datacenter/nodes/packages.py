@@ -10,7 +10,7 @@ from datacenter.api.hosts.updates import REFRESH, UPGRADE
 from datacenter.nodes import tables
 from datacenter.pages import load_snapshot
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, OpenTask
-from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
+from datacenter.sheets.tables import TILES, Column, EmptyState, Notes, TableView
 
 
 async def _packages(request: Any) -> list[dict[str, Any]]:
@@ -70,4 +70,5 @@ VERSIONS = TableView(
     _("Versions"),
     (Column("quire", _("Quire version"), "name"), Column("kernel", _("Kernel version"), "name")),
     _versions,
+    template=TILES,
 )

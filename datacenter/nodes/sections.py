@@ -20,6 +20,7 @@ Kind = Literal[
     "address",
     "time",
     "usage",
+    "storage",
     "storage-status",
     "service-status",
     "label",
@@ -73,7 +74,7 @@ SECTIONS = (
         SYSTEM,
         "storage",
         (
-            Column(_("Name"), "storage"),
+            Column(_("Name"), "storage", "storage"),
             Column(_("Status"), "reason", "storage-status"),
             Column(_("Type"), "type", "label"),
             Column(_("Usage"), "used_fraction", "usage"),

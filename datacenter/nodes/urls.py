@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from django.urls import path
 
-from datacenter.nodes import actions, power, views
+from datacenter.api.permission import AUDIT
+from datacenter.nodes import actions, capacity, power, views
 
 urlpatterns = [
+    *capacity.PAGE.urls(AUDIT),
     path("menus/nodes/<str:name>", views.node_menu, name="node-menu"),
     path("machines/maintenance-plan", actions.maintenance_plan, name="maintenance-plan"),
     path("machines/power-plan", power.plan, name="power-plan"),

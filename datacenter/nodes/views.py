@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import time
 from typing import Any
 
@@ -15,9 +16,11 @@ from cluster import codec
 from cluster.errors import Busy, NotFound, PeerError, QuireError
 from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
+from datacenter.api.permission import SIGNED_IN, perm
+from datacenter.firewall import views as firewall
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import inventory, table
-from datacenter.nodes import actions, sections, tables
+from datacenter.nodes import actions, capacity, sections, tables
 from datacenter.nodes.actions import NODE_AUDIT
 from datacenter.nodes.certificates import CERTIFICATES, DOMAINS
 from datacenter.nodes.disks import DISKS
@@ -31,8 +34,23 @@ from datacenter.sheets.context import bind_table
 from datacenter.sheets.privileges import Privileges
 
 # Each page is named after its first table.
-TABLE_PAGES = {each[0].name: each for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS))}
-MENU = ("network", "storage", "disks", "services", "time", "options", "certificates", "updates", "tasks", "journal")
+TABLE_PAGES = {
+    each[0].name: each
+    for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS), firewall.OF_NODE)
+}
+MENU = (
+    "network",
+    "firewall",
+    "storage",
+    "disks",
+    "services",
+    "time",
+    "options",
+    "certificates",
+    "updates",
+    "tasks",
+    "journal",
+)
 TABLES = {table.name: table for each in TABLE_PAGES.values() for table in each}
 
 
@@ -43,14 +61,15 @@ async def node_page(request: Any, name: str) -> HttpResponse:
     snapshot = await load_snapshot()
     context = await head_context(request, snapshot.cluster, name)
     context["guests"] = await guest_counts(request, snapshot.cluster, name)
-    context["notes"] = (await tables.read(request, "config") or {}).get("description", "").strip()
+    config, context["system"] = await asyncio.gather(tables.read(request, "config"), tables.read(request, "status"))
+    context["notes"] = (config or {}).get("description", "").strip()
     context["guest_table"] = await table.context(request, snapshot, node=name)
     return await show(
         request,
         "nodes/summary.html",
         snapshot,
         holds_no_secret=not context["notes"],
-        section_menu=_menu(name),
+        section_menu=node_sections(name),
         **context,
     )
 
@@ -66,7 +85,7 @@ async def node_section(request: Any, name: str, tab: str) -> HttpResponse:
         raise NotFound(gettext("This page does not exist."))
     context = await head_context(request, snapshot.cluster, name)
     context |= await section_context(request, section, context["node"])
-    return await show(request, "nodes/section.html", snapshot, section_menu=_menu(name), **context)
+    return await show(request, "nodes/section.html", snapshot, section_menu=node_sections(name), **context)
 
 
 async def _table_page(request: Any, name: str, tab: str) -> HttpResponse:
@@ -80,7 +99,7 @@ async def _table_page(request: Any, name: str, tab: str) -> HttpResponse:
     if request.GET.get("mark") == (etag := "".join(each.etag for each in tables)):
         return HttpResponse(status=204)
     return await show(
-        request, "nodes/sheets.html", snapshot, section_menu=_menu(name), tables=tables, etag=etag, **context
+        request, "nodes/sheets.html", snapshot, section_menu=node_sections(name), tables=tables, etag=etag, **context
     )
 
 
@@ -99,7 +118,9 @@ async def table_dialog(request: Any, name: str, tab: str, action: str) -> HttpRe
 async def shell_page(request: Any, name: str) -> HttpResponse:
     snapshot, may_open = await load_snapshot(), (await Privileges.of(request)).holds("Sys.Console", f"/nodes/{name}")
     context = await head_context(request, snapshot.cluster, name)
-    return await show(request, "nodes/shell.html", snapshot, section_menu=_menu(name), may_open=may_open, **context)
+    return await show(
+        request, "nodes/shell.html", snapshot, section_menu=node_sections(name), may_open=may_open, **context
+    )
 
 
 @require_GET
@@ -136,11 +157,12 @@ async def head_context(request: Any, cluster: ClusterState, name: str) -> dict[s
     return {"node": node, "actions": actions.menu(cluster, node, await Privileges.of(request))}
 
 
-async def guest_counts(request: Any, cluster: ClusterState, name: str) -> dict[str, int]:
+async def guest_counts(request: Any, cluster: ClusterState, name: str) -> dict[str, Any]:
     """Of the node's guests that the user may see, without templates."""
-    visible = await inventory.guests(request.quire_user.username, cluster)
+    visible = await inventory.guests(request.quire_user.username, cluster, name)
     guests = [guest for guest in visible if guest.node == name and not guest.template]
     return {
+        "allocated": capacity.allocations([actions.find_node(cluster, name)], guests),
         "total": len(guests),
         "running": sum(guest.status == "running" for guest in guests),
         "vms": sum(guest.type == "qemu" for guest in guests),
@@ -158,12 +180,16 @@ async def section_context(request: Any, section: sections.NodeSection, node: Nod
     return {"section": section, **sections.content(section, result)}
 
 
-def _menu(name: str) -> SectionMenu:
+def node_sections(name: str) -> SectionMenu:
     entries = {each.name: (each.label, each.group) for each in sections.SECTIONS}
     entries |= {tab: (each[0].title, sections.SYSTEM) for tab, each in TABLE_PAGES.items()}
     first = [
         Section(_("Summary"), reverse("node", args=[name])),
-        Section(_("Shell"), reverse("node-shell", args=[name])),
+        Section(_("Shell"), reverse("node-shell", args=[name]), permission=perm(f"/nodes/{name}", "Sys.Console")),
     ]
-    others = [Section(entries[tab][0], reverse("node-tab", args=[name, tab]), entries[tab][1]) for tab in MENU]
+    needed = {"journal": perm(f"/nodes/{name}", "Sys.Syslog")}
+    others = [
+        Section(entries[tab][0], reverse("node-tab", args=[name, tab]), entries[tab][1], needed.get(tab, SIGNED_IN))
+        for tab in MENU
+    ]
     return SectionMenu(name, [*first, *others])
