@@ -60,6 +60,7 @@ nav:
       - Backup and availability:
           - tasks/backups.md
           - tasks/backup-jobs.md
+          - tasks/snapshots.md
           - tasks/replication.md
           - tasks/high-availability.md
           - tasks/rescue.md

@@ -36,6 +36,7 @@ DIALOGS = {
     "add-firewall-rule": ("/datacenter/firewall", "rules/add"),
     "add-replication-job": ("/datacenter/replication", "copies/add"),
     "edit-option": ("/datacenter/options", "options/edit-next-id"),
+    "add-snapshot-schedule": ("/datacenter/snapshots/schedules", "add"),
     "add-user": ("/datacenter/permissions", "users/add"),
     "add-notification-target": ("/datacenter/alerts/targets", "add-ntfy"),
     "edit-config-file": ("/datacenter/config", "edit?path=datacenter.cfg"),

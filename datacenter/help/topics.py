@@ -150,12 +150,12 @@ TOPICS: dict[str, dict[str, str]] = {
         "realms": "users#add-an-ldap-or-active-directory-realm",
         "": "users",
     },
+    "datacenter/snapshots": {"schedules": "snapshots#schedule-snapshots", "": "snapshots#delete-old-snapshots"},
     "datacenter/replication": {
         "copies/(now|log)": "replication#check-or-run-a-job",
         "copies/remove": "replication#remove-a-job",
         "": "replication",
     },
-    "datacenter/snapshots": {"": "snapshots"},
     "datacenter/storage": {
         "storages/(add|edit)-(dir|local)": "storage#add-a-directory-storage",
         "storages/(add|edit)-(nfs|cifs|cephfs)": "storage#add-a-network-share",
