@@ -13,6 +13,7 @@ from cluster.guests.firmware import STATE_DISKS, TPM_DISK
 from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties, size_bytes
 from cluster.guests.restrictions import HARMLESS_LINES
+from cluster.guests.tags import DEFAULT_STYLE, TagStyle
 from cluster.guests.volume_ids import is_new
 from cluster.message import Message
 
@@ -74,6 +75,7 @@ def restored(
     *,
     unique: bool,
     mac_prefix: str = creation.MAC_PREFIX,
+    tag_style: TagStyle = DEFAULT_STYLE,
 ) -> Restored:
     """`sizes` are those of a VM's disks in the backup. `before` is the guest being replaced, which keeps the disks that
     the backup lacks. Raises InvalidInput."""
@@ -85,6 +87,8 @@ def restored(
     else:
         wishes = _of_machine(config, sizes, given, storage_for, before)
         _renew(config.main, random, unique, mac_prefix)
+    if given.get("tags"):
+        config.main["tags"] = tag_style.stored(given["tags"])
     notes += _unrestored(saved, sizes, before, config.main, {each.key for each in wishes})
     return Restored(config, wishes, [*notes, *schema.warnings(saved.kind, config.main)])
 

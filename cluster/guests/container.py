@@ -12,6 +12,7 @@ from cluster.guests.config import Values
 from cluster.guests.drives import DriveWish, Wish, is_memory, new_size
 from cluster.guests.keys import Kind, is_mount, series_name, series_of
 from cluster.guests.properties import Properties, parse_properties, render_properties
+from cluster.guests.tags import DEFAULT_STYLE, TagStyle
 from cluster.guests.volume_ids import on_pool
 from cluster.message import Message
 
@@ -26,12 +27,14 @@ def checked(
     before: Mapping[str, str],
     mac_prefix: str = creation.MAC_PREFIX,
     stored: Mapping[str, str] | None = None,
+    tag_style: TagStyle = DEFAULT_STYLE,
 ) -> Values:
     """The values in canonical form. Raises InvalidInput by key.
 
     A NIC keeps the MAC address that it had `before`. `stored` is as in `creation.checked`, and defaults to `before`.
     """
-    values, faults = creation.checked(Kind.CONTAINER, given, before if stored is None else stored), {}
+    values = creation.checked(Kind.CONTAINER, given, before if stored is None else stored, tag_style=tag_style)
+    faults = {}
     for key, value in values.items():
         try:
             if key != "description" and not _is_printable(key, value):

@@ -18,6 +18,7 @@ from cluster.guests.properties import Properties, parse_properties, render_prope
 from cluster.guests.schema.formats import suggestion
 from cluster.guests.schema.setting import PROBLEMS_MAX
 from cluster.guests.schema.vm_devices import NIC
+from cluster.guests.tags import DEFAULT_STYLE, TagStyle
 from cluster.message import Message, joined
 
 MAC_PREFIX = "BC:24:11"
@@ -29,7 +30,11 @@ Random = Callable[[int], bytes]
 
 
 def checked(
-    kind: Kind, given: Mapping[str, str], stored: Mapping[str, str] | None = None, cpu_models: bytes = b""
+    kind: Kind,
+    given: Mapping[str, str],
+    stored: Mapping[str, str] | None = None,
+    cpu_models: bytes = b"",
+    tag_style: TagStyle = DEFAULT_STYLE,
 ) -> Values:
     """The values in canonical form. Raises InvalidInput by key.
 
@@ -45,6 +50,8 @@ def checked(
         try:
             if stored is not None and stored.get(key) == text:
                 values[key] = _checked_stored(kind, key, text)
+            elif key == "tags":
+                values[key] = _checked_new(kind, key, tag_style.stored(text))
             elif key == "cdrom" and kind is Kind.MACHINE:
                 values["ide2"] = _cd_drive(text, has_ide2="ide2" in given)
             else:
@@ -87,8 +94,6 @@ def _checked_new(kind: Kind, key: str, text: str) -> str:
         return re.sub(r"\r\n?", "\n", text)
     if key == "sshkeys":
         text = ssh_keys.encoded(text)
-    elif key == "tags":
-        text = ";".join(sorted({tag.lower() for tag in re.split(r"[;,\s]+", text) if tag}))
     if "\n" in text or "\r" in text:
         raise ValueError(Message("has a line break"))
     value, problems = setting.read(text)

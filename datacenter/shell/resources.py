@@ -9,15 +9,14 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.errors import QuireError
-from cluster.model import ClusterState
 from datacenter.api import internal_call
 from datacenter.machines import inventory
 from datacenter.shell.tree import Item
 
 
-def guest_items(configured: Iterable[inventory.Guest], cluster: ClusterState) -> list[Item]:
+def guest_items(guests: Iterable[inventory.Guest]) -> list[Item]:
     labels = {status: gettext(label) for status, label in inventory.STATUS_LABELS.items()}
-    return [_guest_item(guest, labels[guest.status]) for guest in inventory.with_usage(configured, cluster)]
+    return [_guest_item(guest, labels[guest.status]) for guest in guests]
 
 
 def _guest_item(guest: inventory.Guest, label: str) -> Item:

@@ -10,9 +10,11 @@ import zlib
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 
+import msgspec
 from django.urls import reverse
 from django.utils.translation import gettext, gettext_noop
 
+from cluster.guests.tags import TagStyle
 from cluster.model import ClusterState, NodeState
 from datacenter.templatetags.quire import state as node_state
 
@@ -20,8 +22,7 @@ OPEN_UP_TO = 100  # guests in the cluster; with more, branches start closed
 ITEMS_MAX = 400  # in one branch; a link to the guest list replaces the rest
 
 
-@dataclass(frozen=True, slots=True)
-class Item:
+class Item(msgspec.Struct, frozen=True, gc=False):
     """A guest, a storage or a node. `state` selects the icon's mark and `state_label` names it."""
 
     type: str
@@ -97,10 +98,14 @@ def _node_item(node: NodeState) -> Item:
 
 
 def branches(
-    nodes: Sequence[Item], guests: Sequence[Item] = (), storages: Sequence[Item] = (), choices: Choices | None = None
+    nodes: Sequence[Item],
+    guests: Sequence[Item] = (),
+    storages: Sequence[Item] = (),
+    choices: Choices | None = None,
+    tag_style: TagStyle | None = None,
 ) -> list[Branch]:
     """Without `nodes`, for a user who may not see them, the tree has only folders."""
-    choices = choices or Choices()
+    choices, tag_style = choices or Choices(), tag_style or TagStyle()
 
     def branch(name: str, label: str, items: Iterable[Item], node: Item | None = None, icon: str = "folder") -> Branch:
         key = f"{zlib.crc32(name.encode()):08x}"
@@ -118,7 +123,7 @@ def branches(
     for guest in guests if choices.by_folder else ():
         if guest.pool:
             pools.setdefault(guest.pool, []).append(guest)
-        for tag in dict.fromkeys(guest.tags):
+        for tag in dict.fromkeys(map(tag_style.key, guest.tags)):
             tags.setdefault(tag, []).append(guest)
     folders = [
         branch("nodes", gettext("Nodes"), nodes),

@@ -3,9 +3,11 @@ import { cpuShare, memoryShare } from "./query.js";
 import { now } from "./store.js";
 
 const { lang } = document.documentElement;
-const relative = new Intl.RelativeTimeFormat(lang, { style: "short" });
-const decimal = new Intl.NumberFormat(lang, { maximumFractionDigits: 1 });
-const dateTime = new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "short" });
+// Creating a format takes milliseconds, and many tables never use one.
+const lazy = (create, value) => () => (value ??= create());
+const relative = lazy(() => new Intl.RelativeTimeFormat(lang, { style: "short" }));
+const decimal = lazy(() => new Intl.NumberFormat(lang, { maximumFractionDigits: 1 }));
+const dateTime = lazy(() => new Intl.DateTimeFormat("sv", { dateStyle: "short", timeStyle: "short" }));
 const UNITS = [[86400, "day", "d"], [3600, "hour", "h"], [60, "minute", "min"]];
 
 // As resource_icon and bar in datacenter/templatetags/ draw them.
@@ -65,7 +67,13 @@ function uptime({ started_s }) {
 function size(bytes) {
   if (!bytes) return "";
   const power = Math.min(4, Math.floor(Math.log2(bytes) / 10));
-  return `${decimal.format(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+  return `${decimal().format(bytes / 1024 ** power)} ${["B", "KiB", "MiB", "GiB", "TiB"][power]}`;
+}
+
+function tagElement(name) {
+  const tag = Object.assign(document.createElement("quire-tag"), { className: "badge", textContent: name });
+  tag.setAttribute("name", name);
+  return tag;
 }
 
 const CELLS = {
@@ -101,15 +109,15 @@ const CELLS = {
     const [text, icon] = cell.children;
     const label = labels[`backup-${backup_status}`];
     const { count, unit } = elapsed(backup_s ?? 0);
-    setText(text, backup_s ? relative.format(-Math.max(count, 1), unit) : backup_status === "excused" ? label : labels.never);
+    setText(text, backup_s ? relative().format(-Math.max(count, 1), unit) : backup_status === "excused" ? label : labels.never);
     setAttribute(text, "class", !backup_s && `guest-level-${backup_status === "excused" ? "plain" : "warning"}`);
     setIcon(icon, ...(BACKUP_ICONS[backup_status] ?? ["", ""]), label);
-    setAttribute(cell, "title", [backup_s && dateTime.format(backup_s * 1000), label].filter(Boolean).join(" · "));
+    setAttribute(cell, "title", [backup_s && dateTime().format(backup_s * 1000), label].filter(Boolean).join(" · "));
   },
   tags(cell, { tags = [] }) {
     if (cell.title === tags.join(", ")) return;
     cell.title = tags.join(", ");
-    cell.replaceChildren(...tags.map((tag) => Object.assign(document.createElement("span"), { className: "badge", textContent: tag })));
+    cell.replaceChildren(...tags.map(tagElement));
   },
   pool: (cell, guest) => setTruncated(cell, guest.pool),
   cpus: (cell, guest) => setText(cell, guest.cpus ?? ""),

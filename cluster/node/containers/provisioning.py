@@ -57,7 +57,9 @@ class ContainerProvisioning:
         pool: str = "",
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. The seed's template is a volume or a path."""
-        values = container.checked(DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix())
+        values = container.checked(
+            DEFAULTS | dict(given), os.urandom, {}, self.files.mac_prefix(), tag_style=self.files.tag_style()
+        )
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
         config = GuestConfig(Kind.CONTAINER, values)
         proposal = Proposal(

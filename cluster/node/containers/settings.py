@@ -44,7 +44,9 @@ class ContainerSettings:
         found = self._files.here(guest_id)
         now = found.config.main
         changed = changed_values(wanted.given, now)
-        values = container.checked(changed, os.urandom, now | found.config.pending, self._files.mac_prefix())
+        values = container.checked(
+            changed, os.urandom, now | found.config.pending, self._files.mac_prefix(), tag_style=self._files.tag_style()
+        )
         wishes = [container.wish_of(key, values[key]) for key in container.mounted(values)]
         values |= {key: now[key] for key in wanted.given if key not in changed}  # these cancel a pending change
         self._operations.admission.admit(wanted.proposal(user, found, values, wishes))

@@ -13,6 +13,7 @@ from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import allowed
 from cluster.guests.keys import Kind
+from cluster.guests.tags import TagStyle, read_style
 from cluster.membership import roles
 from cluster.message import Message
 from cluster.network.sdn.address_book import Cause
@@ -137,6 +138,9 @@ class GuestFiles:
     def mac_prefix(self) -> str:
         """For generated MAC addresses."""
         return creation.mac_prefix(self._store.tree.read(OPTIONS) or b"")
+
+    def tag_style(self) -> TagStyle:
+        return read_style(self._store.tree.read(OPTIONS) or b"")
 
     def read(self, path: str) -> bytes | None:
         """A file of the store that guests refer to."""

@@ -121,7 +121,7 @@ class Settings:
         """The normalized values, and the volumes to create or attach."""
         stored, wishes = found.config.main, []
         changed = changed_values(wanted.given, stored)
-        values = kept(creation.checked(found.kind, changed, cpu_models=self._files.cpu_models()))
+        values = kept(creation.checked(found.kind, changed, None, self._files.cpu_models(), self._files.tag_style()))
         for key, value in values.items():
             if series_name(key) == "net":
                 known = creation.with_known_mac(value, stored.get(key, ""))

@@ -8,6 +8,7 @@ from functools import cache
 from cluster.backup import coverage
 from cluster.control.guest_requests import ConfiguredGuest, InventoryRow
 from cluster.guests.keys import Kind
+from cluster.guests.tags import TagStyle
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.status import addresses, listing
@@ -24,6 +25,7 @@ class Inventory:
         self._version: tuple[int, ...] = ()
         self._rows: list[InventoryRow] = []
         self._configured: dict[int, tuple[Mapping[str, str], ConfiguredGuest]] = {}
+        self._tag_style = TagStyle()
 
     def all(self, now_s: float) -> list[InventoryRow]:
         """By ID. The rows are shared: do not change them."""
@@ -39,6 +41,8 @@ class Inventory:
         return self._build(self._jobs.guests(lambda each, _node: each == guest_id), now_s)
 
     def _build(self, guests: list[coverage.Guest], now_s: float) -> list[InventoryRow]:
+        if (style := self._files.tag_style()) != self._tag_style:
+            self._tag_style, self._configured = style, {}
         job_file, adopted = self._jobs.read(), self._files.all_adopted()
         jobs = coverage.jobs_by_guest(job_file, guests)
         return [
@@ -65,7 +69,7 @@ class Inventory:
                 "name": listing.name_of(guest_id, kind, values),
                 "template": values.get("template") == "1",
                 "lock": values.get("lock", ""),
-                "tags": values.get("tags", "").replace(",", " ").replace(";", " ").split(),
+                "tags": self._tag_style.arrange(values.get("tags", "").replace(",", " ").replace(";", " ").split()),
                 "cpus": cpus if kind is Kind.MACHINE else listing.whole(values.get("cores"), 0),
                 "maxmem": memory,
                 "maxdisk": listing.boot_disk_size(values),
