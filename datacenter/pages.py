@@ -88,9 +88,10 @@ async def show(
     One whose content holds no secret travels compressed; that of a file, a log or a setting may.
     `section_menu` replaces the Datacenter menu; `section_url` marks a section whose URL the page is not below."""
     may_look = await permitted(Call.of(request), AUDIT)
-    menu = context.pop("section_menu", None) or await datacenter_menu(request)
+    menu = await (context.pop("section_menu", None) or await datacenter_menu(request)).permitted(request)
+    current = menu.current(context.pop("section_url", request.path))
     own = {"user": request.quire_user, "may_look": may_look}
-    own |= {"section_menu": menu, "current_section": menu.current(context.pop("section_url", request.path))}
+    own |= {"section_menu": menu.expanded_at(current), "current_section": current}
     context = {**cluster_context(snapshot), **own, **context}
     if not may_look:
         context["tasks"] = own_tasks(snapshot, request.quire_user.username)

@@ -140,7 +140,7 @@ def _of_mappings(migrant: Migrant, needed: list[dict[str, str]], target: Host) -
     for each in mapped.values():
         if each.mapping_path not in target.mappings:
             cause = Message("Mapping {name} has no entry for {node}.", name=each.mapping, node=target.name)
-            yield Hindrance(cause, Message("Add one under Datacenter → Mappings."))
+            yield Hindrance(cause, Message("Add one under Datacenter → Options → Mappings."))
         elif migrant.live and each in host_resources(migrant.config.main):
             cause = Message("{key} is a local device.", key=each.key)
             yield Hindrance(cause, Message("Shut down the VM and migrate it offline."))

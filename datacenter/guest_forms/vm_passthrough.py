@@ -101,5 +101,5 @@ FORMS = (PCI, USB, VIRTIOFS)
 ADDITIONS = (
     Addition(PCI, _check_chosen, intro=_("While the VM runs, the host loses every device in the same IOMMU group.")),
     Addition(USB, _check_chosen),
-    Addition(VIRTIOFS, intro=_("Shares a directory that is defined under Datacenter → Mappings.")),
+    Addition(VIRTIOFS, intro=_("Shares a directory that is defined under Datacenter → Options → Mappings.")),
 )

@@ -17,13 +17,13 @@ from datacenter.storage.library import DOWNLOAD, LIBRARY, UPLOAD
 
 # Label, icon, URL name of the page, its table, and the table's action.
 ENTRIES = (
-    (_("Download Image"), "download", "images-sheet", LIBRARY, DOWNLOAD.name),
-    (_("Upload Image"), "upload", "images-sheet", LIBRARY, UPLOAD.name),
-    (_("Create Bridge"), "network", "networks-sheet", INTERFACES, "add-bridge"),
-    (_("Create Guest Network"), "network", "networks-sheet", VNETS, "create"),
-    (_("Add Backup Job"), "backup", "backup-sheet", JOBS, "add"),
-    (_("Add Pool"), "folder", "permissions-sheet", POOLS, "add"),
-    (_("Add User"), "user", "permissions-sheet", USERS, "add"),
+    (_("Download image"), "download", "images-sheet", LIBRARY, DOWNLOAD.name),
+    (_("Upload image"), "upload", "images-sheet", LIBRARY, UPLOAD.name),
+    (_("Create bridge"), "network", "networks-sheet", INTERFACES, "add-bridge"),
+    (_("Create guest network"), "network", "networks-sheet", VNETS, "create"),
+    (_("Add backup job"), "backup", "backup-sheet", JOBS, "add"),
+    (_("Add pool"), "folder", "permissions-sheet", POOLS, "add"),
+    (_("Add user"), "user", "permissions-sheet", USERS, "add"),
 )
 
 

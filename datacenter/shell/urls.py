@@ -10,4 +10,6 @@ urlpatterns = [
     path("datacenter/palette", views.palette, name="palette"),
     path("datacenter/palette/index", views.palette_index, name="palette-index"),
     path("menus/create", views.create_menu, name="create-menu"),
+    path("menus/tags", views.tag_picker),
+    path("menus/guests/<int:vmid>/<str:name>", views.guest_section),
 ]

@@ -115,12 +115,19 @@ function chooseDrawerTab(chosen) {
 const failureBar = document.getElementById("failure-bar");
 document.querySelector("[data-close-failure]").addEventListener("click", () => (failureBar.hidden = true));
 
+// "Not responding" is over once the page is live again. Any other failure stays.
+let wasUnreachable = false;
+const clearUnreachable = () => (failureBar.hidden ||= wasUnreachable);
+document.addEventListener("htmx:wsOpen", clearUnreachable);
+document.addEventListener("quire:morphed", ({ target }) => target.matches("#live-flow:not(.is-paused)") && clearUnreachable());
+
 const askedAgain = new WeakSet();
 
 for (const name of ["htmx:responseError", "htmx:sendError", "htmx:timeout"]) {
   document.addEventListener(name, (event) => {
     if (event.detail.xhr?.status === 401) return; // session.js
     if (name === "htmx:sendError" && asksAgain(event.detail)) return;
+    wasUnreachable = [0, 502, 503, 504].includes(event.detail.xhr?.status);
     showFailure(failureWords(event.detail.xhr), event.detail.elt?.closest?.("dialog[open]")?.querySelector(".form-errors"));
   });
 }
@@ -185,6 +192,5 @@ function showTab() {
   }
 }
 
-showTab();
-addEventListener("resize", showTab);
+new ResizeObserver(showTab).observe(document.getElementById("content")); // also runs at once, without forcing a layout
 document.addEventListener("htmx:afterSettle", (event) => event.target.id === "content" && showTab());

@@ -22,6 +22,14 @@ markCurrent();
 tree.addEventListener("quire:morphed", markCurrent);
 for (const name of ["htmx:pushedIntoHistory", "htmx:historyRestore"]) document.addEventListener(name, markCurrent);
 
+// Selecting another resource of the same kind keeps the section. Guests differ in their sections, so the server decides.
+tree.addEventListener("htmx:configRequest", ({ detail }) => {
+  const [, resource, section] = /^(\/(?:machines|nodes|storage\/[^/]+)\/[^/]+)(\/[^/]+)$/.exec(location.pathname) ?? [];
+  const { nav, vmid } = detail.elt.dataset;
+  if (!section || nav === resource || nav?.split("/")[1] !== resource.split("/")[1]) return;
+  detail.path = (vmid ? `/menus/guests/${vmid}` : nav) + section;
+});
+
 // --- view and branches ---
 
 const TOGGLED_MAX = 100;

@@ -87,9 +87,10 @@ def sign_in(page: Page, password: str = PASSWORD) -> Page:
     return await_live(page)
 
 
-def authenticate(page: Page, url: str, password: str = PASSWORD) -> Page:
-    """Sign in as root without loading the form, which would cost as much as the page under test."""
-    form = {"username": "root", "realm": "pam", "password": password}
+def authenticate(page: Page, url: str, password: str = PASSWORD, user: str = "root@pam") -> Page:
+    """Sign in without loading the form, which would cost as much as the page under test."""
+    name, realm = user.split("@")
+    form = {"username": name, "realm": realm, "password": password}
     response = page.request.post(urljoin(url, "/session/sign-in"), form=form, max_redirects=0)
     assert response.status in (302, 303), response.text()
     return page

@@ -129,7 +129,8 @@ def test_an_update_that_was_rendered_before_a_click_does_not_undo_it(page: Page,
 
 
 def test_a_list_is_refreshed_in_place_although_its_trigger_was_replaced_meanwhile(page: Page, site: Site) -> None:
-    page.locator("#sections").get_by_role("link", name="Cluster Log").click()
+    page.locator("#sections").get_by_role("link", name="Activity Log").click()
+    page.locator(".subtabs").get_by_role("link", name="Cluster Log").click()
     site.do("log_event", message="first entry")
     expect(page.locator("#shown")).to_contain_text("first entry")
     refresh = OnItsWay(page, "**/datacenter/log?*")

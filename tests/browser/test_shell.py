@@ -132,7 +132,7 @@ def test_with_a_thousand_guests_the_tree_loads_a_branch_when_it_is_expanded(page
 
 def test_the_create_menu_opens_a_dialog_on_its_own_page(page: Page) -> None:
     page.locator("#create-button").click()
-    page.locator("#context-menu").get_by_role("link", name="Add Backup Job").click()
+    page.locator("#context-menu").get_by_role("link", name="Add backup job").click()
     expect(page.get_by_role("dialog", name="Add backup job")).to_be_visible()
     expect(page.locator("#sections [aria-current]")).to_have_text("Backup")
 
@@ -154,7 +154,8 @@ def test_no_navigation_wraps_or_overflows_at_any_width(page: Page) -> None:
 
 
 def test_the_cluster_log_page_is_updated_by_push(page: Page, site: Site) -> None:
-    page.locator("#sections").get_by_role("link", name="Cluster Log").click()
+    page.locator("#sections").get_by_role("link", name="Activity Log").click()
+    page.locator(".subtabs").get_by_role("link", name="Cluster Log").click()
     expect(page.locator("#shown")).to_contain_text("No log entries")
     site.do("log_event", message="this node has started")
     expect(page.locator("#shown")).to_contain_text("this node has started")

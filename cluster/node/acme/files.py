@@ -30,7 +30,9 @@ def account_names(tree: Tree) -> list[str]:
 def read_account(tree: Tree, name: str) -> dict[str, Any]:
     """Raises NotFound, Conflict."""
     if (data := tree.read(account_path(name))) is None:
-        raise NotFound(Message("ACME account {name} does not exist. Register it under Datacenter → ACME.", name=name))
+        raise NotFound(
+            Message("ACME account {name} does not exist. Register it under Datacenter → Options → ACME.", name=name)
+        )
     with contextlib.suppress(ValueError):
         match json.loads(read_text(data).text):
             case {"directory": str(), "location": str(), "key": str()} as account:
