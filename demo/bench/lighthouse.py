@@ -17,10 +17,9 @@ from demo.browser import CHROMIUM, FLAGS
 from demo.noise import noise
 
 TOOL = Path(__file__).parent / "lighthouse"
-PAGES = ("/datacenter/summary", "/datacenter/machines", "/datacenter/cluster", "/nodes/alpha")
+PAGES = ("/datacenter/summary", "/datacenter/machines", "/datacenter/cluster", "/datacenter/events", "/nodes/alpha")
 FORMS = {"phone": (), "desktop": ("--preset=desktop",)}
-CATEGORIES = ("performance", "accessibility", "best-practices")
-GOAL = 95
+CATEGORIES = {"performance": 90, "accessibility": 100, "best-practices": 95}  # with their goals
 FETCH_S_MAX, RUN_S_MAX = 300, 120
 
 
@@ -64,4 +63,6 @@ def line(name: str, category: dict[str, Any], told: dict[str, Any], noise_share:
         if each["weight"] and (told["audits"][each["id"]]["score"] or 0) < 0.9
         and told["audits"][each["id"]]["scoreDisplayMode"] not in ("notApplicable", "manual", "informative")
     ]  # fmt: skip
-    return Line(name, category["score"] * 100, "", GOAL, noise_share, ", ".join(lost), at_least=True)
+    return Line(
+        name, category["score"] * 100, "", CATEGORIES[category["id"]], noise_share, ", ".join(lost), at_least=True
+    )

@@ -1,6 +1,6 @@
 // Sorts tables by their {% sort_header %} columns. A cell sorts by its data-value, or else by its text.
 // A table with data-sort-param keeps the order in that query parameter: ?sort=name, or ?sort=-name for descending.
-const collator = new Intl.Collator(document.documentElement.lang, { numeric: true, sensitivity: "base" });
+let collator; // created on first use, which takes a while
 const SORTABLE = "table[data-sortable]";
 const orders = new WeakMap(); // table -> "key" or "-key"
 
@@ -13,6 +13,7 @@ function sort(table, order) {
   const descending = order.startsWith("-");
   const header = table.querySelector(`[data-sort="${CSS.escape(order.replace(/^-/, ""))}"]`)?.closest("th");
   if (!header) return;
+  collator ??= new Intl.Collator(document.documentElement.lang, { numeric: true, sensitivity: "base" });
   table.querySelector("[aria-sort]")?.removeAttribute("aria-sort");
   header.setAttribute("aria-sort", descending ? "descending" : "ascending");
   for (const body of table.tBodies) {
