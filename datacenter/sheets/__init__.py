@@ -38,8 +38,8 @@ To add a page with a table and dialogs:
 
 2. Add `*PAGE.urls()` to `datacenter/urls.py`. This serves /datacenter/teams, and dialogs such as
    /datacenter/teams/groups/edit?groupid=admins.
-3. Add `(_("Teams"), "teams", SIGNED_IN)` to a group of `DATACENTER` in `datacenter/sections.py`. To restrict the page,
-   pass the same permission (`datacenter/api/permission.py`) there and to `urls`.
+3. Add `Page(_("Teams"), "teams")` to `DATACENTER` in `datacenter/sections.py`, and `PAGE` to `shell/page_index.py`. To
+   restrict the page, give the entry a rule and pass a permission (`datacenter/api/permission.py`) to `urls`.
 4. Run `script/translate`, and add the translations that it lists.
 
 A new tab on an existing page only needs an entry in that page's `tabs`. The tables of a node or a guest are listed in

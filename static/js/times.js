@@ -15,7 +15,7 @@ function lasted(seconds) {
 
 function clock(moment) {
   const today = new Date().toDateString() === moment.toDateString();
-  const time = moment.toLocaleTimeString([], { hour12: false });
+  const time = moment.toTimeString().slice(0, 8);
   return today ? time : `${moment.toLocaleDateString("sv")} ${time}`;
 }
 
@@ -48,8 +48,9 @@ document.addEventListener("htmx:afterSettle", show);
 document.addEventListener("htmx:wsAfterMessage", show);
 
 // The server reads and writes date inputs in UTC. They are edited in the browser's zone, which [data-zone] names.
+let zone;
 function localize() {
-  const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
+  zone ??= Intl.DateTimeFormat().resolvedOptions().timeZone;
   for (const place of document.querySelectorAll("[data-zone]")) if (place.textContent !== zone) place.textContent = zone;
   for (const input of document.querySelectorAll("[type=datetime-local]")) {
     if ("initial" in input) continue;
@@ -67,6 +68,6 @@ document.addEventListener("htmx:configRequest", ({ detail: { parameters } }) => 
   }
 });
 
-localize();
+setTimeout(localize); // in a task of its own, because loading the time zone data is slow
 document.addEventListener("htmx:afterSwap", localize);
 document.addEventListener("htmx:historyRestore", localize);
