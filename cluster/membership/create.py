@@ -94,7 +94,7 @@ def undo_steps(host: Host) -> dict[str, UndoStep]:
 
 
 def engine_word(host: Host) -> str:
-    return "corosync" if host.engine_name == "corosync" else Message("the engine")
+    return "corosync" if host.engine_name == "corosync" else Message("corosync (simulated)")
 
 
 class _Creation:
