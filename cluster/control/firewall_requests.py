@@ -7,6 +7,7 @@ from typing import Literal, NotRequired, TypedDict
 from cluster.control.request import Request
 
 Part = Literal["options", "rules", "aliases", "sets", "entries", "groups"]
+Switch = Literal["cluster", "node", "guest", "nics"]  # a firewall's `enable` option, or that of a guest's NICs
 ConfigRow = dict[str, str | dict[str, str]]  # a row that cannot be applied has `errors`, by field
 
 
@@ -24,6 +25,7 @@ class FirewallConfig(TypedDict):
     groups: dict[str, ConfigSection]
     comments: list[str]
     notes: list[str]
+    disabled: list[Switch]  # why this firewall filters nothing; empty if it is in effect
     digest: str
 
 
@@ -40,6 +42,12 @@ class SharedNames(TypedDict):
 class PendingChange(TypedDict):
     place: str
     until: int
+    ready: int  # 0 until this node has tried to load the change
+
+
+class RevertedChange(TypedDict):
+    place: str
+    time: int
 
 
 class FilterResult(TypedDict):
@@ -105,6 +113,12 @@ class ChangeFirewall(Request[None], tag="firewall.change"):
 
 
 class FirewallTrials(Request[list[PendingChange]], tag="firewall.trials"):
+    user: str = "root@pam"
+
+
+class FirewallReverts(Request[list[RevertedChange]], tag="firewall.reverts"):
+    """The firewalls whose last change was recently reverted."""
+
     user: str = "root@pam"
 
 

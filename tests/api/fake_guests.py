@@ -38,7 +38,7 @@ PLAN = {
 DELETED = [{"vmid": 101, "name": "old", "deleted": 1, "until": 604801, "used": 4096}]
 FIREWALL = asdict(firewall_file.parse(
     b"[ALIASES]\noffice 192.0.2.7\n[IPSET office]\n192.0.2.7\n[RULES]\nGROUP web\n[GROUP web]\nIN Web(ACCEPT)\n"
-)) | {"holds": {}, "digest": "d" * 40}  # fmt: skip
+)) | {"holds": {}, "disabled": [], "digest": "d" * 40}  # fmt: skip
 NAMES = {"macros": {"SSH": "tcp 22"}, "groups": {"web": ""}, "sets": {}, "aliases": {}, "digest": "d" * 40}
 
 

@@ -107,7 +107,6 @@ def test_from_an_image_to_a_machine_that_is_broken_mended_cloned_removed_and_bro
     expect(clone).to_contain_text("Stopped")
     other.get_by_role("button", name="Actions for web-2 (101)").click()
     other.locator("#context-menu").get_by_role("button", name="Start").click()
-    send(other.locator("dialog[open]:not(.htmx-added)"))
     expect(clone).to_contain_text("Running")
     assert Machine(hosts["alpha"], 101).ask() == ("good", 0)
 
@@ -221,7 +220,7 @@ def test_a_machine_of_libvirt_is_adopted_looked_at_and_given_back(hosts: Visit, 
 
 def test_a_container_is_made_typed_into_given_a_volume_kept_and_moved(hosts: Visit, visitor: Visitor) -> None:
     page, alpha = at(visitor, hosts, "alpha", "/datacenter/machines"), hosts.first
-    dialog = opened_by(create_item(page, "Create Container"))
+    dialog = opened_by(create_item(page, "Create container"))
     dialog.get_by_label("Hostname").fill("small")
     dialog.get_by_label("Disk size").fill("1")
     dialog.get_by_label("Node", exact=True).select_option("alpha")
@@ -265,8 +264,6 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
         dialog.get_by_label("Protocol", exact=True).fill("TCP")
         dialog.get_by_label("Destination port").fill("8006")
         send(dialog)
-        send(opened(page, "Confirm"))
-        expect(page.get_by_role("button", name="Confirm")).to_have_count(0)
 
     page = at(visitor, hosts, "alpha", "/datacenter/firewall")
     add_rule("REJECT")
@@ -290,7 +287,8 @@ def test_a_firewall_that_cuts_the_browser_off_is_named_before_and_goes_by_itself
     for name in hosts.nodes:
         status = f"/nodes/{name}/firewall/status"
         eventually("it is in force", lambda status=status: hosts.first.get(status)["state"] == "on", SOON_S)
-    send(opened(page, "Confirm"))
+    page.get_by_role("button", name="Confirm").click()
+    expect(page.locator("#sheet-trials")).to_be_hidden()
     dialog = opened(page, "Test connection")
     for label, text in {"Source": "alpha", "Destination": "beta", "Destination port": "25"}.items():
         dialog.get_by_label(label, exact=True).fill(text)

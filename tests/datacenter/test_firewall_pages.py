@@ -67,3 +67,19 @@ async def test_a_verdict_names_its_rule_in_a_translatable_message(node: Alone, p
 async def test_a_rule_error_is_a_translatable_message(node: Alone) -> None:
     rule = (await gateway.call(ReadFirewall("/")))["rules"][0]
     assert rule["errors"]["source"].template == "there is no alias {name}"
+
+
+@pytest.mark.parametrize(("enable", "nic", "pending"), [(1, 1, 1), (0, 1, 0), (1, 0, 0)])
+async def test_only_a_filtered_guest_needs_a_confirmation(node: Alone, enable: int, nic: int, pending: int) -> None:
+    await node.write("nodes/alpha/lxc/100.conf", f"hostname: web\nnet0: name=eth0,bridge=vmbr0,firewall={nic}\n")
+    await node.write("firewall/100.fw", f"[OPTIONS]\nenable: {enable}\n")
+    root = Reader(node, "root@pam")
+    response = await root.post("/machines/100/rules/add", type="in", action="DROP", trial="60")
+    assert response.status_code == 200, response.content
+    assert len((await gateway.call(ReadFirewall("/vms/100")))["rules"]) == 1
+    assert len((await root.get("/api2/json/cluster/firewall/trials")).json()["data"]) == pending
+
+
+async def test_the_switch_of_an_outdated_page_changes_no_rule(node: Alone) -> None:
+    await Reader(node, "root@pam").post("/datacenter/firewall/rules/disable", pos="1", digest="0" * 40)
+    assert node.daemon.local_store.tree.read("firewall/cluster.fw").decode() == CONFIG

@@ -8,7 +8,7 @@ from collections import Counter
 from dataclasses import dataclass
 
 from cluster.conflicts import read_modify_write
-from cluster.control.firewall_requests import ConfigRow, ConfigSection, FirewallConfig
+from cluster.control.firewall_requests import ConfigRow, ConfigSection, FirewallConfig, Switch
 from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.firewall.edits import Edit, apply
 from cluster.firewall.file import FirewallFile, Row, Section, render
@@ -43,8 +43,6 @@ class FirewallChanges:
         errors = {id(each.row): each.errors for each in findings(file, self._files.filters().context(level, file))}
         notes = [*file.notes, *unused(file, level)]
         if level == "guest" and options["enable"] == "1":
-            if not is_on(self._files.read(CLUSTER), time.time()):
-                notes.append(Message("The datacenter firewall is disabled, so no traffic is filtered."))
             nics = (each.key for each in self._files.nics(guest_of(place)) if not each.filtered)
             notes += [
                 Message("{key} is not filtered. Connect the NIC to a bridge and enable its Firewall option.", key=key)
@@ -66,8 +64,18 @@ class FirewallChanges:
             "groups": sections(file.groups),
             "comments": file.comments,
             "notes": notes,
+            "disabled": self._disabled(place, options),
             "digest": digest_of(self._files.text(place)),
         }
+
+    def _disabled(self, place: str, options: Row) -> list[Switch]:
+        level = level_of(place)
+        found: list[Switch] = [] if is_on(self._files.read(CLUSTER), time.time()) else ["cluster"]
+        if level != "cluster" and options["enable"] != "1":
+            found.append(level)
+        if level == "guest" and not any(each.filtered for each in self._files.nics(guest_of(place))):
+            found.append("nics")
+        return found
 
     async def change(self, place: str, edit: Edit, caller: Caller) -> None:
         async with self._lock:

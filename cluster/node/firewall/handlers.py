@@ -74,11 +74,24 @@ class FirewallHandlers:
 
     @handles(requests.FirewallTrials, require.active_user)
     async def list_pending(self, request: requests.FirewallTrials) -> list[requests.PendingChange]:
-        pending = self.firewall.trials.all()
+        pending, loading = self.firewall.trials.all(), self.firewall.loading
         return [
-            {"place": place, "until": pending[path_of(place)].until_s}
+            {
+                "place": place,
+                "until": trial.until_s,
+                "ready": int(trial.record in loading.tried or bool(loading.problem)),
+            }
             for place in self.firewall.files.places()
-            if path_of(place) in pending and self.rights.may(request.user, place, _audit_privilege(place))
+            if (trial := pending.get(path_of(place))) and self.rights.may(request.user, place, _audit_privilege(place))
+        ]
+
+    @handles(requests.FirewallReverts, require.active_user)
+    async def list_reverted(self, request: requests.FirewallReverts) -> list[requests.RevertedChange]:
+        reverted = self.firewall.trials.reverted()
+        return [
+            {"place": place, "time": reverted[path_of(place)]}
+            for place in (self.firewall.files.places() if reverted else ())
+            if path_of(place) in reverted and self.rights.may(request.user, place, _audit_privilege(place))
         ]
 
     @handles(requests.EndFirewallTrial, _may_change)

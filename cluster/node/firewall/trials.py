@@ -20,6 +20,7 @@ from cluster.node.guests.config.files import Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 
 FOLDER = "firewall/trials"
+REPORTED_S = 3600  # how long a revert is reported
 _HEAD = re.compile(rb"# ([0-9]{1,4}) s until ([0-9]{1,12}) for ([0-9a-f]{40})\n")
 
 
@@ -38,10 +39,32 @@ class Trials:
     def __init__(self, store: Store, monotonic_s: Callable[[], float]) -> None:
         self._store, self._monotonic_s = store, monotonic_s
         self._seen: dict[str, tuple[str, float]] = {}
+        self._pending: dict[str, Trial] = {}
+        self._reverted: dict[str, tuple[int, bytes]] = {}  # when, and to which text
 
     def all(self) -> dict[str, Trial]:
         """By the path of the file."""
-        return {path: trial for path in self._noted() if (trial := self.of(path))}
+        pending = {path: trial for path in self._noted() if (trial := self.of(path))}
+        self._track(pending)
+        return pending
+
+    def reverted(self) -> dict[str, int]:
+        """By path, when a change was reverted, until the file changes again."""
+        self.all()
+        return {path: time_s for path, (time_s, _text) in self._reverted.items()}
+
+    def _track(self, pending: dict[str, Trial]) -> None:
+        """Any node may revert, and leaves no record. The sign is a trial that has ended with its former text back."""
+        now_s = int(time.time())
+        for path, trial in self._pending.items():
+            if path not in pending and digest_of(trial.before) != trial.digest:
+                self._reverted[path] = now_s, trial.before
+        self._pending = pending
+        self._reverted = {
+            path: (time_s, text)
+            for path, (time_s, text) in self._reverted.items()
+            if now_s - time_s < REPORTED_S and self._store.tree.read(path) == text
+        }
 
     def of(self, path: str) -> Trial | None:
         data = self._store.tree.read(_record(path)) or b""
