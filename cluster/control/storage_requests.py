@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import NotRequired, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
@@ -52,6 +52,15 @@ class StorageStates(Request[list[StorageStatus]], tag="storage.states"):
 
     user: str
     node: str = ""
+
+
+class StorageHistory(Request[list[dict[str, float]]], tag="storage.history"):
+    """`time`, `used` and `total` for each step of `frame`. A step without a measurement has only its time."""
+
+    user: str
+    storage: str
+    frame: Literal["recent", "hour", "day", "week", "month", "year", "decade"]
+    maximum: bool = False
 
 
 class StorageAdd(Request[None], tag="storage.add"):

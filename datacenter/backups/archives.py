@@ -54,6 +54,10 @@ async def _search(request: Any, vmid: int | None) -> tuple[list[dict[str, Any]],
     if "volume" in request.GET:  # a dialog about one
         wanted = (request.GET.get("node"), request.GET["volume"].partition(":")[0])
         every = [each for each in every if (each["node"], each["storage"]) == wanted]
+    if "storage" in (page := request.resolver_match.kwargs):  # a storage's own page
+        every = [each for each in every if each["storage"] == page["storage"]]
+        every = [each for each in every if each.get("shared") or each["node"] == page["node"]]
+        every.sort(key=lambda each: each["node"] != page["node"])
     places: dict[tuple[str, str], list[str]] = {}  # one that is shared is asked once
     for each in sorted(every, key=lambda each: each["status"] != "available"):
         places.setdefault((each["storage"], "" if each.get("shared") else each["node"]), []).append(each["node"])

@@ -1,4 +1,4 @@
-"""The charts of nodes, guests and the cluster. `static/js/charts.js` draws them from rrddata rows."""
+"""The charts of nodes, guests and the cluster. `static/charts/panel.js` draws them from rrddata rows."""
 
 from __future__ import annotations
 
@@ -41,6 +41,7 @@ CPU = Chart("cpu", "CPU", "share", (Series("cpu", _("Usage")),))
 MEMORY = _capacity("memory", _("Memory"), "memused", "memtotal")
 NETWORK = Chart("network", _("Network"), "rate", (Series("netin", _("RX")), Series("netout", _("TX"), 2)))
 CLUSTER = (CPU, MEMORY, NETWORK)
+STORAGE = (_capacity("usage", _("Usage"), "used", "total"),)
 GUEST = (
     CPU,
     _capacity("memory", _("Memory"), "mem", "maxmem"),

@@ -10,6 +10,7 @@ from typing import Any
 from django import template
 from django.urls import reverse
 from django.utils.html import format_html
+from django.utils.translation import gettext
 
 from cluster.model import ClusterState, NodeState
 from datacenter.charts import catalog, rows, sparklines
@@ -28,6 +29,12 @@ def node_charts(node: NodeState) -> dict[str, Any]:
 def guest_charts(node: str, kind: str, vmid: int) -> dict[str, Any]:
     """`kind` is qemu or lxc."""
     return _panel("guest", catalog.GUEST, f"/api2/json/nodes/{node}/{kind}/{vmid}/rrddata")
+
+
+@register.inclusion_tag(PANEL)
+def storage_charts(node: str, storage: str) -> dict[str, Any]:
+    panel = _panel("storage", catalog.STORAGE, f"/api2/json/nodes/{node}/storage/{storage}/rrddata")
+    return panel | {"title": gettext("History")}
 
 
 @register.inclusion_tag(PANEL)

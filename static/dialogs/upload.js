@@ -6,7 +6,8 @@ const PART_MS = 600_000;
 const TRIES = 100;
 const PAUSE_MS = 3000;
 const QCOW2 = 0x514649fb;
-const ENDINGS = /\.(iso|qcow2|img|raw|vmdk|vdi|vhdx?)(\.(xz|gz|zst|bz2))?$|\.(ova|ovf|vmx)$/i;
+const CONTENT = { iso: "iso", tar: "vztmpl" };
+const ENDINGS = /\.(iso|tar|qcow2|img|raw|vmdk|vdi|vhdx?)(\.(xz|gz|zst|bz2))?$|\.(ova|ovf|vmx)$/i;
 
 export function begin(dialog) {
   const form = dialog.querySelector("form");
@@ -34,6 +35,7 @@ async function upload(form, closed) {
   const [node, storage] = form.elements.place.value.split("/");
   const key = await keyOf(file);
   const { name, content } = await volumeOf(file);
+  if (!(await holds(node, storage, content))) throw new Error(form.dataset.content);
   if (await exists(node, storage, content, name)) throw new Error(form.dataset.exists);
   const whole = formOf(file, name, content, key);
   const progress = Object.assign(form.querySelector("progress"), { hidden: false, max: whole.size });
@@ -57,6 +59,7 @@ async function upload(form, closed) {
     if (!answer.ok) throw new Error(Object.values(told.errors ?? {})[0] ?? told.message ?? `HTTP ${answer.status}`);
     say(form, "");
     [offset, failed] = [told.data, 0]; // in the end, the task that takes it in
+    if (typeof offset === "string") document.dispatchEvent(new CustomEvent("quire:task-started", { detail: offset }));
   }
 }
 
@@ -70,7 +73,13 @@ async function keyOf(file) {
 async function volumeOf(file) {
   const isQcow2 = file.size >= 4 && new DataView(await file.slice(0, 4).arrayBuffer()).getUint32(0) === QCOW2;
   const name = file.name.normalize().replace(/\.img$/i, isQcow2 ? ".qcow2" : ".raw").replace(/[^\p{L}\p{M}\p{N}_.+=-]/gu, "_");
-  return { name, content: /\.iso(\.(xz|gz|zst|bz2))?$/i.test(name) ? "iso" : "import" };
+  return { name, content: CONTENT[ENDINGS.exec(name)[1]?.toLowerCase()] ?? "import" };
+}
+
+// The API would refuse the wrong content type only after the whole file has been sent.
+async function holds(node, storage, content) {
+  const answer = await fetch(`/api2/json/nodes/${node}/storage/${storage}/status`).catch(() => null);
+  return !answer?.ok || (await answer.json()).data.content.split(",").includes(content);
 }
 
 // The API replaces a file of the same name. If the list cannot be read, the upload itself reports why.

@@ -117,6 +117,7 @@ def answers(node: FakeNode) -> dict[type[Any], Any]:
         ask.VolumeRemove: remove_volume,
         ask.Storages: lambda request: [row(each) for each in seen(request.user)],
         ask.StorageShow: show,
+        ask.StorageHistory: lambda request: [{"time": 60}, {"time": 120, "used": 1.0, "total": 4.0}],
         ask.StorageStates: states,
         ask.StorageAdd: lambda request: write(
             edits.added(data(), request.type, request.storage, request.settings)

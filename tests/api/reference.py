@@ -304,7 +304,7 @@ TEXT = """
 /nodes/{node}/storage/{storage}/content/{volume} GET
 /nodes/{node}/storage/{storage}/content/{volume} PUT notes protected
 /nodes/{node}/storage/{storage}/content/{volume} DELETE delay
-/nodes/{node}/storage/local/rrddata -GET
+/nodes/{node}/storage/{storage}/rrddata GET timeframe cf
 /nodes/{node}/storage/{storage}/status GET
 /nodes/{node}/storage/{storage}/upload POST content filename checksum checksum-algorithm
 /nodes/{node}/subscription GET

@@ -222,7 +222,7 @@ def test_in_the_browser_a_pool_is_found_tested_added_and_cleaned_up(hosts, ceph,
     await_storage(hosts, "second")
     go(page, f"{hosts.first.url}/datacenter/ceph")
     expect(page.locator("#content")).to_contain_text("osd.0")
-    go(page, f"{hosts.first.url}/storage/alpha/second")
+    go(page, f"{hosts.first.url}/storage/alpha/second/images")
     expect(page.locator(".table-sheet tbody tr")).to_contain_text("Unreferenced")
     send(opened(page, "Delete"))
     eventually("it is deleted", lambda: not ceph.rbd("ls", "second").strip(), SOON_S)

@@ -51,6 +51,11 @@ class StorageHandlers:
         nodes = self.publisher.state.nodes if self.publisher.state else ()
         return rows(self._visible(request.user), [each for each in nodes if request.node in ("", each.name)])
 
+    @handles(requests.StorageHistory, may_view)
+    async def history(self, request: requests.StorageHistory) -> list[dict[str, float]]:
+        storage = self.storages.one(request.storage)
+        return self.storages.history.rows(storage.name, request.frame, maximum=request.maximum)
+
     @handles(requests.StorageAdd, _ALLOCATE)
     async def add(self, request: requests.StorageAdd) -> None:
         if REPOSITORY in request.settings:

@@ -1,14 +1,18 @@
-"""Keeps a week of hourly usage samples for each of this node's storages, from which it forecasts."""
+"""The usage history of this node's storages: a week of hourly samples for the forecast, and an archive for charts."""
 
 from __future__ import annotations
 
 import asyncio
 import json
 import logging
+import time
+from collections.abc import Iterable
 from pathlib import Path
+from urllib.parse import quote_plus
 
 import msgspec
 
+from cluster.node.metrics.archive import Archive
 from cluster.storage import forecast
 from cluster.storage.forecast import Samples
 from cluster.storage.usage import Usage
@@ -21,9 +25,19 @@ class UsageHistory:
         self._file, self._saving = file, asyncio.Lock()
         self._samples: dict[str, Samples] | None = None
         self._growth: dict[str, float] = {}
+        self.archive = Archive(file.with_suffix(""), lambda _node_id: None, time.time, ("used", "total"))
+
+    def rows(self, name: str, frame: str, *, maximum: bool) -> list[dict[str, float]]:
+        return self.archive.history(quote_plus(name), frame, maximum=maximum)
+
+    def retain(self, names: Iterable[str]) -> None:
+        """Deletes the charts of all other storages."""
+        for removed in self.archive.known() - set(map(quote_plus, names)):
+            self.archive.forget(removed)
 
     async def days_until_full(self, name: str, usage: Usage, now_s: float) -> int | None:
         """Also records the measurement."""
+        self.archive.add(quote_plus(name), now_s, {"used": usage.used, "total": usage.total})
         if self._samples is None:
             self._samples = self._load()
         before = self._samples.get(name, ())

@@ -60,7 +60,7 @@ class StorageWatch(NodeService):
         history: UsageHistory,
         is_witness: Callable[[], bool],
     ) -> None:
-        self.with_secrets, self._history, self.is_witness = with_secrets, history, is_witness
+        self.with_secrets, self.history, self.is_witness = with_secrets, history, is_witness
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
         self._looks: dict[str, tuple[Storage, Looks]] = {}
         self._looking: dict[str, asyncio.Task[None]] = {}
@@ -181,14 +181,19 @@ class StorageWatch(NodeService):
             asyncio.get_running_loop().call_soon(self._tell)
 
     async def watch(self) -> None:
+        saving = asyncio.create_task(self.history.archive.watch())
         try:
             while True:
                 self._changed.clear()
                 await self._begin()
                 await wait_for_event(self._changed, until_beat_s(BEAT_S, time.time()))
         finally:
+            saving.cancel()
             for name in list(self._looks):
                 await self._drop(name)
+
+    async def close(self) -> None:
+        await self.history.archive.close()
 
     async def _begin(self) -> None:
         self._read = self._data()
@@ -196,6 +201,8 @@ class StorageWatch(NodeService):
         for name, (storage, _) in list(self._looks.items()):
             if wanted.get(name) != storage:
                 await self._drop(name)
+        if self._read:  # a store that is being recovered is empty
+            self.history.retain(each.name for each in self.all())
         for name, storage in wanted.items():
             if name not in self._looks:
                 self._looks[name] = (storage, self._look(storage))
@@ -220,7 +227,7 @@ class StorageWatch(NodeService):
         before, now_s = self._states.get(name), time.time()
         try:
             usage = await look.usage()
-            days = await self._history.days_until_full(name, usage, now_s)
+            days = await self.history.days_until_full(name, usage, now_s)
             state = StorageState(name, True, now_s, **asdict(usage), shared=storage.shared, full_in_days=days)
         except Unavailable as error:
             state = StorageState(name, False, now_s, reason=error.message)
