@@ -14,6 +14,7 @@ from django.utils.translation import gettext_noop as _
 from cluster import codec
 from cluster.errors import QuireError
 from datacenter.api import internal_call
+from datacenter.backups.assign import ASSIGN, ASSIGN_ALL
 from datacenter.backups.fields import COMPRESS, KEEP_FIELDS, MODE, storage_choices, with_retention
 from datacenter.cells import guest_cell
 from datacenter.machines.dialogs import KEYS, on_guest
@@ -173,5 +174,5 @@ COLUMNS = (
 GUESTS = TableView(
     "guests", _("Guests"), (Column("guest", _("Guest"), "template"), *COLUMNS), rows,
     EmptyState("machine", _("No guests"), _("The backup status of each guest appears here.")),
-    row_actions=(DRILL_NOW, EXCUSE, INCLUDE, SEE),
+    actions=(ASSIGN_ALL,), row_actions=(ASSIGN, DRILL_NOW, EXCUSE, INCLUDE, SEE),
 )  # fmt: skip

@@ -18,7 +18,7 @@ from datacenter.machines import listed
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, ShowResult
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.privileges import Privileges
-from datacenter.sheets.tables import Column, EmptyState, Notes, TableView
+from datacenter.sheets.tables import TILES, Column, EmptyState, Notes, TableView
 
 ALL, ONE, DRILL_PATH = "/cluster/backup", "/cluster/backup/{id}", "/cluster/jobs/drill"
 NEW = {"schedule": "01:00", "which": "all", "enabled": 1, "keep-daily": 7, "keep-weekly": 4, "keep-monthly": 6}
@@ -40,11 +40,11 @@ WAYS = (
     ("vmid", _("Selected guests")), ("none", _("No guests")),
 )  # fmt: skip
 
-_SCHEDULE = Field("schedule", _("Schedule"), suggestions="schedules", hint=_("In each node's time zone."))
+SCHEDULE = Field("schedule", _("Schedule"), suggestions="schedules", hint=_("In each node's time zone."))
 _ENABLED = Field("enabled", _("Enabled"), "check")
 _FIELDS = (
     Field("storage", _("Storage"), "choice", choices="storages"),
-    _SCHEDULE,
+    SCHEDULE,
     Field("which", _("Selection"), "choice", choices=WAYS),
     Field(
         "tag",
@@ -83,6 +83,19 @@ _FIELDS = (
     COMPRESS,
     Field("bwlimit", _("Bandwidth limit (KiB/s)"), "number", layout=ADVANCED, placeholder=_("unlimited")),
     Field("notes-template", _("Notes template"), value="{{guestname}}", layout=ADVANCED),
+    Field(
+        "mailto",
+        _("Email report to"),
+        hint=_("Comma-separated addresses. Requires an SMTP notification target under Alerts."),
+        layout=ADVANCED,
+    ),
+    Field(
+        "mailnotification",
+        _("Send report"),
+        "choice",
+        choices=(("", _("Default")), ("always", _("Always")), ("failure", _("On failure only"))),
+        layout=ADVANCED,
+    ),
     Field("repeat-missed", _("Repeat missed runs"), "check", layout=ADVANCED),
     Field("comment", _("Comment"), layout=ADVANCED),
     Field("enabled", _("Enabled"), "check", layout=ADVANCED),
@@ -264,14 +277,14 @@ DRILL = TableView(
     _("Restore test schedule"),
     (Column("when", _("Schedule"), "template"), Column("window", _("Time limit (minutes)"))),
     _drill,
-    EmptyState(),
+    template=TILES,
     row_actions=(
         _job_action(
             "edit",
             _("Edit"),
             ApiCall("PUT", DRILL_PATH),
             (
-                _SCHEDULE,
+                SCHEDULE,
                 Field(
                     "window",
                     _("Time limit (minutes)"),

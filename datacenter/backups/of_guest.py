@@ -6,13 +6,13 @@ from dataclasses import replace
 
 from django.utils.translation import gettext_noop as _
 
-from datacenter.backups import archives, guests
-from datacenter.sheets.tables import EmptyState, TableView
+from datacenter.backups import archives, assign, guests
+from datacenter.sheets.tables import TILES, EmptyState, TableView
 
 TABLES: tuple[TableView, ...] = (
     TableView(
-        "standing", _("Status"), guests.COLUMNS, guests.rows,
-        row_actions=(guests.DRILL_NOW, guests.PRUNE, guests.EXCUSE, guests.INCLUDE),
+        "standing", _("Status"), guests.COLUMNS, guests.rows, template=TILES,
+        row_actions=(assign.ASSIGN, guests.DRILL_NOW, guests.PRUNE, guests.EXCUSE, guests.INCLUDE),
     ),
     replace(
         archives.ARCHIVES, columns=archives.COLUMNS, actions=(guests.BACK_UP,),
