@@ -168,7 +168,7 @@ _ADD = Action(
             "choice",
             choices="accounts",
             required=True,
-            hint=_("All domains of a node use one account. Register it under Datacenter → ACME."),
+            hint=_("All domains of a node use one account. Register it under Datacenter → Options → ACME."),
         ),
         Field("alias", _("DNS alias"), hint=_("The domain to which _acme-challenge is delegated."), layout=ADVANCED),
     ),

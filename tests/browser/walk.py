@@ -30,7 +30,7 @@ DATACENTER = (
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",
     "alerts/targets", "alerts/silences", "config", "api", "updates", "acme", "acme/plugins", "ceph",
-    "mappings", "mappings/usb", "mappings/dir",
+    "mappings", "mappings/usb", "mappings/dir", "capacity",
 )  # fmt: skip
 NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
 NODE += ("/options", "/disks")
@@ -41,6 +41,8 @@ MACHINE = [f"/machines/100{tab}" for tab in (
     "/permissions",
 )]  # fmt: skip
 FIREWALL = [*(f"/datacenter/firewall{tab}" for tab in ("", "/nodes", "/sets")), "/machines/100/firewall"]
+FIREWALL += ["/nodes/alpha/firewall"]
+STORAGE = [f"/storage/alpha/local{tab}" for tab in ("", "/backup")]
 NETWORKS = [f"/datacenter/networks/{tab}" for tab in ("interfaces", "vnets", "port-forwards", "addresses")]
 AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/nodes")), "/machines/105/availability"]
 NO_ENGLISH_IN = ("/datacenter/api",)  # its descriptions are the API's own
@@ -86,7 +88,7 @@ class Walk:
     structures: set[str] = field(default_factory=set)
 
     def pages(self, url: str) -> Iterator[str]:
-        for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *AVAILABILITY, *NETWORKS]):
+        for turn, path in enumerate([*PAGES, *MACHINE, *FIREWALL, *STORAGE, *AVAILABILITY, *NETWORKS]):
             self.wide()
             self.go(url, path)
             self.look(path, turn, "#content" if turn else "html")  # what surrounds every page is looked at once

@@ -18,7 +18,7 @@ _SECURE_BOOT = "efivars/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
 
 
 def read_facts() -> dict[str, Any]:
-    """`cpuinfo`, `current-kernel`, `kversion` and `boot-info` of GET /nodes/{node}/status."""
+    """`cpuinfo`, `current-kernel`, `kversion`, `os-release` and `boot-info` of GET /nodes/{node}/status."""
     kernel = platform.uname()
     return {
         "cpuinfo": _cpuinfo(),
@@ -29,8 +29,16 @@ def read_facts() -> dict[str, Any]:
             "machine": kernel.machine,
         },
         "kversion": f"{kernel.system} {kernel.release} {kernel.version}",
+        "os-release": _os_release(),
         "boot-info": _boot_info(),
     }
+
+
+def _os_release() -> str:
+    try:
+        return platform.freedesktop_os_release()["PRETTY_NAME"]
+    except OSError:
+        return ""
 
 
 def _cpuinfo() -> dict[str, Any]:

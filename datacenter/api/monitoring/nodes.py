@@ -73,6 +73,7 @@ class NodeStatus(Row):
     cpu: float | UnsetType = UNSET
     wait: float | UnsetType = UNSET
     loadavg: list[str] | UnsetType = UNSET
+    os_release: str | UnsetType = field(default=UNSET, name="os-release")
 
 
 class Scrubbed(Row):
