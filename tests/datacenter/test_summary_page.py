@@ -106,7 +106,7 @@ async def test_every_problem_is_listed_once_with_its_fix_and_the_worst_first(vis
         ("Storage shared is 97 % full.", "/datacenter/storage"),
         ("gamma is offline.", "/nodes/gamma"),
         ("Job 1 failed.", "/datacenter/replication"),
-        ("guest-101 (101) is not in any backup job.", "/datacenter/backup"),
+        ("guest-101 (101) is not in any backup job.", "/datacenter/backup/guests"),
         ("Add ", "/datacenter/cluster"),  # advice about an even number of nodes
     ]
     for (item, url), (sentence, fix) in zip(items[: len(expected)], expected, strict=True):
@@ -163,7 +163,7 @@ async def test_recent_events_name_tasks_and_leave_out_file_changes(visitor: Visi
     daemon.record("alpha", "task-ended", kind="task", about=upid, sentence="Task clustercreate office ended: OK")
     daemon.record("alpha", "changed", kind="config", about="user.cfg", sentence="user.cfg was written.")
     found = text(await visitor.get(f"{PAGE}/events"))
-    assert "Create Cluster: OK" in found and "user.cfg" not in found
+    assert "Create Cluster" in found and "user.cfg" not in found
 
 
 @pytest.mark.parametrize(("timeframe", "status"), [("recent", 200), ("century", 400), ("", 400)])

@@ -75,6 +75,7 @@ class ResourceRow(Row):
     plugintype: str | UnsetType = UNSET
     content: str | UnsetType = UNSET
     shared: Flag | UnsetType = UNSET
+    avail: int | UnsetType = UNSET
     pool: str | UnsetType = UNSET
     sdn: str | UnsetType = UNSET
     reason: str | UnsetType = UNSET
