@@ -34,7 +34,9 @@ def test_only_a_killed_guest_has_stopped_unexpectedly():
                 guest.do("status/stop")
             container.do("status/start")
             container.sh("(sleep 1; poweroff) >/dev/null 2>&1 &")
-            eventually("it has shut down", lambda: container.state() == "stopped", SOON_S)
+            eventually(
+                "it has shut down", lambda: alpha.get(f"{container.path}/status/current")["status"] == "stopped", SOON_S
+            )
             os.kill(libvirt.machines(lab, "alpha")[101], signal.SIGKILL)
             lab.output("alpha", ["lxc-stop", "--kill", "-n", str(killed.vmid)])
             eventually("both are reported", lambda: crashed() >= {101, 201}, SOON_S)

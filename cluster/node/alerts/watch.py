@@ -91,7 +91,7 @@ class Alerting(NodeService):
         self._guests = GuestFiles(options.name, ApiStore(local_store))
         self._subjects, self._usage = Subjects(self._guests), UsageConditions(options.name)
         self._of_usage: list[Condition] = []
-        self.sources = (*sources, lambda: self._of_usage)
+        self.sources: Sequence[Callable[[], Iterable[Condition]]] = (*sources, lambda: self._of_usage)
         self.sending: set[asyncio.Task[None]] = set()
         self.current: tuple[AlertState, ...] = ()
         board.subscribe(AlertsSaid, self._received)

@@ -90,7 +90,7 @@ class SnapshotScheduler(NodeService):
         file, progress, problems = self._selection.schedules(), {}, {}
         for name in file.sections:
             problems[name] = self._selection.problem(name)
-            if not problems[name] and (schedule := file.valid[name]).enabled:
+            if not problems[name] and (schedule := file.valid.get(name)) and schedule.enabled:
                 for guest_id in self._selection.guests(schedule, self._files.own_ids()):
                     progress[schedule.identity, guest_id] = self._updated(schedule, guest_id)
             await asyncio.sleep(0)  # many schedules for many guests would stall the daemon

@@ -3,6 +3,7 @@
 import asyncio
 import time
 from dataclasses import replace
+from types import SimpleNamespace
 
 import pytest
 
@@ -11,6 +12,7 @@ from cluster.control import snapshot_requests as ask
 from cluster.control.access_requests import AclChange
 from cluster.errors import Changed, Conflict, Forbidden, InvalidInput, NotFound
 from cluster.health import releases
+from cluster.node.guests.tasks import Account
 from cluster.node.snapshots.scheduler import SnapshotScheduler
 from cluster.storage import images
 from tests.node.alone import alone
@@ -157,3 +159,27 @@ async def test_old_snapshots_are_listed_with_their_size_and_deleted_together(off
     images.snapshot(office.image(100), "delete", "old")
     outcome = await office.outcome(ask.DeleteSnapshots(ROOT, [(100, "old", 1000), (100, "new", None)]))
     assert outcome.startswith("1 of 2 snapshots could not be deleted") and office.names() == {"old"}
+
+
+async def test_a_queued_deletion_spares_a_snapshot_that_has_taken_the_name(office):
+    await office.done(guests.TakeSnapshot(100, "same"))
+    async with office.daemon.guests.operations.turn(Account("other"), 100):
+        upid = (await office.ask(ask.DeleteSnapshots(ROOT, [(100, "same", None)])))["upid"]
+        await office.until(lambda: office.daemon.guests.tasks.is_held(100))
+        await office.daemon.guests.files.change(100, lambda config: config.snapshots["same"].update(snaptime="5"), ROOT)
+    assert "was replaced" in (await office.daemon.tasks.wait(upid, 100)).status and office.names() == {"same"}
+
+
+async def test_the_service_rotates_the_snapshots_of_a_container(office, monkeypatch):
+    monkeypatch.setattr("cluster.node.containers.snapshots.time", SimpleNamespace(time=lambda: office.now_s))
+    monkeypatch.setattr("cluster.node.snapshots.scheduler.ROUND_S", 0.02)
+    volume = await office.daemon.volumes.work("local", "allocate", guest=200, size=1 << 20, format="raw")
+    await office.node.write("nodes/alpha/lxc/200.conf", f"rootfs: local:{volume},size=1M\n")
+    await office.add(vmid="200")
+    await office.advance()
+    first, watching = office.names(200), asyncio.create_task(office.scheduler.watch())
+    office.now_s += 3600
+    await office.until(lambda: office.names(200) != first and not office.scheduler.running)
+    await office.scheduler.drain()
+    await watching
+    assert len(first) == len(office.names(200)) == 1 and len(list((office.local / "images/200").iterdir())) == 2
