@@ -11,7 +11,7 @@ from cluster.events import task_text
 from cluster.events.causes import Placed
 from cluster.events.observe import cut
 from cluster.events.recorded import Recorded
-from cluster.message import Message, with_guest_name
+from cluster.message import Message, joined, with_guest_name
 from cluster.model import TaskState
 
 GuestName = Callable[[int, str], str]  # a guest's ID and recorded name → the name that the reader may see
@@ -33,32 +33,35 @@ SETTINGS = {
     r"firewall/\w+\.fw|nodes/[^/]+/host\.fw": Message("Changed the firewall"),
 }
 _SETTING = re.compile("(?:^|, )(?:" + "|".join(f"({path})" for path in SETTINGS) + ") was ")
+_HA_RESOURCE = re.compile(r"\b(?:vm|ct):([0-9]{1,9})\b")
 _SETTING_TEXTS = tuple(SETTINGS.values())
 
 
 def from_cluster_log(rows: Iterable[Mapping[str, Any]]) -> list[Placed]:
     """The cluster log's entries that no event covers."""
-    return [
-        Placed(
-            row["node"],
-            Recorded(
-                "node",
-                "log",
-                row["tag"],
-                cut(row["msg"]),
-                user=row["user"],
-                number=row["uid"],
-                life=str(row["pid"]),
-                time_s=float(row["time"]),
-            ),
-        )
-        for row in rows
-        if row["tag"] in LOG_TAGS
-    ]
+    return [Placed(row["node"], _logged(row)) for row in rows if row["tag"] in LOG_TAGS]
+
+
+def _logged(row: Mapping[str, Any]) -> Recorded:
+    sentence, vmid = cut(row["msg"]), 0
+    if row["tag"] == "ha" and (found := _HA_RESOURCE.search(sentence)):
+        vmid = int(found[1])
+        sentence = joined([sentence[: found.start()], task_text.guest_label(vmid, ""), sentence[found.end() :]], "")
+    return Recorded(
+        "node",
+        "log",
+        row["tag"],
+        sentence,
+        user=row["user"],
+        number=row["uid"],
+        life=str(row["pid"]),
+        time_s=float(row["time"]),
+        vmid=vmid,
+    )
 
 
 def without_details(events: list[Placed]) -> list[Placed]:
-    """Omits file operations, locks, delivered notifications, and the start of each task that has ended."""
+    """Omits file operations, locks, delivered notifications, and the start and the alert of a task that has ended."""
     ended = {one.event.about for one in events if one.event.code in ("task-ended", "task-failed")}
 
     def is_detail(event: Recorded) -> bool:
@@ -66,6 +69,8 @@ def without_details(events: list[Placed]) -> list[Placed]:
             return not setting_text(event)
         if event.code == "task-started":
             return event.about in ended
+        if event.code == "alert-raised":
+            return event.about.startswith("task-failed/")
         return event.kind == "lock" or event.code == "alert-sent"
 
     return [one for one in events if not is_detail(one.event)]

@@ -15,7 +15,17 @@ from datacenter.language.translation import translate
 
 TOGETHER_S = 4.0
 LEVELS = {"error": "bad", "warning": "warning"}
-GOOD = ("node-here", "quorum-gained", "link-up", "store-writable", "store-well", "engine-back", "started", "task-ended")
+GOOD = (
+    "node-here",
+    "quorum-gained",
+    "link-up",
+    "store-writable",
+    "store-well",
+    "engine-back",
+    "started",
+    "task-ended",
+    "alert-over",
+)
 DAY_S = 86400
 _UTC_TIME = re.compile(r"(\d\d):(\d\d):(\d\d) UTC")  # as `cluster/events/causes.py` writes it
 

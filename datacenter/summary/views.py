@@ -82,12 +82,8 @@ async def dismiss_checklist(request: Any) -> HttpResponse:
 async def recent_events(request: Any) -> HttpResponse:
     """Loads after the page, because it waits for every node."""
     user = request.quire_user.username
-    found = await gateway.call(ClusterEvents(kinds=EVENT_KINDS, limit=EVENTS_REQUESTED, user=user))
-    rows = [
-        row
-        for row in moments(found["events"], found["nodes"])
-        if row.first["code"] not in ("task-started", "alert-sent")
-    ]
+    found = await gateway.call(ClusterEvents(kinds=EVENT_KINDS, limit=EVENTS_REQUESTED, user=user, activity=True))
+    rows = [row for row in moments(found["events"], found["nodes"]) if row.first["code"] not in ("task-started", "log")]
     return fragment(request, "summary/_events.html", rows=rows[:EVENTS_SHOWN], loaded=True)
 
 

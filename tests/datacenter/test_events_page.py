@@ -35,6 +35,7 @@ def root(node: Alone) -> Reader:
 
 
 async def test_what_happened_is_shown_with_who_did_it(node: Alone, root: Reader) -> None:
+    await node.write("notes.txt", "an unrelated write just before")
     await node.write("datacenter.cfg", "keyboard: de\n")
     node.daemon.timeline.recorder._fold_now()
     page = text(await root.get(PLACE))

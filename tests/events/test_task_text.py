@@ -41,6 +41,12 @@ def test_an_event_without_details_is_worded_from_its_upid() -> None:
     assert activity.text(event, lambda vmid, recorded: "web") == "Start of web (100) failed: No disk."
 
 
+def test_a_decision_of_ha_names_the_guest() -> None:
+    row = {"node": "alpha", "tag": "ha", "msg": "vm:100 is stopped.", "user": "", "uid": 1, "pid": 1, "time": 1}
+    (entry,) = activity.from_cluster_log([row, row | {"tag": "task"}])
+    assert activity.text(entry.event, lambda vmid, recorded: "web") == "web (100) is stopped."
+
+
 def test_every_type_that_the_daemon_starts_is_declared() -> None:
     """tests/browser/test_task_results.py needs a case for each of GUEST_ACTIONS."""
     source = "\n".join(path.read_text() for path in (Path(__file__).parents[2] / "cluster/node").rglob("*.py"))

@@ -16,6 +16,7 @@ from pathlib import Path
 import msgspec
 
 from cluster.events import observe
+from cluster.events.activity import setting_text
 from cluster.events.recorded import Recorded
 from cluster.message import Message
 from cluster.model import ClusterState, TaskState
@@ -130,7 +131,10 @@ class Recorder:
     # --- many changes of one hand, in one event ---------------------------------------------------------------------
 
     def _fold(self, event: Recorded) -> None:
-        both = observe.folded(self._folding, event) if self._folding is not None else None
+        """A merged event keeps only the first one's paths, so a change that the activity log shows starts a new one."""
+        first = self._folding
+        is_similar = first is not None and setting_text(event) in ("", setting_text(first))
+        both = observe.folded(first, event) if first is not None and is_similar else None
         if both is None:
             self._fold_now()
             with contextlib.suppress(RuntimeError):  # no loop yet: recorded with the next
