@@ -116,10 +116,7 @@ def shared_page(cluster: Visit, browser: Browser) -> Iterator[Page]:
 
 @pytest.fixture
 def page(shared_page: Page, switch: Path) -> Iterator[Page]:
-    shared_page.set_default_timeout(7000)
     yield shared_page
-    print(
-        "SEEN", shared_page.locator("dialog[open], #notices").all_inner_texts(), file=open("/var/tmp/fb-seen", "a")
     switch.write_text("")
     shared_page.evaluate("() => document.querySelectorAll('dialog[open]').forEach((each) => each.close())")
     shared_page.locator(".notice-dismiss").evaluate_all("(all) => all.forEach((each) => each.click())")
@@ -188,7 +185,7 @@ BY_CLICKS = {
     "vzgiveback": dialog(ADOPTED_CT, "Release to LXC"),
     "replicarecover": dialog("/datacenter/machines/missing-disks", "Use replica"),
     "hastart": button(STOPPED_HA_VM, "Start"),
-    "hastop": dialog(STOPPED_HA_VM, "Shut down"),
+    "hastop": dialog(STOPPED_HA_VM, "Shut down"),  # HA has started it despite the failed hastart
     "hamigrate": dialog(HA_VM, "Migrate", target="beta"),
     "qmcreate": create("Create VM", name="guest-new", system=""),
     "vzcreate": create("Create container", hostname="guest-new", ostemplate=TEMPLATE, password="long enough"),
