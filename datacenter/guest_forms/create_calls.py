@@ -9,7 +9,6 @@ from django.utils.translation import gettext
 from cluster import codec
 from cluster.control.preview_requests import Consequence
 from cluster.errors import Conflict, QuireError, wrong_field
-from cluster.health.releases import is_before
 from cluster.message import Message, joined
 from datacenter.api import internal_call
 from datacenter.guest_forms import (
@@ -24,7 +23,7 @@ from datacenter.guest_forms import (
 from datacenter.pages import load_snapshot
 
 CREATE, DEPLOY = "/nodes/{node}/qemu", "/nodes/{node}/qemu/{vmid}/deploy"
-DEPLOYS_SINCE = "0.4.0"  # earlier releases ignore `ha-managed`
+OLD_RELEASE = "0.3."  # has no `deploy`, and ignores `ha-managed`
 
 
 async def check_vms(request: Any, values: dict[str, Any]) -> list[Consequence]:
@@ -82,6 +81,6 @@ async def _vm_calls(request: Any, values: dict[str, Any]) -> tuple[str, list[dic
 
 async def _check_release(names: set[str]) -> None:
     for node in (await load_snapshot()).cluster.nodes:
-        if node.name in names and is_before(node.version, DEPLOYS_SINCE):
+        if node.name in names and node.version.startswith(OLD_RELEASE):
             reason = Message("Update {node} to create a VM with HA or from a template.", node=node.name)
             raise wrong_field("node", reason)

@@ -6,21 +6,23 @@ import asyncio
 import math
 from collections.abc import Sequence
 from typing import Any
+from urllib.parse import unquote
 
 from django.utils.translation import gettext
 
 from cluster.errors import wrong_field
-from cluster.guests import cloud_init, ssh_keys
-from cluster.guests.machine import MEMORY_MIB
+from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties, render_properties
 from datacenter.guest_forms import config, create_vm
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.lookups import GIB
+from datacenter.guest_forms.vm_drives import CLOUD_INIT_DRIVE
 from datacenter.guest_forms.volumes import gib
 from datacenter.sheets.fields import Choices, Values
 from datacenter.sheets.privileges import Privileges
 
 PREFIX = "template/"  # followed by its ID
+DEFAULT_MEMORY_MIB = "512"
 OFFERED_MAX, CONCURRENCY = 200, 8
 
 
@@ -84,7 +86,7 @@ def _fields(stored: Values) -> dict[str, str]:
     nic = parse_properties(stored.get("net0", ""), "model")
     return {
         "cores": str(math.prod(_number(stored.get(key, "")) or 1 for key in ("sockets", "cores"))),
-        "memory": parse_properties(stored.get("memory", ""), "current").get("current", str(MEMORY_MIB)),
+        "memory": parse_properties(stored.get("memory", ""), "current").get("current", DEFAULT_MEMORY_MIB),
         "net0": nic.get("bridge", create_vm.NAT) if nic else "",
         "tag": nic.get("tag", ""),
         "tags": stored.get("tags", "").replace(";", ", "),
@@ -103,14 +105,16 @@ def _nic(stored: str, attachment: dict[str, str]) -> str:
 
 def _login(values: dict[str, Any], stored: Values) -> dict[str, str]:
     """The template's SSH keys are kept. Its static address is not, because every VM would have it."""
-    if not cloud_init.drive_of(stored):
+    if not CLOUD_INIT_DRIVE.keys_in(Kind.MACHINE, stored):
         for name in ("sshkeys", "ciuser", "cipassword", "address", "gateway"):
             if values.get(name):
                 raise wrong_field(name, gettext("The template has no Cloud-Init drive."))
         return {}
     found = {name: values[name] for name in ("ciuser", "cipassword") if values.get(name)}
     if added := create_vm.all_keys(values):
-        found["sshkeys"] = "\n".join(dict.fromkeys([*added.splitlines(), *ssh_keys.keys_of(stored.get("sshkeys", ""))]))
+        found["sshkeys"] = "\n".join(
+            dict.fromkeys([*added.splitlines(), *unquote(stored.get("sshkeys", "")).splitlines()])
+        )
     if (address := create_vm.ip_config(values)) or "/" in stored.get("ipconfig0", ""):
         found["ipconfig0"] = address or "ip=dhcp"
     return found

@@ -251,7 +251,7 @@ CREATE = Action(
         _login(saved_keys.SAVED),
         _login(saved_keys.entry_field("sshkeys")),
         _login(saved_keys.REMEMBER),
-        _login(Field("ciuser", _("User"), placeholder=_("Default user of the image"), layout=INLINE)),
+        _login(Field("ciuser", _("User"), placeholder=_("Image default"), layout=INLINE)),
         _login(Field("cipassword", _("Password"), "password", autocomplete="new-password", layout=INLINE)),
         _login(
             Field(

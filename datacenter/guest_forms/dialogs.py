@@ -21,7 +21,6 @@ from cluster.errors import Changed, InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.privileges import privileges_for
-from cluster.guests.volume_ids import storage_of
 from datacenter.guest_forms import config, lookups, volumes
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.form import Addition, Form
@@ -133,7 +132,7 @@ def operating(action: Action, perform: Perform, subject: str = "", check: Check 
         if key not in guest.config:
             raise NotFound(gettext("{key} no longer exists.").format(key=key[:40]))
         choices = await lookups.for_guest(request, guest, _sources(action.fields))
-        own = storage_of(volumes.volume_of(guest.config[key]))
+        own = volumes.volume_of(guest.config[key]).partition(":")[0]
         choices = {name: tuple(sorted(found, key=lambda each: each[0] == own)) for name, found in choices.items()}
         if check:
             action = replace(action, check=lambda request, values: check(request, guest, key, values))

@@ -12,14 +12,12 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.errors import QuireError
-from cluster.guests import snapshots
-from cluster.guests.config import GuestConfig
-from cluster.guests.volume_ids import storage_of
 from cluster.storage.kinds import KINDS
 from datacenter.api import internal_call
 from datacenter.guest_forms import boot
 from datacenter.guest_forms.config import Guest
 from datacenter.guest_forms.host_devices import pci_choices, usb_choices
+from datacenter.machines import devices
 from datacenter.sheets import consequences
 from datacenter.sheets.fields import Choices, Values
 from datacenter.sheets.privileges import Privileges
@@ -111,8 +109,7 @@ async def _lookup(request: Any, guest: Guest, name: str) -> Choices:
         return tuple((row["id"], " · ".join(filter(None, (row["id"], row.get("description"))))) for row in rows)
     choices = await storages(request, guest.node, name)
     if name != "iso":  # beside the guest's other disks, a new one keeps its failover and replication working
-        disks = snapshots.data_disks(GuestConfig(guest.kind), dict(guest.config))
-        used = Counter(storage_of(volume) for _key, volume in disks)
+        used = Counter(each["volume"].partition(":")[0] for each in devices.disks(guest.config))
         return tuple(sorted(choices, key=lambda each: -used[each[0]]))
     path = "/nodes/{node}/storage/{storage}/content"
     found = (_rows(request, path, node=guest.node, storage=each, content="iso") for each, _ in choices)

@@ -7,7 +7,6 @@ from dataclasses import dataclass, field
 
 from django.utils.translation import gettext_noop as _
 
-from cluster.availability.settings import MAX_WORKERS
 from datacenter.sheets.fields import Kind
 
 
@@ -130,7 +129,7 @@ APPLIED: dict[str, Input | Structured] = {
     ),
     "max_workers": Input(
         _("Max. parallel workers"),
-        str(MAX_WORKERS),
+        "4",
         _("For HA, maintenance mode, bulk migration and hibernation."),
         _("Enter a whole number of at least 1."),
         "number",

@@ -6,6 +6,7 @@ from collections.abc import Iterator
 import pytest
 from playwright.sync_api import Locator, Page, expect
 
+from cluster.availability.settings import MAX_WORKERS
 from demo.availability import SOON_S, runs_on
 from demo.visitor import Visit, eventually
 from tests.browser.conftest import Visitor
@@ -91,6 +92,8 @@ def test_a_local_disk_is_cloned_from_a_snapshot_and_reassigned(hosts: Visit, vis
     run(hosts, "alpha", "/210/config", memory=64, scsi1="local:0.01")
     hosts.first.post("/pools", poolid="lab")
     page = at(visitor, hosts, "alpha", "/machines/210/hardware")
+    expect(opened(page, "Hard disk").get_by_label("Storage", exact=True)).to_have_value("local")
+    page.keyboard.press("Escape")
     expect(of_disk(page, "scsi0", "Move storage").get_by_label("Target storage")).to_have_value("nas")
     page.keyboard.press("Escape")
 
@@ -119,7 +122,7 @@ def test_a_template_becomes_two_ha_vms_on_another_node(hosts: Visit, visitor: Vi
     run(hosts, "alpha", "/900/template")
     hosts.first.post("/cluster/backup", id="nightly", schedule="2099-01-01", all=1, storage="nas")
     page = at(visitor, hosts, "beta", "/datacenter/options")
-    expect(page.locator("tr", has_text="Max. parallel workers")).to_contain_text("4")
+    expect(page.locator("tr", has_text="Max. parallel workers")).to_contain_text(str(MAX_WORKERS))
     dialog = opened_by(create_item(page, "Create VM"))
     dialog.get_by_label("Image", exact=True).select_option(label="gold (template 900)")
     expect(dialog.get_by_label("Memory")).to_have_value("48")

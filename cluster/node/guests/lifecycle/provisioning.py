@@ -109,7 +109,7 @@ class Provisioning:
         activate: Activate | None = None,
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. Raises InvalidInput, and Conflict if the ID is in use."""
-        values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
+        values = kept(creation.checked(Kind.MACHINE, given, None, self._files.cpu_models(), self._files.tag_style()))
         wishes = [read_wish(key, value) for key, value in values.items() if is_drive(key)]
         proposal = Proposal(
             user,
@@ -158,7 +158,7 @@ class Provisioning:
         if drives := sorted(key for key in custom.values if is_drive(key) or key.startswith(("unused", "cdrom"))):
             raise wrong_field(drives[0], "cannot be changed while cloning")
         given = {key: value for key, value in custom.values.items() if value}
-        values = kept(creation.checked(Kind.MACHINE, given, cpu_models=self._files.cpu_models()))
+        values = kept(creation.checked(Kind.MACHINE, given, None, self._files.cpu_models(), self._files.tag_style()))
         config = GuestConfig(Kind.MACHINE, self._completed(values))
         self._operations.admission.admit(
             Proposal(user, guest_id, None, config, requested=custom.values, pool=pool, start=custom.start)
