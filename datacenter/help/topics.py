@@ -180,6 +180,8 @@ TOPICS: dict[str, dict[str, str]] = {
         "(add|edit)-usb": "passthrough#pass-through-a-usb-device",
         "(add|edit)-virtiofs": "passthrough#share-a-directory",
         "edit-hookscript": "passthrough#run-a-hook-script",
+        "edit-description": "web-ui#notes",
+        "edit-tags": "web-ui#tags",
         "edit-(onboot|startup)": "boot-and-shutdown#start-guests-at-boot",
         "": "guest-configuration#change-a-setting",
     },

@@ -4,7 +4,7 @@ const pageLink = document.getElementById("help");
 const sources = new WeakMap();
 
 function pointAt(link, url) {
-  link.search = new URLSearchParams({ path: new URL(url).pathname });
+  link.search = new URLSearchParams({ path: new URL(url, location.href).pathname });
 }
 
 function update() {
@@ -15,7 +15,8 @@ function update() {
     const link = pageLink.cloneNode(true);
     link.removeAttribute("id");
     link.style.marginLeft = "auto";
-    pointAt(link, sources.get(dialog) || location.href);
+    // The list of shortcuts comes with the palette, possibly before this script.
+    pointAt(link, dialog.id === "keys" ? "/datacenter/palette" : sources.get(dialog) || location.href);
     // The link exists only while the dialog is open, so it never takes the initial focus.
     title.after(link);
     dialog.addEventListener("close", () => link.remove(), { once: true });
