@@ -48,6 +48,7 @@ SITE_MAY_SEE = {
     "cluster.guests.pending",
     "cluster.guests.privileges",
     "cluster.guests.properties",
+    "cluster.guests.tags",
     "cluster.appliances.plan",  # pure: the settings of an imported VM
     "cluster.events.task_text",  # pure: the wording of tasks
     "cluster.events.task_types",

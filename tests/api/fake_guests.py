@@ -9,6 +9,7 @@ from cluster.control import firewall_requests as firewall
 from cluster.control import guest_requests as ask
 from cluster.control import migration_requests as moving
 from cluster.control.container_requests import ContainerInterfaces, CreateContainer, GuestKind, PullImage
+from cluster.control.deployment_requests import DeployVm
 from cluster.control.network_requests import BridgeConfirm, BridgeList, BridgeMake, BridgeRemove, NetworkRevert
 from cluster.errors import InvalidInput
 from cluster.firewall import file as firewall_file
@@ -62,7 +63,7 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
         ask.DeleteSnapshot, ask.RollBack, ask.StartGuest, ask.EndGuest, ask.SuspendGuest, ask.ResumeGuest,
         ask.ResizeDisk, ask.MoveDisk, ask.StartGuests, ask.EndGuests, ask.PurgeGuest, moving.MigrateGuest,
         moving.MigrateGuests, moving.BeginMaintenance, moving.EndMaintenance, ask.AdoptGuest, ask.GiveGuestBack,
-        ask.ConvertGuest, CreateContainer, PullImage,
+        ask.ConvertGuest, CreateContainer, PullImage, DeployVm,
     )  # fmt: skip
     return {
         ask.Guests: listed, ask.NextGuestId: next_id,
@@ -78,6 +79,7 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
         BridgeConfirm: lambda request: None, BridgeRemove: lambda request: None,
         NetworkRevert: lambda request: None,
         moving.PlanMigration: lambda request: PLAN, moving.SwitchBalance: lambda request: None,
+        moving.PlanMigrations: lambda request: [{"vmid": GUEST_ID, "target": "beta"}],
         moving.PlanMaintenance: lambda request: [{"vmid": GUEST_ID, "target": "beta"}],
         moving.Placement: lambda request: {"memory": 0.5, "maintenance": "", "automatic": False, "advice": None},
         ask.ForeignGuests: lambda request: [

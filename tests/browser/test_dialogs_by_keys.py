@@ -55,7 +55,7 @@ RIGHT = {
     "id": "there", "url": "http://127.0.0.1:9/", "server": "127.0.0.1", "mailfrom": "a@example.org",
     "mailto": "b@example.org", "until": "01012099 1200A", "threshold": "", "local": "1", "description": "a description",
     "comment": "a comment", "storage": "there", "export": "/srv", "poolid": "cellar", "vms": "",
-    "name": "there",
+    "name": "there", "keys": f"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{'A' * 43} carol",
     "firstname": "Carol", "lastname": "Example", "privs": "1",
 }  # fmt: skip
 
@@ -133,6 +133,7 @@ def declared_dialogs() -> set[str]:
         for prefix, tables in [*tabs, ("/account", account.TABLES.values())]
         for table in tables
         for action in (*table.actions, *table.row_actions)
+        if not action.immediate
     }
 
 

@@ -25,7 +25,7 @@ THEMES = ("light", "dark")
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "options/compatibility", "machines",
     "machines/removed", "networks", "machines/foreign", "storage", "images",
-    "backup", "backup/guests", "backup/archives", "backup/calendar", "replication",
+    "backup", "backup/guests", "backup/archives", "backup/calendar", "replication", "snapshots", "snapshots/schedules",
     "permissions", "permissions/groups", "permissions/pools", "permissions/roles", "permissions/bridges",
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",

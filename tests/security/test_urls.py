@@ -37,7 +37,7 @@ FOR_STRANGERS = {
 FOR_ALL_SIGNED_IN = {
     "", "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api",
     "session/sign-out", "datacenter/palette", "datacenter/log", "datacenter/machines", "datacenter/storage", "tasks",
-    "datacenter/images", "datacenter/mappings", "datacenter/networks", "storage",
+    "datacenter/images", "datacenter/mappings", "datacenter/networks", "datacenter/snapshots", "storage",
     "machines", "manual", "menus", "datacenter/replication", "datacenter/backup/<str:name>/<str:action>",
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip

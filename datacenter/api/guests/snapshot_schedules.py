@@ -90,7 +90,7 @@ async def update(call: Call, params: UpdateScheduleParameters) -> None:
 def _values(params: CreateScheduleParameters) -> dict[str, str]:
     return {
         key: "1" if value is True else str(value or "")
-        for key, value in msgspec.to_builtins(params).items()
+        for key, value in msgspec.to_builtins(params, enc_hook=str).items()
         if value is not None and key not in ("id", "delete", "digest")
     }
 
