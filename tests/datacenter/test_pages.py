@@ -113,7 +113,7 @@ async def test_t67_a_page_that_breaks_tells_a_number_and_nothing_from_inside(
 ) -> None:
     visitor.client.raise_request_exception = False
     monkeypatch.setattr("datacenter.pages.health", lambda cluster, now_s: 1 / 0)
-    response = await visitor.get("/")
+    response = await visitor.get("/datacenter/cluster")
     assert response.status_code == 500 and "error ID" in text(response)
     assert "ZeroDivision" not in text(response) and "Traceback" not in text(response)
 
