@@ -20,7 +20,8 @@ if TYPE_CHECKING:
 register = template.Library()
 
 # Rendering blocks the web server, so notes beyond these limits are displayed as plain text.
-TEXT_CHARS_MAX, HTML_CHARS_MAX, TABLE_CELLS_MAX = 16_384, 100_000, 10_000
+TEXT_CHARS_MAX, HTML_CHARS_MAX, TABLE_CELLS_MAX = 16_384, 100_000, 5000
+ELEMENTS_MAX = 1500  # lines, links and tags
 # The page has its own h1 and h2.
 HEADINGS = {"h1": "h3", "h2": "h3", "h3": "h3", "h4": "h4", "h5": "h4", "h6": "h4"}
 TAGS = {
@@ -38,7 +39,9 @@ UNKNOWN_TAG = re.compile(rf"<(?!/?(?:{'|'.join(sorted(TAGS))})[\s/>]|!--)", re.I
 def markdown(text: str) -> str:
     lines = re.split(r"\r\n?|\n", text)
     cells = len(lines) * max(line.count("|") for line in lines)  # short rows are padded to the table's width
-    html = _render(text) if len(text) <= TEXT_CHARS_MAX and cells <= TABLE_CELLS_MAX else None
+    elements = len(lines) + text.count("[") + text.count("<")
+    is_small = len(text) <= TEXT_CHARS_MAX and cells <= TABLE_CELLS_MAX and elements <= ELEMENTS_MAX
+    html = _render(text) if is_small else None
     return format_html("<pre>{}</pre>", text) if html is None else html
 
 

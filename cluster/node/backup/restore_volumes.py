@@ -50,7 +50,15 @@ class RestoreVolumes:
         storage_for = partial(self.storage_for, backup.config.kind, storage)
         prefix = self._guests.files.mac_prefix()
         plan = contents.restored(
-            backup.config, backup.sizes, given, storage_for, before, os.urandom, unique=unique, mac_prefix=prefix
+            backup.config,
+            backup.sizes,
+            given,
+            storage_for,
+            before,
+            os.urandom,
+            unique=unique,
+            mac_prefix=prefix,
+            tag_style=self._guests.files.tag_style(),
         )
         for wish in plan.wishes:
             self.storage_for(backup.config.kind, wish.storage, "")
