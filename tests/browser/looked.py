@@ -64,6 +64,7 @@ LAYOUT_AND_FOCUS = """(where) => {
   const had = document.activeElement, focused = (window.focusChecked ??= new WeakSet());
   const wider = page.scrollWidth - page.clientWidth;
   if (wider > 1) found.push(`${wider} px wider than the window`);
+  if (document.querySelector('body.shell') && page.scrollHeight > innerHeight + 1) found.push('the document scrolls');
   let spilled = null;
   for (const one of room.querySelectorAll('*')) {
     if (!one.clientWidth || one.scrollWidth <= one.clientWidth + 1 || one.closest('svg')) continue;

@@ -52,7 +52,7 @@ async def test_the_summary_shows_a_stopped_guests_size_address_and_notes(node: A
     assert answer.status_code == 200
     for words in ("web", "Stopped", "192.0.2.7", "vmbr0", "1.0 GiB", "shop", "512 MiB"):
         assert words in page, words
-    assert "bought &lt;b&gt;2026&lt;/b&gt;" in page
+    assert "bought <b>2026</b>" in page  # sanitized Markdown
 
 
 async def test_the_page_shows_what_a_guest_waits_for_at_boot(node: Alone) -> None:
@@ -62,7 +62,7 @@ async def test_the_page_shows_what_a_guest_waits_for_at_boot(node: Alone) -> Non
 
 
 def enabled_actions(html: str) -> set[str]:
-    return set(re.findall(r'/life/([\w-]+)" hx-target="#dialog-slot">', html))
+    return set(re.findall(r'/life/([\w-]+)"[^>]* hx-target="#dialog-slot">', html))
 
 
 async def test_the_page_and_the_menu_offer_the_power_actions_that_fit_the_status(node: Alone) -> None:
@@ -117,7 +117,7 @@ async def test_the_search_index_has_the_guests_and_actions_that_its_user_may_use
     bob = Reader(node, "bob@pve")
     index = await bob.page("/datacenter/palette/index")
     assert "101 mail" in index and "100 web" not in index
-    assert "/life/start" in index and "/life/migrate" not in index
+    assert "life/start" in index and "life/migrate" not in index
     assert (await bob.get("/machines/101")).status_code == 200
     assert (await bob.get("/machines/100")).status_code == 404
 
