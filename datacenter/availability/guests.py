@@ -103,8 +103,10 @@ async def _own_row(request: Any) -> list[dict[str, Any]]:
 async def _as_it_is(request: Any, _row: Values) -> Values:
     """A guest that is off stays off."""
     every = await internal_call.ask(request, "GET", "/cluster/resources", {"type": "vm"})
-    is_off = any(each["vmid"] == guest_of(request)["vmid"] and each["status"] == "stopped" for each in every)
-    return {"state": "stopped" if is_off else "started"}
+    vmid = guest_of(request)["vmid"]
+    guest: Values = next((each for each in every if each["vmid"] == vmid), {})
+    state = "stopped" if guest.get("status") == "stopped" else "started"
+    return {"state": state, "label": guest_label(vmid, guest.get("name", ""))}
 
 
 async def _check(request: Any, values: dict[str, Any]) -> list[Consequence]:
@@ -176,6 +178,7 @@ OF_GUEST = TableView(
     (_COLUMNS[0], Column("wanted", _("Requested state"), "label"), _COLUMNS[1]),
     _own_row,
     EmptyState(),
+    template=TILES,
     row_actions=(
         replace(
             ADD,

@@ -105,7 +105,7 @@ def _node_parameters(values: dict[str, Any]) -> dict[str, Any]:
 async def _check(request: Any, values: dict[str, Any]) -> list[Consequence]:
     type_ = "node-affinity" if "nodes" in values else "resource-affinity"
     settings = {name: text for name, text in values.items() if name not in ("rule", "type")}
-    return await gateway.call(PreviewHaRule(values["rule"] or "new", type_, settings, request.quire_user.username))
+    return await gateway.call(PreviewHaRule(values["rule"] or "unnamed", type_, settings, request.quire_user.username))
 
 
 _ADD: dict[str, Any] = {"button": Button(menu=_("Add rule")), "dialog": Dialog(submit=_("Add")), "check": _check}

@@ -62,7 +62,7 @@ TABLE = TableView(
     _("Saved SSH keys"),
     (Column("label", _("Name")), Column("type", _("Type")), Column("fingerprint", _("Fingerprint"), "name")),
     _rows,
-    EmptyState("key", _("No saved SSH keys"), _("Saved keys are preselected when you create a guest.")),
+    EmptyState("lock", _("No saved SSH keys"), _("Saved keys are preselected when you create a guest.")),
     actions=(
         Action(
             "add",

@@ -7,6 +7,7 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from cluster.availability.settings import MAX_WORKERS
+from cluster.control.store_requests import StoreWrite
 from demo.availability import SOON_S, runs_on
 from demo.visitor import Visit, eventually
 from tests.browser.conftest import Visitor
@@ -14,6 +15,7 @@ from tests.browser.menus import action, create_item
 from tests.browser.site import go
 from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import demo_of
+from tests.scenarios.evidence import ask
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -84,6 +86,23 @@ def test_bulk_migration_names_the_rule_and_moves_nothing(hosts: Visit, visitor: 
     announces(dialog, "cannot fail over")
     for vmid in (201, 202):
         hosts.first.delete(f"/cluster/ha/resources/vm:{vmid}")
+
+
+def test_devices_that_tie_an_ha_guest_to_its_node_are_announced(hosts: Visit, visitor: Visitor) -> None:
+    run(hosts, "alpha", "", vmid=205, memory=32, scsi0="nas:0.01", **{"ha-managed": 1})
+    ask(hosts.first, StoreWrite("nodes/alpha/lxc/206.conf", b"rootfs: nas:206/vm-206-disk-0.raw,size=1G\n"))
+    page = at(visitor, hosts, "alpha", "/machines/205/hardware")
+    announces(of_disk(page, "scsi0", "Move storage"), "Disk scsi0 is on the local storage local")
+    for dialog, expected in (
+        ("205/hardware/add-cd-drive?bus=ide&file=local:iso/a.iso", "A failover ejects local:iso/a.iso"),
+        ("205/hardware/add-usb?host=1234:5678", "uses the local resource usb0"),
+        ("205/hardware/add-hostpci?mapping=gpu", "Mapping pci/gpu has no entry"),
+        ("205/hardware/add-nic?model=virtio&bridge=vmbr0", ""),
+        ("206/hardware/add-mount?storage=local&size=1&mp=/data", "Disk mp0 is on the local storage local"),
+    ):
+        text = page.request.get(f"{hosts.first.url}/machines/{dialog}&check=1").text().strip()
+        assert expected in text if expected else not text, text
+    hosts.first.delete("/cluster/ha/resources/vm:205")
 
 
 def test_a_local_disk_is_cloned_from_a_snapshot_and_reassigned(hosts: Visit, visitor: Visitor) -> None:
