@@ -112,8 +112,8 @@ async def test_t67_a_page_that_breaks_tells_a_number_and_nothing_from_inside(
     visitor: Visitor, daemon: FakeDaemon, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     visitor.client.raise_request_exception = False
-    monkeypatch.setattr("datacenter.pages.health", lambda cluster, now_s: 1 / 0)
-    response = await visitor.get("/datacenter/cluster")
+    monkeypatch.setattr("datacenter.pages.cluster_context", lambda snapshot: 1 / 0)
+    response = await visitor.get("/")
     assert response.status_code == 500 and "error ID" in text(response)
     assert "ZeroDivision" not in text(response) and "Traceback" not in text(response)
 
