@@ -6,6 +6,7 @@
         .set SERIAL, 0x3f8
         .set STATUS, SERIAL + 5
         .set BUFFER, 0x8000
+        .set TIMER_VECTOR, 8 * 4
         .set READ, 0x4200
         .set WRITE, 0x4300
 
@@ -13,6 +14,7 @@
 start:  xor %ax, %ax
         mov %ax, %ds
         mov %dl, drive
+        movl $tick, TIMER_VECTOR
         sti
         xor %bx, %bx
 find:   inc %bx
@@ -46,6 +48,13 @@ next:   inc %bx
         jnz count
 end:    hlt
         jmp end
+
+# An emulated host can deliver an interrupt twice, and the handler of the BIOS is not re-entrant.
+tick:   push %ax
+        mov $0x20, %al                  # end of interrupt
+        out %al, $0x20
+        pop %ax
+        iret
 
 holds:  mov $READ, %ax
         call disk

@@ -14,7 +14,7 @@ PAUSE_S = 5  # each request costs an emulated host a TLS handshake
 READ_COUNTER = """
 import socket, sys
 with socket.socket(socket.AF_UNIX) as serial:
-    serial.settimeout(120)
+    serial.settimeout(10)
     serial.connect(sys.argv[1])
     print(next(line for line in serial.makefile("rb") if line.startswith(b"count="))[6:10].decode())
 """
