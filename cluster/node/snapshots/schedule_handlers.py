@@ -129,9 +129,13 @@ class ScheduleHandlers:
         if schedule.pool not in ("", old.get("pool")):
             self.rights.demand(user, f"/pool/{schedule.pool}", "VM.Snapshot", "Pool.Audit", one_is_enough=True)
             pools.pool(user_cfg.parse(self.files.read(user_cfg.PATH) or b""), schedule.pool)
+        if both := schedule.guest_ids & schedule.excluded:
+            raise wrong_field("exclude", Message("Guest {vmid} is both selected and excluded.", vmid=min(both)))
         named_before = set(before.listed("vmid"))
         for guest_id in sorted(each for each in schedule.guest_ids if str(each) not in named_before):
             self.rights.demand(user, f"/vms/{guest_id}", "VM.Snapshot")
+            if guest_id not in self.files.ids():
+                raise wrong_field("vmid", Message("Guest {vmid} does not exist.", vmid=guest_id))
             if obstacle := self.selection.obstacle(schedule, guest_id):
                 raise wrong_field("vmid", joined([guest_label(guest_id, ""), obstacle], ": "))
         return after
@@ -152,6 +156,8 @@ class ScheduleHandlers:
         if schedule and schedule.enabled and not problem:
             row["next_s"] = schedule.event.next_after(int(self.now_s()), None)
             row["problems"] = self._problems(schedule, visible)
+            if not covered:
+                row["problems"].append(Message("Snapshot schedule {name} covers no guest.", name=schedule.name))
         return row
 
     def _problems(self, schedule: Schedule, guest_ids: list[int]) -> list[str]:

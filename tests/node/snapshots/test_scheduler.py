@@ -183,3 +183,11 @@ async def test_the_service_rotates_the_snapshots_of_a_container(office, monkeypa
     await office.scheduler.drain()
     await watching
     assert len(first) == len(office.names(200)) == 1 and len(list((office.local / "images/200").iterdir())) == 2
+
+
+async def test_a_schedule_that_would_take_no_snapshot_says_so(office):
+    for values in ({"vmid": "100", "exclude": "100"}, {"vmid": "999"}):
+        with pytest.raises(InvalidInput):
+            await office.add(**values)
+    await office.add(tag="prdo")
+    assert (await office.ask(ask.SnapshotSchedules(ROOT)))[0]["problems"] == ["Snapshot schedule auto covers no guest."]
