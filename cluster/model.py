@@ -167,6 +167,7 @@ class MachineState:
     swap: int = 0
     pid: int = 0
     file_system: FileSystem | None = None  # a VM's fullest one, or a container's root
+    memory_total: int = 0  # as a VM reports it; ballooning lowers it
 
 
 def runs(machines: tuple[MachineState, ...]) -> list[tuple[int, str, int]]:

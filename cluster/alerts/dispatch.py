@@ -32,6 +32,7 @@ class Mark(msgspec.Struct, array_like=True, frozen=True):
     key: str
     word: str
     time_s: float
+    unrouted: bool = False  # no target matched
 
 
 @dataclass(frozen=True, slots=True)
@@ -98,17 +99,23 @@ class Dispatcher:
             self._mark(one.condition.key, f"sending-{one.word}", now_s)
         return found
 
-    def done(self, sent: Send, arrived: bool, now_s: float) -> bool:
+    def done(self, sent: Send, arrived: bool, now_s: float, *, unrouted: bool = False) -> bool:
         """Returns whether the notification is finished: delivered, or out of retries."""
         key = sent.condition.key
         self._under_way.discard(key)
         tries = self._tries.get(key, (0, 0.0))[0] + 1
         if arrived or (tries >= TRIES_MAX and self.has_quorum):
             self._tries.pop(key, None)
-            self._mark(key, sent.word, now_s)
+            self._mark(key, sent.word, now_s, unrouted)
             return True
         self._tries[key] = (tries, now_s + backoff_s(tries))
         return False
+
+    def reroute(self, has_target: Callable[[Condition], bool], now_s: float) -> None:
+        """Makes the active alerts due again that had no target when they were raised, and have one now."""
+        for key, alert in self.current.items():
+            if (mark := self.marks.get(key)) and mark.unrouted and has_target(alert.condition):
+                self._mark(key, "over", now_s)
 
     def unsent(self, key: str) -> bool:
         """Whether no notification of this condition was delivered."""
@@ -151,8 +158,8 @@ class Dispatcher:
         kind, _, about = key.partition("/")
         return Condition(key, kind, about.partition("/")[0], f"{KINDS.get(kind, kind)}: {about}", once=kind in ONCE)
 
-    def _mark(self, key: str, word: str, now_s: float) -> None:
-        mark = Mark(key, word, now_s)
+    def _mark(self, key: str, word: str, now_s: float, unrouted: bool = False) -> None:
+        mark = Mark(key, word, now_s, unrouted)
         self.hear((mark,))
         self.marks[key] = mark
         self._marked(mark)

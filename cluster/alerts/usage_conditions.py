@@ -46,7 +46,7 @@ def guest_readings(state: MachineState, cpus: float, memory: int) -> Iterator[Re
     if state.run == "running" and cpus:
         yield Reading("guest-cpu", state.cpu_cores / cpus, state.guest_id)
     if state.memory and memory:
-        yield Reading("guest-memory", state.memory / memory, state.guest_id)
+        yield Reading("guest-memory", state.memory / (state.memory_total or memory), state.guest_id)
     if state.file_system:
         yield Reading("guest-filesystem", state.file_system.fraction, state.guest_id, state.file_system.mountpoint)
 

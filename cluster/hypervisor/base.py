@@ -60,6 +60,7 @@ class Usage:
     swap: int = 0  # of a container
     pid: int = 0  # of QEMU or of the container's init; 0: unknown
     root_free: int = 0  # for unprivileged users
+    memory_total: int = 0  # as a VM reports it
 
 
 @dataclass(frozen=True, slots=True)

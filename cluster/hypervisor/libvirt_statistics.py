@@ -53,6 +53,7 @@ def _usage_of(guest_id: int, pid: int, values: dict[str, Any]) -> Usage:
         cpu_ns=values.get("cpu.time", 0),
         memory_host=values.get("balloon.rss", 0) * 1024,
         memory_guest=(available - unused) * 1024 if available and unused else 0,
+        memory_total=available * 1024,
         balloon_size=values.get("balloon.current", 0) * 1024,
         balloon_max=values.get("balloon.maximum", 0) * 1024,
         disk_read=total("block", "rd.bytes"),

@@ -176,6 +176,13 @@ def _fields(kind: str) -> tuple[Field, ...]:
     return (*specific, _COMMENT, _OFF, _LOCAL, *(() if kind == "heartbeat" else _ROUTING))
 
 
+async def _create(request: Any, params: dict[str, Any]) -> None:
+    """The API would replace a setting of the same name, and send its secret to the new address."""
+    if any(row["id"] == params["id"] for row in await _of(request, params["type"])):
+        raise wrong_field("id", gettext("'{name}' already exists").format(name=params["id"]))
+    await internal_call.ask(request, "PUT", SETTING, params)
+
+
 def _add(kind: str, words: str) -> Action:
     return Action(
         f"add-{kind}",
@@ -185,6 +192,7 @@ def _add(kind: str, words: str) -> Action:
         title=words,
         button=Button(menu=_("Add target")),
         dialog=Dialog(submit=_("Add")),
+        run=_create,
         guard=MODIFY_CLUSTER,
     )
 
@@ -264,6 +272,7 @@ _SILENCE = Action(
     ),
     button=Button("plus"),
     dialog=Dialog(load=_new_silence),
+    run=_create,
     guard=MODIFY_CLUSTER,
 )
 

@@ -59,3 +59,8 @@ def test_read_only_media_and_invalid_reports_are_ignored():
     reported = [dict(zip(("mountpoint", "type", "used-bytes", "total-bytes"), row, strict=True)) for row in rows]
     assert fullest([None, {}, *reported]) == FileSystem("/var", 8, 10)
     assert fullest({}) is None
+
+
+def test_a_ballooned_vm_is_judged_by_the_memory_that_it_has():
+    state = MachineState(100, "running", 0, memory=1 << 30, memory_total=1 << 30)
+    assert Reading("guest-memory", 1, 100) in guest_readings(state, 1, 4 << 30)

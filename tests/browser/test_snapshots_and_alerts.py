@@ -7,6 +7,7 @@ from playwright.sync_api import expect
 
 from cluster.control.store_requests import StoreRead, StoreWrite
 from tests.browser.furnished import administrator
+from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import authenticate, go
 from tests.browser.test_alerts_page import row, submit
@@ -97,3 +98,14 @@ def test_a_rollback_announces_the_stop_and_starts_the_vm_again(api, page):
     (task,) = api.get("/nodes/alpha/tasks", typefilter="qmrollback", source="all")
     assert api.task_end(task["upid"]) == "OK"
     assert api.get("/nodes/alpha/qemu/100/status/current")["status"] == "running"
+
+
+def test_adding_a_target_does_not_replace_one_of_the_same_name(api, page):
+    api.put("/cluster/alerts/settings/ntfy/phone", url="http://127.0.0.1:1/first", disable=1)
+    action(go(page, f"{api.url}/datacenter/alerts/targets"), "ntfy").click()
+    form = page.locator("dialog[open]")
+    form.get_by_label("Name").fill("phone")
+    form.get_by_label("URL").fill("http://127.0.0.1:1/second")
+    form.locator("[type=submit]").click()
+    expect(form).to_contain_text("already exists")
+    assert "/first" in str(api.get("/cluster/alerts/settings"))

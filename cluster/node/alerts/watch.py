@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from cluster.access import user_cfg
-from cluster.alerts import conditions, routing, settings
+from cluster.alerts import conditions, resolution, routing, settings
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
@@ -160,8 +160,10 @@ class Alerting(NodeService):
         last_known = (one for node in state.nodes if not node.online for one in self._of_peers.get(node.node_id, ()))
         active |= {one.key: one for one in last_known if one.kind == "guest-stray"}  # it may still exist
         active |= {one.key: one for one in own}
-        quiet = lambda one: self.settings.is_silenced(one, now_s)  # noqa: E731
+        quiet = lambda one: current.is_silenced(one, now_s) or self._may_persist(one, state)  # noqa: E731
         active = folded(active, [node.name for node in state.nodes])
+        if self.leads:
+            self.dispatcher.reroute(self._has_target, now_s)
         due = self.dispatcher.step(now_s, self.leads, active, quiet)
         self._share_marks()
         again = self._retries.due(now_s, self.dispatcher.marks)
@@ -174,6 +176,18 @@ class Alerting(NodeService):
         if (shown := self._states(now_s)) != self.current:
             self.current = shown
             self._news()
+
+    def _may_persist(self, condition: Condition, state: ClusterState) -> bool:
+        """Whether the resolution of an alert that is no longer active must wait."""
+        if condition.key in self.dispatcher.current or not self._local_store.is_open:
+            return False
+        place = self._guests.ids().get(condition.guest) if condition.guest else (condition.node,)
+        return resolution.may_persist(condition, state.node(place[0]) if place else None, self.settings)
+
+    def _has_target(self, condition: Condition) -> bool:
+        kept, subject = self.settings, self._subjects.of(condition)
+        severity = kept.severity(condition.kind)
+        return any(routing.matches(target, severity, subject) for target in kept.targets)
 
     def _states(self, now_s: float) -> tuple[AlertState, ...]:
         kept, unsent = self.settings, self.dispatcher.unsent
@@ -226,7 +240,7 @@ class Alerting(NodeService):
     async def _send(self, notification: Notification, targets: tuple[Section, ...]) -> None:
         results, left = await self._deliver_all(notification, targets)
         arrived, now_s = any(one.arrived for one in results) or not targets, time.time()
-        ended = [self.dispatcher.done(send, arrived, now_s) for send in notification.sends]
+        ended = [self.dispatcher.done(send, arrived, now_s, unrouted=not targets) for send in notification.sends]
         if arrived and left:
             self._retries.add(Retry(notification, left), now_s)
         self._share_marks()
@@ -312,11 +326,11 @@ class Alerting(NodeService):
             {"type": one.kind, "id": one.name, **one.properties, "secret": bool(self._secret(one))}
             for one in settings.read(hidden.masked(self._local_store.tree.read(settings.PATH) or b"")).sections
         ]
-        current, unrouted, targets = [], [], self.settings.targets
+        current, unrouted = [], []
         for one in self._states(time.time()):
-            subject = self._subjects.of(self.dispatcher.current[one.key].condition)
+            subject = self._subjects.of(condition := self.dispatcher.current[one.key].condition)
             current.append(one.named(subject.name) if one.guest and may_see(one.guest) else one)
-            if not any(routing.matches(target, one.severity, subject) for target in targets):
+            if not self._has_target(condition):
                 unrouted.append(one.key)
         rules = [self._rule(kind) for kind in conditions.KINDS]
         return {"leads": self.leads, "current": current, "settings": listed, "rules": rules, "unrouted": unrouted}

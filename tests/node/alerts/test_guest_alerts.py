@@ -1,5 +1,6 @@
 """Alerts about guests, from a real daemon to real webhooks."""
 
+import asyncio
 import json
 import time
 
@@ -10,6 +11,7 @@ from cluster.control.event_requests import ClusterEvents
 from cluster.control.guest_requests import CreateGuest
 from cluster.errors import InvalidInput
 from tests.node.alerts.test_delivery import target
+from tests.node.alerts.test_retries import FAILED
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
@@ -48,6 +50,11 @@ async def test_each_target_receives_only_its_alerts(tmp_path, target):
         await daemon.guests.files.change(100, lambda config: config.main.pop("tags"), ROOT)
         daemon.hypervisor.end(100, "shutdown")
         daemon.hypervisor.crash(101)
+        dispatcher = daemon.alerting.dispatcher
+        await office.until(lambda: not any(key.startswith("guest-filesystem") for key in dispatcher.current))
+        await office.until(lambda: len(target.asked) >= 4 and not daemon.alerting.sending)
+        assert len(target.asked) == 4, "the file systems of stopped guests are still full"
+        await node.ask(AlertSet("rule", "guest-filesystem", {"disable": "1"}))
         await office.until(lambda: len(target.asked) == 6)
     full = "A file system of {} is at least 10 % full. (/)".format
     crash = "firing raised critical 101: On alpha, db (101) stopped unexpectedly."
@@ -59,3 +66,15 @@ async def test_each_target_receives_only_its_alerts(tmp_path, target):
         ("/tag", f"firing raised warning 100: {full('web (100)')}"),
         ("/tag", f"resolved over warning 100: {full('web (100)')}"),
     ]
+
+
+async def test_an_alert_that_had_no_target_is_sent_once_it_has_one(tmp_path, target):
+    async with alone(tmp_path / "alpha") as node:
+        alerting = node.daemon.alerting
+        await node.ask(AlertSet("rule", "disk", {"disable": "1"}))
+        alerting.task(FAILED)
+        for minimum, count in (("critical", 0), ("warning", 1), ("info", 1)):
+            await node.ask(AlertSet("webhook", "ops", {"url": target.url, "local": "1", "min-severity": minimum}))
+            alerting.look(time.time())
+            await asyncio.gather(*alerting.sending)
+            assert len(target.asked) == count

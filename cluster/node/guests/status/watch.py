@@ -177,4 +177,5 @@ class MachineWatch:
             usage.swap,
             usage.pid,
             root or self.file_systems.get(usage.guest_id),
+            usage.memory_total,
         )

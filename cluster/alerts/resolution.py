@@ -1,0 +1,26 @@
+"""Decides whether a problem that nobody reports any more may only be out of sight. Pure."""
+
+from __future__ import annotations
+
+from cluster.alerts.condition import Condition
+from cluster.alerts.settings import Settings
+from cluster.alerts.usage_conditions import EASED
+from cluster.model import NodeState
+
+# An outage of their node does not end these.
+LASTING = {
+    "disk", "storage-full", "storage-health", "certificate", "renewal-failed", "backup-failed", "backup-unproven",
+    "replication-failed", "snapshot-failed", "guest-filesystem",
+}  # fmt: skip
+
+
+def may_persist(condition: Condition, node: NodeState | None, settings: Settings) -> bool:
+    """`node` has the condition's guest now, or else has reported it. It is None if either no longer exists."""
+    kind, guest_id = condition.kind, condition.guest
+    if node is None or kind not in LASTING or settings.is_off(kind):
+        return False
+    if kind == "guest-filesystem":
+        measured = next((each.file_system for each in node.machines if each.guest_id == guest_id), None)
+        return measured is None or 100 * measured.fraction >= settings.thresholds[kind] * EASED
+    is_only_reporter = bool(guest_id) or condition.key.split("/")[1:2] == [node.name]
+    return is_only_reporter and not node.local and node.online is False
