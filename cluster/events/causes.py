@@ -10,6 +10,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import dataclass
 
+from cluster.events import task_text
 from cluster.events.recorded import Recorded
 from cluster.message import Message, joined, listed
 
@@ -195,7 +196,8 @@ def _changed(at: Placed, past: Past) -> str:
 
 
 def _task_failed(at: Placed, past: Past) -> str:
-    for one in past.near(at, BEFORE_S, 1.0):
+    task = task_text.from_upid(at.event.about)
+    for one in past.near(at, min(BEFORE_S, at.time_s - task.start_time_s) if task else BEFORE_S, 1.0):
         if one.node == at.node and one.event.code == "quorum-lost":
             return Message("quorum was lost during the task, at {time}", time=clock(one.time_s))
         if one.node == at.node and one.event.code == "node-gone":

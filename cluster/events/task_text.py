@@ -42,6 +42,8 @@ def guest_label(vmid: int, name: str) -> str:
 
 
 def title(task: TaskState) -> str:
+    if task.type == "imgcopy" and task.target:
+        return Message("Upload of {file}", file=task.target)
     return TITLES.get(task.type, task.type)
 
 

@@ -65,7 +65,7 @@ def rows(events: Sequence[Placed], chosen: Chosen, guest_name: activity.GuestNam
     )
 
     def text_of(event: Recorded) -> str:
-        return (activity.setting_text(event) if chosen.activity else "") or activity.text(event, guest_name)
+        return activity.text(event, guest_name, with_paths=not chosen.activity)
 
     found = ((one, text) for one in wanted if chosen.finds(one, text := text_of(one.event)))
     return [_row(one, text, cause_of(one, past)) for one, text in islice(found, max(chosen.limit, 0))]

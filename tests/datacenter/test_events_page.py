@@ -12,6 +12,8 @@ from typing import Any
 import pytest
 
 from cluster.control.access_requests import UserAdd
+from cluster.events import timeline
+from cluster.events.recorded import Recorded
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.test_config_page import Reader, text
@@ -72,3 +74,20 @@ async def test_who_may_not_audit_sees_nothing(node: Alone) -> None:
     await node.ask(UserAdd(userid="alice@pve", user="root@pam"))
     page = await Reader(node, "alice@pve").get(PLACE)
     assert page.status_code == 403
+
+
+async def test_changes_to_credentials_nodes_and_guests_are_in_the_log(node: Alone, root: Reader) -> None:
+    await node.write("nodes/alpha/qemu-server/100.conf", "name: payroll\n", door="cli")
+    for path in ("priv/shadow.cfg", "nodes/alpha/config", "firewall/100.fw", "snapshot-schedules.cfg"):
+        await node.write(path, "\n")
+    node.daemon.timeline.recorder._fold_now()
+    page = text(await root.get(PLACE))
+    for words in ("guest config files", "a password", "node options", "firewall of payroll (100)", "scheduled jobs"):
+        assert words in page
+
+
+@pytest.mark.parametrize(("lost_s", "is_cause"), [(950, False), (1002, True)])
+def test_a_failure_is_not_blamed_on_an_outage_before_the_task(lost_s: int, is_cause: bool) -> None:
+    failed = Recorded("task", "task-failed", f"UPID:alpha:1:1:{1000:X}:qmstart:100:root@pam:", "", time_s=1005)
+    events = timeline.place({"alpha": [Recorded("quorum", "quorum-lost", "", "", time_s=lost_s), failed]})
+    assert bool(timeline.rows(events, timeline.Chosen())[0]["cause"]) == is_cause

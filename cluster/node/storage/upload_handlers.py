@@ -20,6 +20,7 @@ from cluster.node.storage.downloads import store
 from cluster.node.storage.uploads import Uploads
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
+from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.storage.names import file_name
 
@@ -58,7 +59,8 @@ class UploadHandlers:
 
         try:
             file_name(request.content, request.filename)
-            return {"upid": self.tasks.start("imgcopy", "", request.user, work)}
+            with because(target=request.filename):
+                return {"upid": self.tasks.start("imgcopy", "", request.user, work)}
         except BaseException:
             path.unlink(missing_ok=True)
             raise
