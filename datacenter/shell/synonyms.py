@@ -7,7 +7,7 @@ PAGES = {
     "machines/removed": "deleted recycle bin undelete",
     "machines/foreign": "adopt libvirt",
     "capacity": "overcommit allocation",
-    "cluster": "corosync quorum join nodes links qdevice witness",
+    "cluster": "corosync quorum create join add remove nodes links keys qdevice witness",
     "updates": "apt upgrade packages",
     "storage": "datastore nfs smb cifs zfs lvm ceph rbd restic",
     "ceph": "osd",

@@ -1,5 +1,5 @@
-// Shows the last failure on a guest's page, unless it was dismissed in this browser.
-const KEY = "quire.dismissed-failures";
+// Shows the last failure on a guest's page, unless this user dismissed it in this browser.
+const KEY = `quire.dismissed-failures.${document.getElementById("notices").dataset.user}`;
 const KEPT_MAX = 200;
 let dismissed = [];
 
