@@ -3,6 +3,9 @@
 from __future__ import annotations
 
 import asyncio
+import re
+import time
+from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
@@ -14,8 +17,11 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods
 
 from cluster.errors import Conflict, NotFound, QuireError
+from cluster.guests.tags import TagStyle
+from cluster.message import Message
 from datacenter.api import internal_call
 from datacenter.backups.fields import storage_choices
+from datacenter.language.translation import translate
 from datacenter.machines import actions, bulk_migration, dialogs, listed, migration, power
 from datacenter.machines.containers import of_container
 from datacenter.machines.lifecycle import DELETE
@@ -25,8 +31,11 @@ from datacenter.session.page import page
 from datacenter.sheets import forms, views
 from datacenter.sheets.actions import Action, ApiCall, Button
 from datacenter.sheets.fields import ADVANCED, Field, Values
+from datacenter.shell.tags import load_style
+from datacenter.tasks import receipts
 
 CONCURRENCY = 8
+BATCH_S = 10.0  # browsers and proxies time out, so the dialog submits the remaining guests in another request
 NAMED_MAX = 12  # guests that the dialog lists by name
 SELECTION_CHARS_MAX = 65536
 
@@ -37,12 +46,21 @@ class BulkAction:
     for a list of guests, there is one call per node instead, and the node works through the list."""
 
     action: Action
-    params: Callable[[Values, dict[str, Any]], dict[str, Any]] = lambda row, values: values
+    params: Callable[[Values, dict[str, Any], TagStyle], dict[str, Any]] = lambda row, values, style: values
     per_node: str = ""
 
 
 def _tags(tags: Iterable[str]) -> dict[str, Any]:
     return {"tags": ";".join(dict.fromkeys(tags))} if tags else {"delete": "tags"}
+
+
+def _with_tags(row: Values, values: Values, _style: TagStyle) -> dict[str, Any]:
+    return _tags([*row["tags"], *tags_of(values["tags"])])
+
+
+def _without_tags(row: Values, values: Values, style: TagStyle) -> dict[str, Any]:
+    removed = set(map(style.key, tags_of(values["tags"])))
+    return _tags([tag for tag in row["tags"] if style.key(tag) not in removed])
 
 
 def _tagging(name: str, label: str) -> Action:
@@ -94,11 +112,8 @@ BULK_ACTIONS = {
         BulkAction(MIGRATE, per_node="vms"),
         BulkAction(BACKUP, per_node="vmid"),
         *map(BulkAction, (power.REBOOT, power.PAUSE, power.RESUME, power.STOP, actions.SNAPSHOT)),
-        BulkAction(_tagging("tag", _("Add tags")), lambda row, values: _tags([*row["tags"], *tags_of(values["tags"])])),
-        BulkAction(
-            _tagging("untag", _("Remove tags")),
-            lambda row, values: _tags([tag for tag in row["tags"] if tag not in tags_of(values["tags"])]),
-        ),
+        BulkAction(_tagging("tag", _("Add tags")), _with_tags),
+        BulkAction(_tagging("untag", _("Remove tags")), _without_tags),
         BulkAction(DELETE),
     )
 }
@@ -111,8 +126,7 @@ async def dialog(request: Any, name: str) -> HttpResponse:
         raise NotFound(gettext("This action does not exist."))
     bulk = BULK_ACTIONS[name]
     vmids = (request.POST if request.method == "POST" else request.GET).get("vmids", "")[:SELECTION_CHARS_MAX]
-    wanted = set(vmids.split("."))
-    selected = [row for row in await listed.machines(request) if str(row["vmid"]) in wanted]
+    selected = _selected(await listed.machines(request), vmids)
     guests = [row for row in selected if bulk.action.applies(row)]
     if request.method == "GET":
         values = {"vmids": vmids, "guests": guests, "named": guests[:NAMED_MAX], "more": len(guests) - NAMED_MAX}
@@ -124,40 +138,64 @@ async def dialog(request: Any, name: str) -> HttpResponse:
             action = replace(action, check=partial(bulk_migration.check, guests))
         return await views.standalone(request, action, values=values)
     try:
-        if not guests:
+        if not guests and "continued" not in request.POST:
             raise Conflict(gettext("None of the selected guests is in a state that allows this action."))
         if bulk.action is MIGRATE:
             await bulk_migration.require_compatible(request, guests)
-        failures = await _run(request, bulk, guests)
+        failures, remaining = await _run(request, bulk, guests)
     except QuireError as error:
         return views.error_response(request, bulk.action, error)
-    if failures:
-        return fragment(request, "machines/_bulk_errors.html", status=422, failures=failures)
+    has_failed = bool(failures) or request.POST.get("continued") == "after-failure"
+    if has_failed or remaining:
+        context = {"failures": failures, "has_failed": has_failed, "remaining": [str(row["vmid"]) for row in remaining]}
+        return fragment(request, "machines/_bulk_errors.html", status=422 if failures else 200, **context)
     response = fragment(request, "sheets/_closed.html")
     response.headers["HX-Retarget"], response.headers["HX-Reswap"] = "#dialog-slot", "none"
-    return response
+    # If the action started tasks, their receipt replaces this notification.
+    done = translate(Message("{task} finished", task=gettext(bulk.action.label)))
+    return receipts.notify(response, "good", done) if guests and not bulk.per_node else response
 
 
-async def _run(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list[dict[str, Any]]:
-    """Returns the calls that failed. Raises the error instead if all of them failed on the same form field."""
-    calls, slots = _calls(request, bulk, guests), asyncio.Semaphore(CONCURRENCY)
+def _selected(rows: Sequence[Values], vmids: str) -> list[Values]:
+    """`vmids` has IDs and ranges, such as `100.105-180`, which keep the dialog's URL short."""
+    known, wanted, end = sorted(row["vmid"] for row in rows), set[int](), 0
+    parts = (re.fullmatch(r"([0-9]{1,9})(?:-([0-9]{1,9}))?", each) for each in vmids.split("."))
+    for first, last in sorted((int(each[1]), int(each[2] or each[1])) for each in parts if each):
+        start, end = bisect_left(known, first, end), bisect_right(known, last, end)
+        wanted.update(known[start:end])
+    return [row for row in rows if row["vmid"] in wanted]
 
-    async def call(subject: str, path: str, params: dict[str, Any]) -> dict[str, Any] | None:
+
+async def _run(
+    request: Any, bulk: BulkAction, guests: Sequence[Values]
+) -> tuple[list[dict[str, Any]], Sequence[Values]]:
+    """Returns the calls that failed, and the guests that are left for the next request.
+
+    Raises the error instead if all calls failed on the same form field."""
+    calls, slots = _calls(request, bulk, guests, await load_style(request)), asyncio.Semaphore(CONCURRENCY)
+    deadline_s, remaining = time.monotonic() + BATCH_S, list[Values]()
+
+    async def call(number: int, subject: str, path: str, params: dict[str, Any]) -> dict[str, Any] | None:
         async with slots:
+            if number and not bulk.per_node and time.monotonic() >= deadline_s:
+                remaining.append(guests[number])
+                return None
             try:
                 await internal_call.ask(request, bulk.action.call.method, path, params)
             except QuireError as error:
                 return {"subject": subject, "error": error}
         return None
 
-    failures = [each for each in await asyncio.gather(*(call(*each) for each in calls)) if each]
+    failures = [each for each in await asyncio.gather(*(call(n, *each) for n, each in enumerate(calls))) if each]
     errors = [each["error"] for each in failures]
     if errors and len(errors) == len(calls) and all(each.fields and each.fields == errors[0].fields for each in errors):
         raise errors[0]
-    return failures
+    return failures, remaining
 
 
-def _calls(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list[tuple[str, str, dict[str, Any]]]:
+def _calls(
+    request: Any, bulk: BulkAction, guests: Sequence[Values], style: TagStyle
+) -> list[tuple[str, str, dict[str, Any]]]:
     """What each call is about, its path and its parameters."""
     action = replace(bulk.action, keys=())
     if bulk.per_node:
@@ -175,7 +213,7 @@ def _calls(request: Any, bulk: BulkAction, guests: Sequence[Values]) -> list[tup
         (
             row["label"],
             actions[row["type"]].call.path,
-            {**bulk.params(row, by_type[row["type"]]), "node": row["node"], "vmid": row["vmid"]},
+            {**bulk.params(row, by_type[row["type"]], style), "node": row["node"], "vmid": row["vmid"]},
         )
         for row in guests
     ]

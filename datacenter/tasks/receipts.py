@@ -2,12 +2,14 @@
 
 `internal_call.ask` notes every task that it starts. The response then has a header with a *receipt*: the UPID, or the
 compressed UPIDs of a bulk action. A receipt grants nothing; `results.py` reads its tasks with the user's permissions.
+A reverse proxy may allow only 4 KiB of headers, so a long receipt stays in memory and the browser gets a key for it.
 """
 
 from __future__ import annotations
 
 import base64
 import json
+import secrets
 import zlib
 from collections.abc import Collection, Iterator
 from typing import Any
@@ -23,8 +25,11 @@ from datacenter.middleware import AsyncMiddleware
 
 HEADER = "Quire-Notice"
 UNPACKED_BYTES_MAX = 1 << 20
-DETAIL_CHARS_MAX = 600  # reverse proxies limit the size of headers
+DETAIL_CHARS_MAX, RECEIPT_CHARS_MAX = 600, 1024
+KEY_PREFIX, KEPT_MAX = "key:", 100
 CONSOLES = ("vncproxy", "vncshell")
+
+_kept: dict[str, str] = {}  # long receipts by key, oldest first
 
 
 class ReceiptMiddleware(AsyncMiddleware):
@@ -51,11 +56,23 @@ def notify(response: HttpResponse, level: str, title: str, detail: str = "") -> 
 
 def pack(upids: Collection[str]) -> str:
     text = " ".join(sorted(upids))
-    return text if len(upids) == 1 else base64.urlsafe_b64encode(zlib.compress(text.encode(), 9)).decode()
+    receipt = text if len(upids) == 1 else base64.urlsafe_b64encode(zlib.compress(text.encode(), 9)).decode()
+    if len(receipt) <= RECEIPT_CHARS_MAX:
+        return receipt
+    if len(_kept) >= KEPT_MAX:
+        del _kept[next(iter(_kept))]
+    key = KEY_PREFIX + secrets.token_hex(16)
+    _kept[key] = receipt
+    return key
+
+
+def is_expired(receipt: str) -> bool:
+    return receipt.startswith(KEY_PREFIX) and receipt not in _kept
 
 
 def unpack(receipt: str) -> list[TaskState]:
     """Raises NotFound."""
+    receipt = _kept.get(receipt, receipt)
     try:
         if not receipt.startswith("UPID:"):
             receipt = zlib.decompressobj().decompress(base64.urlsafe_b64decode(receipt), UNPACKED_BYTES_MAX).decode()

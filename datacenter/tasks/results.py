@@ -58,6 +58,8 @@ class Notice:
 async def result(request: Any, upid: str) -> HttpResponse:
     """`upid` is a receipt. Responds with 404 once its nodes have been renamed or removed."""
     cluster = (await load_snapshot()).cluster
+    if receipts.is_expired(upid):
+        return _response(Notice("warning", translate(_expired(cluster.local_node)), pending=False))
     started = [task for task in receipts.unpack(upid) if cluster.node(task.node)]
     if not started:
         raise NotFound(gettext("This task does not exist."))
@@ -71,9 +73,16 @@ async def result(request: Any, upid: str) -> HttpResponse:
     notice.pending = any(task.end_time_s is None and task.upid not in forgotten for task in tasks)
     for node in sorted({task.node for task in tasks if task.upid not in current}):
         silent = Message("{node} is not responding, so the result is not known yet.", node=node)
-        expired = Message("{node} no longer has the result. See the activity log.", node=node)
-        notice.details.append(Detail(translate(silent if listed[node] is None else expired)))
+        notice.details.append(Detail(translate(silent if listed[node] is None else _expired(node))))
         notice.level, notice.log = "bad" if notice.level == "bad" else "warning", ""
+    return _response(notice)
+
+
+def _expired(node: str) -> str:
+    return Message("{node} no longer has the result. See the activity log.", node=node)
+
+
+def _response(notice: Notice) -> HttpResponse:
     return JsonResponse(asdict(notice), headers={"Cache-Control": "no-store"})
 
 

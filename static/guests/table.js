@@ -20,6 +20,16 @@ const phone = matchMedia("(max-width: 700px)");
 const ruler = document.createElement("canvas").getContext("2d");
 const keyOf = (item) => item.vmid ?? `group ${item.group}`;
 
+// "100.105-180": reverse proxies limit the length of a dialog's URL.
+function asRanges(ids) {
+  const ranges = [];
+  for (const id of ids.sort((one, other) => one - other)) {
+    if (ranges.at(-1)?.at(-1) === id - 1) ranges.at(-1)[1] = id;
+    else ranges.push([id]);
+  }
+  return ranges.map((range) => range.join("-")).join(".");
+}
+
 function measure(text, element, weight = 500) {
   const { fontSize, fontFamily } = getComputedStyle(element);
   ruler.font = `${weight} ${fontSize} ${fontFamily}`;
@@ -327,7 +337,7 @@ class GuestTable extends HTMLElement {
     const isAll = selected.length > 0 && selected.length === this.#matching.length;
     Object.assign(this.#one("[data-select-all]"), { checked: isAll, indeterminate: selected.length > 0 && !isAll });
     this.#one("[data-bulk-bar]").hidden = !selected.length;
-    this.#one("[name=vmids]").value = selected.map(keyOf).join(".");
+    this.#one("[name=vmids]").value = asRanges(selected.map(keyOf));
     setText(this.#one("[data-selected-count]"), this.#labels.selected.replace("{count}", selected.length));
     for (const button of this.#all("[data-statuses]")) {
       // Disabling a button would take the focus from it.

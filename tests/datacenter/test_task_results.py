@@ -9,8 +9,10 @@ from typing import Any
 
 import pytest
 
+from cluster.control.guest_requests import GuestConfig
 from datacenter import gateway
 from datacenter.access import tickets
+from datacenter.machines import bulk
 from datacenter.tasks import receipts
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
@@ -74,3 +76,33 @@ async def test_an_invalid_or_forgotten_receipt_ends_the_polling(node: Alone) -> 
         assert (await root.get(f"/tasks/{receipt}/result")).status_code == 404
     notice = (await root.get("/tasks/UPID:alpha:1:1:1:qmstart:100:root@pam:/result")).json()
     assert (notice["level"], notice["pending"]) == ("warning", False)
+
+
+async def test_the_receipt_of_a_thousand_tasks_fits_into_a_proxys_header_buffer(node: Alone) -> None:
+    upids = {f"UPID:alpha:1:1:{vmid % 29:X}:qmstart:{vmid * 7919}:root@pam:" for vmid in range(1, 1001)}
+    receipt = receipts.pack(upids)
+    assert len(receipt) <= 1024
+    assert {task.upid for task in receipts.unpack(receipt)} == upids
+    after_restart = (await Reader(node, "root@pam").get(f"/tasks/{receipt}0/result")).json()
+    assert (after_restart["level"], after_restart["pending"]) == ("warning", False)
+
+
+async def test_tags_are_removed_from_a_range_of_guests_in_any_case_and_reported(node: Alone) -> None:
+    root = Reader(node, "root@pam")
+    for vmid in range(200, 204):
+        await node.write(f"nodes/alpha/qemu-server/{vmid}.conf", "tags: prod\n")
+    response = await root.post("/datacenter/machines/many/untag", vmids="x.9-.200-202", tags="Prod")
+    configs = [await node.ask(GuestConfig(vmid)) for vmid in range(200, 204)]
+    assert [each["values"].get("tags") for each in configs] == [None, None, None, "prod"]
+    assert json.loads(response.headers[receipts.HEADER])["title"] == "Remove tags finished"
+
+
+async def test_a_slow_bulk_action_continues_with_the_remaining_guests(node: Alone, monkeypatch: Any) -> None:
+    monkeypatch.setattr(bulk, "BATCH_S", 0)
+    root, url = Reader(node, "root@pam"), "/datacenter/machines/many/start"
+    first = await root.post(url, vmids="100-101")
+    assert ":qmstart:100:" in first.headers[receipts.HEADER]
+    assert b'name="vmids" value="101"' in first.content and f'hx-post="{url}"'.encode() in first.content
+    last = await root.post(url, vmids="101", continued="after-failure")
+    assert ":qmstart:101:" in last.headers[receipts.HEADER]
+    assert "HX-Retarget" not in last.headers, "the dialog stays open with the earlier failures"
