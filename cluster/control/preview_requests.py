@@ -19,6 +19,16 @@ class PreviewChange(Request[list[Consequence]], tag="preview.change"):
     vmid: int
     values: dict[str, str]
     user: str
+    lost_replica: str = ""  # the target of a replication job that is removed
+
+
+class PreviewRestore(Request[list[Consequence]], tag="preview.restore"):
+    """For overwriting a guest. Without `storage`, the disks return to the storages in the backup's `config`."""
+
+    vmid: int
+    config: str
+    storage: str
+    user: str
 
 
 class PreviewNewGuest(Request[list[Consequence]], tag="preview.new-guest"):

@@ -18,7 +18,7 @@ from cluster.errors import QuireError
 from cluster.message import Message, joined
 from datacenter.api import internal_call
 from datacenter.api.internal_call import NODES_AT_ONCE
-from datacenter.backups import guests
+from datacenter.backups import guests, restore_check
 from datacenter.backups.fields import storage_choices, storages
 from datacenter.cells import guest_cell
 from datacenter.guest_forms.pools import POOL, pool_choices
@@ -198,14 +198,14 @@ ACTIONS = (
     Action(
         "restore", _("Restore"),
         ApiCall("POST", "/nodes/{node}/qemu", convert=lambda typed: _restored("archive", typed)), (*_RESTORE, _LIVE),
-        KEYS, title=_("Restore VM"), dialog=Dialog(load=_targets), guard=GUARD,
+        KEYS, title=_("Restore VM"), dialog=Dialog(load=_targets), guard=GUARD, check=restore_check.check,
         applies=lambda row: row["type"] == "qemu",
     ),
     Action(
         "restore-container", _("Restore"),
         ApiCall("POST", "/nodes/{node}/lxc", fixed={"restore": "1"},
                 convert=lambda typed: _restored("ostemplate", typed)), _RESTORE, KEYS, title=_("Restore container"),
-        dialog=Dialog(load=_targets), guard=GUARD,
+        dialog=Dialog(load=_targets), guard=GUARD, check=restore_check.check,
         applies=lambda row: row["type"] != "qemu",
     ),
     Action(

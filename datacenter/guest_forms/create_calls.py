@@ -27,13 +27,18 @@ OLD_RELEASE = "0.3."  # has no `deploy`, and ignores `ha-managed`
 
 
 async def check_vms(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    has_keys = bool(values.get(saved_keys.SAVED.name)) and values.get("system") != create_vm.URL
     values |= {name: "" for name in ("system", "installer") if values.get(name) == create_vm.URL}
     path, calls = await _vm_calls(request, values | {"checksum": "", "address": "", "gateway": ""})
-    first = calls[0]
+    first, found = calls[0], list[Consequence]()
+    if has_keys and "sshkeys" not in first:
+        found.append({"level": "info", "text": gettext("The saved SSH keys have no effect with this image.")})
     if path == CREATE:
-        return await config.preview_new(request, first, count=len(calls))
+        return found + await config.preview_new(request, first, count=len(calls))
     clone = first | {"node": first["target"], "vmid": first.get("newid", "")}
-    return await config.preview_new(request, clone, count=len(calls), source=first["vmid"], storage=first["storage"])
+    return found + await config.preview_new(
+        request, clone, count=len(calls), source=first["vmid"], storage=first["storage"]
+    )
 
 
 async def create_vms(request: Any, values: dict[str, Any]) -> None:

@@ -24,6 +24,7 @@ from datacenter.sheets.privileges import Privileges
 PREFIX = "template/"  # followed by its ID
 DEFAULT_MEMORY_MIB = "512"
 OFFERED_MAX, CONCURRENCY = 200, 8
+_FIELDS_BY_SNIPPET = {"user": ("sshkeys", "ciuser", "cipassword"), "network": ("address", "gateway")}
 
 
 def offered(resources: Sequence[Values], privs: Privileges) -> list[Values]:
@@ -110,14 +111,25 @@ def _login(values: dict[str, Any], stored: Values) -> dict[str, str]:
             if values.get(name):
                 raise wrong_field(name, gettext("The template has no Cloud-Init drive."))
         return {}
+    snippets = parse_properties(stored.get("cicustom", ""))
+    for name in (name for part in snippets for name in _FIELDS_BY_SNIPPET.get(part, ())):
+        if values.get(name):
+            raise wrong_field(name, gettext("The template's custom Cloud-Init snippet overrides this setting."))
     found = {name: values[name] for name in ("ciuser", "cipassword") if values.get(name)}
-    if added := create_vm.all_keys(values):
+    if "user" not in snippets and (added := create_vm.all_keys(values)):
         found["sshkeys"] = "\n".join(
             dict.fromkeys([*added.splitlines(), *unquote(stored.get("sshkeys", "")).splitlines()])
         )
     if (address := create_vm.ip_config(values)) or "/" in stored.get("ipconfig0", ""):
-        found["ipconfig0"] = address or "ip=dhcp"
+        found["ipconfig0"] = _ip_config(stored.get("ipconfig0", ""), address)
     return found
+
+
+def _ip_config(stored: str, address: str) -> str:
+    """An address family that the template configures automatically stays that way, unless `address` is of it."""
+    automatic = {name: text for name, text in parse_properties(stored).items() if text in ("dhcp", "auto")}
+    options = automatic | parse_properties(address or "ip=dhcp")
+    return ",".join(f"{name}={options[name]}" for name in ("ip", "gw", "ip6", "gw6") if name in options)
 
 
 def _number(text: str) -> int:

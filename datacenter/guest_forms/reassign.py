@@ -88,6 +88,9 @@ async def _check(request: Any, guest: Guest, key: str, values: Values) -> list[C
         found.append({"level": "warning", "text": gettext("This disk is in the guest's boot order.")})
     if values[TARGET] and values["series"] != UNUSED:
         target, new_key = await _destination(request, guest, key, values)
+        if target.kind is Kind.CONTAINER and await _why_in_use(request, target, new_key):
+            reason = gettext("A running container can receive the disk only as an unused disk.")
+            return [{"level": "bad", "text": reason}]
         for each in await config.preview(request, target, {new_key: guest.config[key]}):
             found.append({"level": each["level"], "text": each["text"], "subject": gettext("Target guest")})
     return found

@@ -51,6 +51,13 @@ async def check(guests: Sequence[Values], request: Any, values: dict[str, Any]) 
     return found + [each for part in await asyncio.gather(*map(of_node, by_node)) for each in part]
 
 
+async def check_node(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    """For all guests of the node whose page is open."""
+    params = {"node": request.resolver_match.kwargs["name"], "target": values["target"]}
+    plans = await internal_call.ask(request, "GET", PATH, params)
+    return [each for plan in plans for each in _of_plan(plan, is_selected=True)]
+
+
 async def _conflicts(request: Any, guests: Sequence[Values]) -> dict[str, str]:
     privs = await Privileges.of(request)
     vmids = [row["vmid"] for row in guests if privs.holds("VM.Migrate", f"/vms/{row['vmid']}")]

@@ -16,6 +16,7 @@ from cluster.model import ClusterState, NodeState
 from datacenter.api import internal_call
 from datacenter.api.guests.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
+from datacenter.machines import bulk_migration
 from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE
 from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
@@ -89,7 +90,9 @@ BULK_START = Action(
     _("Bulk start"),
     ApiCall("POST", "/nodes/{node}/startall"),
     (Field("force", _("Include guests without “Start at boot”"), "check", value=True),),
-    dialog=Dialog(intro=_("Starts the node's guests in their startup order."), submit=_("Start")),
+    dialog=Dialog(
+        intro=_("Starts the node's guests in their startup order. HA guests are skipped."), submit=_("Start")
+    ),
     button=Button("play"),
     guard=_on_any_guest("VM.PowerMgmt", _("Requires VM.PowerMgmt.")),
 )
@@ -101,7 +104,9 @@ BULK_SHUTDOWN = Action(
         Field("timeout", _("Timeout (seconds)"), "number", value=180, optional=True),
         Field("force-stop", _("Force stop after the timeout"), "check", value=True),
     ),
-    dialog=Dialog(intro=_("Shuts down the node's guests in reverse startup order."), submit=_("Shut down")),
+    dialog=Dialog(
+        intro=_("Shuts down the node's guests in reverse startup order. HA guests keep running."), submit=_("Shut down")
+    ),
     button=Button("power"),
     dangerous=True,
     guard=BULK_START.guard,
@@ -109,11 +114,12 @@ BULK_SHUTDOWN = Action(
 BULK_MIGRATE = Action(
     "bulk-migrate",
     _("Bulk migrate"),
-    ApiCall("POST", "/nodes/{node}/migrateall"),
+    ApiCall("POST", bulk_migration.PATH),
     (Field("target", _("Target node"), "choice", choices="targets", required=True), WORKERS),
     dialog=Dialog(intro=_("Migrates all of the node's guests to one other node."), submit=_("Migrate"), load=_targets),
     button=Button("migrate"),
     guard=_on_any_guest("VM.Migrate", _("Requires VM.Migrate.")),
+    check=bulk_migration.check_node,
 )
 BALANCING = Action(
     "balancing",

@@ -10,6 +10,8 @@ from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence, PreviewChange
+from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.backup.replication import JOB, JOB_AT_NODE, JOBS, STATUS
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
@@ -78,6 +80,12 @@ async def _log(request: Any, row: Values) -> Values:
     return {"lines": [line["t"] for line in lines]}
 
 
+async def _check_removal(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    """HA does not use a replica without a job, even if its data is kept."""
+    job = await internal_call.ask(request, "GET", JOB, {"id": values["id"]})
+    return await gateway.call(PreviewChange(job["guest"], {}, request.quire_user.username, job["target"]))
+
+
 async def _choices(_request: Any) -> dict[str, Choices]:
     return {"schedules": _plain(SCHEDULES)}
 
@@ -140,7 +148,7 @@ _OF_ROW = (
     Action(
         "now", _("Sync now"), ApiCall("POST", f"{JOB_AT_NODE}/schedule_now"), keys=("id", "node"),
         guard=GUARD,
-        applies=lambda row: row["is_online"], dialog=Dialog(intro=_("The guest keeps running.")),
+        applies=lambda row: row["is_online"], immediate=True, done=_("Sync requested"),
     ),
     LOG,
     Action(
@@ -153,7 +161,8 @@ _OF_ROW = (
     Action(
         "remove", _("Remove"), ApiCall("DELETE", JOB),
         (Field("keep", _("Keep the replica on the target node"), "check"),), ("id",), title=_("Remove replication job"),
-        dangerous=True, guard=GUARD, dialog=Dialog(intro=_("The replica is deleted. The guest is not affected.")),
+        dangerous=True, guard=GUARD, check=_check_removal,
+        dialog=Dialog(intro=_("The replica is deleted unless you keep it. The guest's own disks are not changed.")),
     ),
 )  # fmt: skip
 _COLUMNS = (

@@ -79,6 +79,13 @@ def test_bulk_migration_names_the_rule_and_moves_nothing(hosts: Visit, visitor: 
     expect(dialog.locator(".form-errors")).to_contain_text("web-apart")
     assert not [each for each in hosts.first.get("/cluster/tasks") if "migrate" in each["type"]]
 
+    unleased = "node=beta&ostype=l26&size=1&memory=32&storage=nas&ha-managed=1&check=1"
+    assert "needs the watchdog of beta" in page.request.get(f"{hosts.first.url}/create/vm?{unleased}").text()
+
+    dialog = opened(go(page, f"{hosts.first.url}/nodes/alpha"), "Bulk migrate")
+    dialog.get_by_label("Target node").select_option("gamma")
+    announces(dialog, "web-1 (201): HA rule web-apart separates")
+
     dialog = opened(go(page, f"{hosts.first.url}/datacenter/availability/rules"), "Node affinity")
     for label in ("201 web-1", "beta", "Strict"):
         dialog.get_by_role("checkbox", name=label).check()
@@ -102,6 +109,11 @@ def test_devices_that_tie_an_ha_guest_to_its_node_are_announced(hosts: Visit, vi
     ):
         text = page.request.get(f"{hosts.first.url}/machines/{dialog}&check=1").text().strip()
         assert expected in text if expected else not text, text
+    assert hosts.first.task_end(hosts.first.post("/nodes/alpha/vzdump", vmid=205, storage="nas")) == "OK"
+    dialog = opened(go(page, f"{hosts.first.url}/machines/205/backup"), "Restore")
+    dialog.get_by_label("Restore as").select_option("over")
+    dialog.get_by_label("Storage", exact=True).select_option("local")
+    announces(dialog, "cannot fail over. Disk scsi0 is on the local storage local")
     hosts.first.delete("/cluster/ha/resources/vm:205")
 
 
@@ -205,8 +217,11 @@ def test_with_only_the_defaults_a_vm_with_two_disks_fails_over(hosts: Visit, vis
         re.compile(r"1 guest cannot fail over\s*legacy \(220\)")
     )
 
+    run(hosts, victim, "", vmid=221, memory=32, start=1)
     hosts[victim].kill()
     target = eventually("the VM fails over", lambda: runs_on(survivor, vmid).replace(victim, ""), SOON_S, pause_s=0.5)
     expect(page.locator("#sheet-guests tr", has_text="shop")).to_contain_text(f"If {target} also fails")
     details = go(page, f"{survivor.url}/machines/220").locator("#guest-details")
     expect(details).to_contain_text(re.compile(rf"Waiting for {victim}, which is offline\s*Disk local:220/"))
+    dialog = opened(go(page, f"{survivor.url}/machines/221/availability"), "Enable HA")
+    expect(dialog.locator(".consequences li")).to_have_text([re.compile(f"Node {victim} is offline")])

@@ -4,6 +4,7 @@ import pytest
 from playwright.sync_api import expect
 
 from tests.browser.conftest import Visitor
+from tests.browser.menus import action
 from tests.browser.test_real_machine import at, opened, send
 from tests.scenarios.conftest import demo_of
 
@@ -28,7 +29,8 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         dialog = opened(page, "Log")
         expect(dialog).to_contain_text("start replication job")
         page.keyboard.press("Escape")
-        send(opened(page, "Sync now"))
+        action(page.locator("#sheet-copies"), "Sync now").click()
+        expect(page.get_by_text("Sync requested").first).to_be_visible()
         dialog = opened(page, "Edit")
         dialog.get_by_label("Rate limit (MB/s)").fill("2.5")
         dialog.get_by_label("Migrate without verifying the replica").check()
@@ -36,6 +38,8 @@ def test_a_copy_is_added_seen_with_its_age_and_removed(visitor: Visitor) -> None
         assert alpha.get("/cluster/replication/100-0")["schedule"] == "*/5"
         assert visit["beta"].get("/cluster/replication/100-0")["rate"] == 2.5
         assert visit["beta"].get("/cluster/replication/100-0")["skip_verify"] == 1
-        send(opened(page, "Remove"))
+        dialog = opened(page, "Remove")
+        expect(dialog.locator(".consequences")).to_contain_text("After this change, the guest cannot fail over")
+        send(dialog)
         expect(page.locator("#shown")).to_contain_text("No replication jobs")
         page.close()  # before its node ends

@@ -117,6 +117,24 @@ async def test_vms_from_a_template_get_their_own_settings(node: Alone, admin: Re
     assert unquote(found["sshkeys"]).splitlines() == [KEY, ROBOT]
 
 
+async def test_a_templates_snippets_do_not_silently_replace_the_input(node: Alone, admin: Reader) -> None:
+    snippets = "user=vm:snippets/user.yaml,network=vm:snippets/network.yaml"
+    await make_template(node, admin, scsi1="vm:cloudinit", cicustom=snippets)
+    for field, text in (("cipassword", "secret"), ("sshkeys", KEY), ("address", "192.0.2.10/24")):
+        assert list(errors(await submit(admin, CREATE, system="template/900", size="1", **{field: text}))) == [field]
+    await save(admin, KEYS, keys=KEY)
+    for image in ("template/900", "vm:iso/debian.iso"):
+        assert "SSH keys have no effect" in await checked(admin, CREATE, system=image)
+    assert "no effect" not in await checked(admin, CREATE, system="vm:import/debian.qcow2")
+
+
+async def test_a_static_address_keeps_the_templates_other_address_family(node: Alone, admin: Reader) -> None:
+    await make_template(node, admin, scsi1="vm:cloudinit", ipconfig0="ip=192.0.2.5/24,gw=192.0.2.1,ip6=auto")
+    for vmid, address in ((100, "10.0.0.7/8"), (101, "")):
+        await save(admin, CREATE, system="template/900", size="1", vmid=str(vmid), address=address, start=[])
+        assert (await created(node, vmid))["ipconfig0"] == f"ip={address or 'dhcp'},ip6=auto"
+
+
 async def test_a_pools_administrator_uses_a_template_within_their_permissions(node: Alone, admin: Reader) -> None:
     await make_template(node, admin, memory=64)
     bob = await bob_with(node, POOL_ADMIN)

@@ -44,7 +44,12 @@ class FailoverPreview:
     async def under_ha(self, sids: Sequence[str], node: str, config: GuestConfig) -> list[Consequence]:
         """The worst outcome among equal guests, which compete for the other nodes' memory."""
         guest = await self._with_bridges(self._guest(sids[0], node, config), config)
-        return [_outcome(self._predict(sids, guest)), *self._ejected(GuestConfig(config.kind), config)]
+        prediction = self._predict(sids, guest)
+        found = [_outcome(prediction), *self._ejected(GuestConfig(config.kind), config)]
+        if prediction.target and not self.report.inputs().agent(node).is_active:  # see `with_running`
+            text = Message("Failover also needs the watchdog of {node}, which is checked when HA starts.", node=node)
+            found.append({"level": "info", "text": text})
+        return found
 
     def without_ha(self, sid: str, node: str, config: GuestConfig) -> list[Consequence]:
         if len(self.nodes()) < 2:
@@ -55,12 +60,13 @@ class FailoverPreview:
         return [{"level": "info", "text": Message("HA is not enabled: the guest stays down if its node fails.")}]
 
     async def of_change(
-        self, sid: str, node: str, old: GuestConfig, new: GuestConfig, *, may_audit: bool
+        self, sid: str, node: str, old: GuestConfig, new: GuestConfig, lost_replica: str, *, may_audit: bool
     ) -> list[Consequence]:
         """Only what the change makes worse or better. The state of other nodes and the rules require `may_audit`."""
         if len(self.nodes()) < 2:
             return []
         before, after = self._guest(sid, node, old), self._guest(sid, node, new)
+        after = _without_replica(after, lost_replica)
         is_managed = self.files.is_managed(sid)
         found = [*_passed_through(old, new), *(self._ejected(old, new) if is_managed else ())]
         if before.copies and not after.copies and self._awaits_replication(sid, old, new):
@@ -117,6 +123,13 @@ class FailoverPreview:
             if is_iso(volume) and storage_of(volume) not in shared(self.files.tree):
                 text = Message("A failover ejects {volume} unless the other node has a copy.", volume=volume)
                 yield {"level": "info", "text": text}
+
+
+def _without_replica(guest: Guest, node: str) -> Guest:
+    if node not in guest.copies:
+        return guest
+    copies = {name: time_s for name, time_s in guest.copies.items() if name != node}
+    return replace(guest, copies=copies, places=tuple(name for name in guest.places or () if name != node))
 
 
 def _outcome(prediction: Prediction) -> Consequence:

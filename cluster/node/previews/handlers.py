@@ -16,9 +16,9 @@ from cluster.errors import Forbidden, wrong_field
 from cluster.events.task_text import guest_label
 from cluster.guests import creation, snapshots
 from cluster.guests.changes import next_start
-from cluster.guests.config import GuestConfig
+from cluster.guests.config import GuestConfig, parse
 from cluster.guests.keys import Kind, series_name
-from cluster.guests.properties import parse_properties
+from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.access import require
@@ -65,7 +65,17 @@ class PreviewHandlers:
         if stored.is_template:
             return backup
         may_audit = self._may_audit(request.user)
-        return [*await self.failover.of_change(sid, found.node, old, new, may_audit=may_audit), *backup]
+        failover = await self.failover.of_change(sid, found.node, old, new, request.lost_replica, may_audit=may_audit)
+        return [*failover, *backup]
+
+    @handles(requests.PreviewRestore, require.on_guest("VM.Audit"))
+    async def restore(self, request: requests.PreviewRestore) -> list[Consequence]:
+        saved, disks = parse(request.config.encode(), self.files.find(request.vmid).config.kind), {}
+        for key, volume in snapshots.volumes(saved, saved.main):
+            value, storage = saved.main[key], storage_of(volume)
+            if is_true(parse_properties(value, "file").get("backup"), series_name(key) != "mp"):
+                disks[key] = value.replace(f"{storage}:", f"{request.storage or storage}:", 1)
+        return await self.change(requests.PreviewChange(request.vmid, disks, request.user))
 
     @handles(requests.PreviewNewGuest, _may_create)
     async def new_guest(self, request: requests.PreviewNewGuest) -> list[Consequence]:
@@ -90,6 +100,12 @@ class PreviewHandlers:
         guest_id = guest_of(sid := self.ha.editor.sid(request.sid))
         self.rights.demand(request.user, f"/vms/{guest_id}", "VM.Audit")
         guest, found = self.files.find(guest_id), list[Consequence]()
+        if not self.ha.report.inputs().is_online(guest.node):
+            text = Message(
+                "Node {node} is offline, so the guest's state is unknown. Failover may require manual confirmation.",
+                node=guest.node,
+            )
+            return [{"level": "warning", "text": text}]
         is_running = any(each.guest_id == guest_id for node in self.failover.nodes() for each in node.machines)
         if is_running and request.state in ("stopped", "disabled"):
             found.append({"level": "warning", "text": Message("The guest is running and will be shut down.")})

@@ -79,14 +79,20 @@ class DeploymentHandlers:
                 await self.power.power_on(task, guest_id)
             elif request.start:
                 await call(self.open_line, request.target, StartClone(guest_id, task.user))
-            if request.ha:
-                state = "started" if request.start else "stopped"
-                await self.add_ha_resource(f"vm:{guest_id}", {"state": state}, task.user)
-                task.log("HA is enabled.")
         except QuireError as error:
             reason = error.message
             if request.ha:
                 raise TaskFailed(
-                    Message("The VM was created, but HA is not enabled. {reason}", reason=reason)
+                    Message("The VM was created, but did not start, so HA is not enabled. {reason}", reason=reason)
                 ) from None
             raise TaskFailed(Message("The VM was created, but did not start. {reason}", reason=reason)) from None
+        if request.ha:
+            await self._enable_ha(task, guest_id, "started" if request.start else "stopped")
+
+    async def _enable_ha(self, task: Task, guest_id: int, state: str) -> None:
+        try:
+            await self.add_ha_resource(f"vm:{guest_id}", {"state": state}, task.user)
+        except QuireError as error:
+            reason = error.message
+            raise TaskFailed(Message("The VM was created, but HA is not enabled. {reason}", reason=reason)) from None
+        task.log("HA is enabled.")
