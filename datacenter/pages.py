@@ -18,7 +18,6 @@ from django.utils.translation import gettext
 
 from cluster.control.status_requests import Status
 from cluster.errors import Forbidden
-from cluster.health.summary import health
 from cluster.model import TaskState
 from datacenter import gateway
 from datacenter.access import cookie, masking
@@ -49,7 +48,6 @@ def cluster_context(snapshot: Snapshot) -> dict[str, Any]:
         "snapshot": snapshot,
         "cluster": cluster,
         "local": cluster.node(cluster.local_node),
-        "health": SimpleLazyObject(lambda: health(cluster, now_s)),
         "read_only": SimpleLazyObject(lambda: read_only(cluster)),
         "filling": SimpleLazyObject(lambda: fullest(cluster.nodes)),
         "link_numbers": words.link_numbers(cluster),
