@@ -6,7 +6,6 @@ signed in) is put together here from the same snapshot that live updates start f
 
 from __future__ import annotations
 
-import time
 from collections.abc import Callable
 from functools import wraps
 from typing import Any
@@ -43,7 +42,7 @@ async def load_snapshot() -> Snapshot:
 
 def cluster_context(snapshot: Snapshot) -> dict[str, Any]:
     """The context that pages and live fragments share. Values that scan every node and link are computed lazily."""
-    cluster, now_s = snapshot.cluster, time.time()
+    cluster = snapshot.cluster
     return {
         "snapshot": snapshot,
         "cluster": cluster,

@@ -15,6 +15,7 @@ from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
 
+import hypothesis
 import pytest
 
 from demo import visitor
@@ -22,6 +23,10 @@ from demo.nodes import CHEAP_HASH
 from tests import leaks, node_logs, preloaded
 from tests.cheap import EXHAUSTIVE, make_secrets_cheap
 from tests.places import leave_the_machines_network
+
+# This health check measures elapsed time, so it fails on a busy machine.
+hypothesis.settings.register_profile("untimed", suppress_health_check=[hypothesis.HealthCheck.too_slow])
+hypothesis.settings.load_profile("untimed")
 
 # In this order do they run; unmarked tests come before all of these. Several processes take them from the other end, so
 # that the last to be taken are short and none of the processes ends long after the others. Before all they

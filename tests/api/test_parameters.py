@@ -102,6 +102,7 @@ LISTS = {
 def test_every_list_may_be_sent_as_its_items(described: tuple[str, str, str]) -> None:
     wanted = LISTS[described]
     items = ["/dev/sdb", "/dev/sdc"] if described[2] == "devices" else ["first", "second"]
+    items = ["100", "101"] if "guest IDs" in parameters.words(wanted) else items
     assert parameters.converted(items, wanted) == parameters.converted(",".join(items), wanted)
     for wrong in (["first", {"a": 1}], [None], [["first"]]):
         with pytest.raises(ValueError):

@@ -248,9 +248,7 @@ def test_lists_and_nested_messages_are_translated() -> None:
         assert translate(Message("Down: {links}.", links=listed(links, 1))) == (
             "Ausgefallen: Link 0 zwischen alpha und beta und 2 weitere."
         )
-        assert translate(resolved.outcome(Message("sent to {count} of {total} targets", count=1, total=2))) == (
-            "Behoben: Knoten offline: Knoten beta ist offline. (an 1 von 2 Zielen gesendet)"
-        )
+        assert translate(resolved.summary) == "Behoben: Knoten beta ist offline."
 
 
 def test_plain_text_and_unknown_templates_stay_as_they_are() -> None:

@@ -17,6 +17,7 @@ from cluster.errors import InvalidInput
 from cluster.node.tasks.task_runner import TaskContext
 from datacenter import gateway
 from datacenter.access import tickets
+from datacenter.templatetags.notes import markdown
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 from tests.security.corpus import PAYLOADS, PLAIN, Shape
@@ -54,24 +55,34 @@ async def speak(context: TaskContext, texts: list[str]) -> None:
     raise InvalidInput(texts[2])
 
 
-async def shapes(node: Alone, upid: str) -> dict[str, Shape]:
+async def shapes(node: Alone, upid: str, texts: list[str]) -> dict[str, Shape]:
+    """Without the rendered notes, which may contain formatting."""
     root = Reader(node, ROOT)
     await node.daemon.tasks.wait(upid, 30)
     found = {}
     for path in (*PAGES, f"/tasks/{quote(upid, safe='')}"):
         answer = await root.client.get(path, headers=root.headers, secure=True)
         assert answer.status_code == 200, path
-        found[path.partition("UPID")[0]] = Shape(answer.content.decode())
+        found[path.partition("UPID")[0]] = Shape(answer.content.decode().replace(markdown("\n".join(texts)), ""))
     return found
 
 
 async def test_t40_a_hundred_and_twenty_texts_add_nothing_to_a_page(tmp_path: Path, settings: Any) -> None:
     async with written(tmp_path / "alpha", settings, PLAIN) as (node, upid):
-        expected = await shapes(node, upid)
+        expected = await shapes(node, upid, PLAIN)
     async with written(tmp_path / "again", settings, PAYLOADS) as (node, upid):
-        shown = await shapes(node, upid)
+        shown = await shapes(node, upid, PAYLOADS)
     for path, shape in shown.items():
         assert shape.elements == expected[path].elements, path
         assert not {one for one in shape.addresses - expected[path].addresses if not OWN.match(one)}, path
     for path in (f"{PERMISSIONS}/users", "/datacenter/config?path=notes.cfg", "/tasks/"):
         assert all(text.strip() in shown[path].text for text in PAYLOADS), path
+
+
+def test_t40_notes_add_only_formatting() -> None:
+    formatting = {"a", "b", "blockquote", "br", "code", "details", "div", "em", "p", "pre", "strong", "table"}
+    for text in (*PAYLOADS, "\n".join(PAYLOADS)):
+        shape = Shape(markdown(text))
+        assert {tag.lstrip("/") for tag, _ in shape.elements} <= formatting, text
+        assert {name for _, names in shape.elements for name in names} <= {"href", "rel", "target"}, text
+        assert all(re.match("https?://", address) for address in shape.addresses), text

@@ -134,9 +134,8 @@ async def test_migration_and_ha_choose_only_nodes_with_the_mapping(office):
     assert "migrate it offline" in plan(replace(stopped, running=True), beta, alpha).refusal
     await office.files.create(100, stopped.config, ROOT)
     nodes = dict.fromkeys(("alpha", "beta", "gamma"), SimpleNamespace(is_witness=False, no_machines=""))
-    assert inventory._places(tree, "vm:100", "gamma", inventory.guest_facts(tree, "alpha", "vm:100"), nodes)[0] == (
-        "alpha",
-    )
+    facts = inventory.guest_facts(tree, "alpha", "vm:100")
+    assert inventory._places(tree, "vm:100", "gamma", facts, nodes, [])[0] == ("alpha",)
 
 
 def test_a_mapping_file_passes_the_editor_and_follows_its_nodes():
