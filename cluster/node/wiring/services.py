@@ -518,6 +518,7 @@ class Services:
             self.timeline.recorder.record,
             self.refresh.soon,
             self.quorum.removal,
+            self.snapshot_scheduler.is_unremedied,
             sources=(
                 self.guests.strays.conditions,
                 self.jobs.conditions,

@@ -72,7 +72,9 @@ def build_handlers(node: Services) -> list[object]:
         ScheduleHandlers(
             ApiStore(node.local_store), files, rights, selection, snapshots, node.publisher.current, time.time
         ),
-        ContainerHandlers(files, containers.host, containers.provisioning, catalog),
+        ContainerHandlers(
+            files, containers.host, containers.provisioning, catalog, node.availability.editor.add_resource
+        ),
         FileSystemHandlers(files, guests.operations, containers.power, containers.volumes, guests.disks),
         catalog,
         AgentHandlers(guests.agent),
