@@ -9,6 +9,7 @@ from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from functools import partial
+from itertools import groupby
 from typing import Any
 
 from django.http import HttpResponse
@@ -126,9 +127,11 @@ async def dialog(request: Any, name: str) -> HttpResponse:
         raise NotFound(gettext("This action does not exist."))
     bulk = BULK_ACTIONS[name]
     vmids = (request.POST if request.method == "POST" else request.GET).get("vmids", "")[:SELECTION_CHARS_MAX]
-    selected = _selected(await listed.machines(request), vmids)
+    rows = await listed.machines(request)
+    selected = _selected(rows, vmids)
     guests = [row for row in selected if bulk.action.applies(row)]
     if request.method == "GET":
+        vmids = _ranges(guests)  # a skipped guest stays skipped, even if its state changes while the dialog is open
         values = {"vmids": vmids, "guests": guests, "named": guests[:NAMED_MAX], "more": len(guests) - NAMED_MAX}
         values["skipped"] = len(selected) - len(guests)
         action = replace(
@@ -145,9 +148,12 @@ async def dialog(request: Any, name: str) -> HttpResponse:
         failures, remaining = await _run(request, bulk, guests)
     except QuireError as error:
         return views.error_response(request, bulk.action, error)
-    has_failed = bool(failures) or request.POST.get("continued") == "after-failure"
-    if has_failed or remaining:
-        context = {"failures": failures, "has_failed": has_failed, "remaining": [str(row["vmid"]) for row in remaining]}
+    subjects = {each["subject"] for each in failures}
+    refused = _selected(rows, request.POST.get("refused", "")[:SELECTION_CHARS_MAX])  # in earlier batches
+    refused += [row for row in guests if row["node" if bulk.per_node else "label"] in subjects]
+    if refused or remaining:
+        context = {"failures": failures, "refused": _ranges(refused), "remaining": len(remaining)}
+        context["vmids"] = _ranges(remaining or refused)  # submitting again must not repeat what has succeeded
         return fragment(request, "machines/_bulk_errors.html", status=422 if failures else 200, **context)
     response = fragment(request, "sheets/_closed.html")
     response.headers["HX-Retarget"], response.headers["HX-Reswap"] = "#dialog-slot", "none"
@@ -164,6 +170,13 @@ def _selected(rows: Sequence[Values], vmids: str) -> list[Values]:
         start, end = bisect_left(known, first, end), bisect_right(known, last, end)
         wanted.update(known[start:end])
     return [row for row in rows if row["vmid"] in wanted]
+
+
+def _ranges(rows: Iterable[Values]) -> str:
+    """The inverse of `_selected`."""
+    numbered = enumerate(sorted({row["vmid"] for row in rows}))
+    runs = ([vmid for _number, vmid in run] for _offset, run in groupby(numbered, lambda each: each[1] - each[0]))
+    return ".".join(f"{run[0]}-{run[-1]}" if run[1:] else str(run[0]) for run in runs)
 
 
 async def _run(

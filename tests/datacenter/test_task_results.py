@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import re
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -103,6 +104,27 @@ async def test_a_slow_bulk_action_continues_with_the_remaining_guests(node: Alon
     first = await root.post(url, vmids="100-101")
     assert ":qmstart:100:" in first.headers[receipts.HEADER]
     assert b'name="vmids" value="101"' in first.content and f'hx-post="{url}"'.encode() in first.content
-    last = await root.post(url, vmids="101", continued="after-failure")
+    last = await root.post(url, vmids="101", continued="1", refused="100")
     assert ":qmstart:101:" in last.headers[receipts.HEADER]
     assert "HX-Retarget" not in last.headers, "the dialog stays open with the earlier failures"
+
+
+def selection(response: Any) -> str:
+    return str(re.findall(r'name="vmids" value="([^"]*)"', response.content.decode())[0])
+
+
+async def test_a_guest_that_the_dialog_skips_is_not_deleted_when_it_stops(node: Alone) -> None:
+    root, url = Reader(node, "root@pam"), "/datacenter/machines/many"
+    await finished(node, f"{url}/start", vmids="100")
+    dialog = await root.get(f"{url}/remove?vmids=100-101")
+    assert b"1 selected guest is skipped" in dialog.content
+    await finished(node, f"{url}/stop", vmids="100")
+    await finished(node, f"{url}/remove", vmids=selection(dialog))
+    assert (await node.ask(GuestConfig(100)))["values"]["name"] == "payroll"
+
+
+async def test_submitting_again_repeats_only_the_refused_guests(node: Alone) -> None:
+    await node.write("user.cfg", f"{USERS}acl:1:/vms/100:bob@pve:PVEVMAdmin:\nacl:1:/vms/101:bob@pve:PVEAuditor:\n")
+    bob, url = Reader(node, "bob@pve"), "/datacenter/machines/many/tag"
+    assert selection(await bob.post(url, vmids="100-101", tags="new")) == "101"
+    assert selection(await bob.post(url, vmids="101", tags="new", refused="100")) == "100-101"
