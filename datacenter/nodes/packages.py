@@ -42,6 +42,7 @@ PACKAGES = TableView(
             ApiCall("POST", REFRESH),
             title=_("Refresh package lists"),
             dialog=Dialog(intro=_("This installs nothing.")),
+            immediate=True,
             button=Button("reboot"),
             guard=tables.MODIFY_NODE,
             on_success=OpenTask(),

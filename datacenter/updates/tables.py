@@ -95,6 +95,7 @@ REFRESH_ALL = Action(
     ApiCall("POST", REFRESH),
     title=_("Refresh package lists"),
     dialog=Dialog(intro=_("This installs nothing.")),
+    immediate=True,
     button=Button("reboot"),
     run=_refresh_all,
     on_success=ShowResult("updates/_refreshing.html"),
