@@ -14,6 +14,7 @@ from urllib.parse import urlsplit
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import CRITICAL, DURATIONS, KINDS, SEVERITIES, THRESHOLDS, USAGE_PERCENT
 from cluster.errors import InvalidInput, wrong_field
+from cluster.formats.addresses import EMAIL
 from cluster.formats.sections import Section, parse, replaced
 from cluster.message import Message
 
@@ -47,7 +48,6 @@ VALUES = ("title", "text", "kind", "node", "cluster", *_NEWER_VALUES, "word")  #
 _NAMES = re.compile(r"[,; ]*\w[\w.+/,; -]*")
 _PLACE = re.compile(r"\{\{\s*([a-z]*)\s*\}\}")
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
-_ADDRESS = re.compile(r"[^\s<>,;:\"()\[\]\\]+@[^\s<>,;:\"()\[\]\\]+")
 _HOST = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:-]{0,252}")
 
 
@@ -171,9 +171,9 @@ def _fault(key: str, value: str) -> str | None:
     if key == "server":
         return None if _HOST.fullmatch(value) else Message("must be a host name or an IP address")
     if key == "from":
-        return None if _ADDRESS.fullmatch(value) else Message("must be one email address")
+        return None if EMAIL.fullmatch(value) else Message("must be one email address")
     if key == "to":
-        is_valid = all(map(_ADDRESS.fullmatch, recipients(value)))
+        is_valid = all(map(EMAIL.fullmatch, recipients(value)))
         return None if is_valid else Message("must be email addresses separated by commas")
     if key == "url":
         return _url_fault(value)
@@ -192,7 +192,7 @@ def secret_of(target: Section, secrets: bytes | None) -> str:
 
 
 def is_address(text: str) -> bool:
-    return bool(_ADDRESS.fullmatch(text))
+    return bool(EMAIL.fullmatch(text))
 
 
 def recipients(text: str) -> list[str]:

@@ -1,10 +1,13 @@
-"""IP addresses as people copy them and resolvers answer them, made plain. Pure; whether one may be used is not said."""
+"""Normalizes IP addresses, and matches email addresses. Pure; it does not decide whether one may be used."""
 
 from __future__ import annotations
 
 import ipaddress
+import re
 from collections.abc import Iterable
 from typing import Any
+
+EMAIL = re.compile(r"[^\s<>,;:\"()\[\]\\]+@[^\s<>,;:\"()\[\]\\]+")
 
 
 def unbracketed(text: str) -> str:

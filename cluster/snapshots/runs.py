@@ -5,6 +5,7 @@ Both follow from the guest's config, so they hold on whichever node has the gues
 
 from __future__ import annotations
 
+import math
 from datetime import UTC, datetime, tzinfo
 
 from cluster.backup.retention import Dated, kept_by
@@ -47,3 +48,11 @@ def expired(schedule: Schedule, config: GuestConfig, newest: str, zone: tzinfo |
     older = sorted((name for name in own if 0 <= own[name] < own[newest]), key=own.__getitem__)
     kept = kept_by([Dated(name, schedule.name, own[name]) for name in (newest, *older)], schedule.retention, zone)
     return [name for name in older if name not in kept]
+
+
+def satisfied_until(schedule: Schedule, config: GuestConfig, zone: tzinfo | None) -> float:
+    """When the run after the last successful one is or was due. 0 without one, or if expired snapshots remain."""
+    own = own_snapshots(schedule, config)
+    if not own or expired(schedule, config, max(own, key=own.__getitem__), zone):
+        return 0
+    return schedule.event.next_after(max(own.values()), zone) or math.inf

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from functools import partial
 from typing import Any
 
@@ -11,6 +12,7 @@ from django.utils.translation import gettext_noop as _
 from cluster import codec
 from cluster.control.job_requests import BackupJobs
 from cluster.errors import wrong_field
+from cluster.formats.addresses import EMAIL
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.backups.fields import AS_THE_NODE, COMPRESS, KEEP, KEEP_FIELDS, MODE, storage_choices, with_retention
@@ -101,6 +103,7 @@ _FIELDS = (
     Field("enabled", _("Enabled"), "check", layout=ADVANCED),
 )
 _NAME = Field("id", _("Name"), placeholder=_("auto"))
+_STORED_MAILTO = Field("stored-mailto", "", "hidden", layout=ADVANCED)
 _SETTINGS = ("all", "prune-backups", *(one.name for one in _FIELDS if one.name not in ("which", "keep-all", *KEEP)))
 
 
@@ -181,13 +184,21 @@ async def _new(request: Any, _row: Values) -> Values:
 async def _filled(request: Any, job: Values) -> Values:
     unsaid = {name: job.get(name, "") for name in ("mode", "compress", "notes-template")}
     unsaid["compress"] = {"1": "lzo"}.get(unsaid["compress"], unsaid["compress"])
-    return {**unsaid, **_keeps(job), **await _choices(request, job), "which": _which(job)}
+    stored = {_STORED_MAILTO.name: job.get("mailto", "")}
+    return {**unsaid, **_keeps(job), **await _choices(request, job), "which": _which(job)} | stored
+
+
+def _check_recipients(typed: str, stored: str) -> None:
+    """The API accepts any text, and a stored entry such as `root` must not block other changes."""
+    entries, known = (re.findall(r"[^\s,;]+", each) for each in (typed, stored))
+    if not all(each in known or EMAIL.fullmatch(each) for each in entries):
+        raise wrong_field("mailto", gettext("must be email addresses separated by commas"))
 
 
 def _made(typed: dict[str, Any]) -> dict[str, Any]:
     """Only what is said: the rest is left to the storage and the node."""
     which = typed.pop("which")
-
+    _check_recipients(typed.get("mailto", ""), typed.pop(_STORED_MAILTO.name, ""))
     off = {(name, "0") for name in ("cluster-store", "repeat-missed")}
     given = {name: value for name, value in typed.items() if value and (name, value) not in off}
     if which in ("tag", "pool", "vmid") and which not in given:
@@ -254,7 +265,7 @@ JOBS = TableView(
             "edit",
             _("Edit"),
             ApiCall("PUT", ONE, convert=_changed),
-            _FIELDS,
+            (*_FIELDS, _STORED_MAILTO),
             ("id",),
             title=_("Edit backup job"),
             dialog=Dialog(load=_filled, template=_FORM),

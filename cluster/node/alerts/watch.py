@@ -61,7 +61,8 @@ class Passing:
 
 class Alerting(NodeService):
     """`news` is called when `current` changes. `sources` return the conditions of other services, with kinds from
-    `conditions.KINDS`; they are called every second, and must not block.
+    `conditions.KINDS`; they are called every second, and must not block. `is_unremedied` delays the resolution of a
+    condition that its source may only have forgotten.
 
     A node with a `removal` notice sends nothing."""
 
@@ -76,13 +77,14 @@ class Alerting(NodeService):
         record: Callable[[Recorded], None],
         news: Callable[[], None],
         removal: Callable[[], str],
+        is_unremedied: Callable[[Condition], bool],
         sources: Sequence[Callable[[], Iterable[Condition]]] = (),
     ) -> None:
         self._options, self._local_store, self._multicast, self._state = options, local_store, say, state
         self._certificate_ends_s, self._record_event, self._news = certificate_ends_s, record, news
         self._new_marks: list[Mark] = []
         self.dispatcher = Dispatcher(self._new_marks.append)
-        self._retries = Retries()
+        self._retries, self._is_unremedied = Retries(), is_unremedied
         self._facts = conditions.Facts(0.0)
         self._own: tuple[Condition, ...] = ()
         self._of_peers: dict[int, tuple[Condition, ...]] = {}
@@ -160,7 +162,7 @@ class Alerting(NodeService):
         last_known = (one for node in state.nodes if not node.online for one in self._of_peers.get(node.node_id, ()))
         active |= {one.key: one for one in last_known if one.kind == "guest-stray"}  # it may still exist
         active |= {one.key: one for one in own}
-        quiet = lambda one: current.is_silenced(one, now_s) or self._may_persist(one, state)  # noqa: E731
+        quiet = lambda one: current.is_silenced(one, now_s) or self._may_persist(one, state, now_s)  # noqa: E731
         active = folded(active, [node.name for node in state.nodes])
         if self.leads:
             self.dispatcher.reroute(self._has_target, now_s)
@@ -177,12 +179,15 @@ class Alerting(NodeService):
             self.current = shown
             self._news()
 
-    def _may_persist(self, condition: Condition, state: ClusterState) -> bool:
+    def _may_persist(self, condition: Condition, state: ClusterState, now_s: float) -> bool:
         """Whether the resolution of an alert that is no longer active must wait."""
         if condition.key in self.dispatcher.current or not self._local_store.is_open:
             return False
+        if not self.settings.is_off(condition.kind) and self._is_unremedied(condition):
+            return True
         place = self._guests.ids().get(condition.guest) if condition.guest else (condition.node,)
-        return resolution.may_persist(condition, state.node(place[0]) if place else None, self.settings)
+        node, raised_s = state.node(place[0]) if place else None, self.dispatcher.marks[condition.key].time_s
+        return resolution.may_persist(condition, node, self.settings, raised_s, now_s)
 
     def _has_target(self, condition: Condition) -> bool:
         kept, subject = self.settings, self._subjects.of(condition)
@@ -369,6 +374,8 @@ class Alerting(NodeService):
         if section is not None:
             settings.check(section)
             self._check_routing(section)
+            if (vmid := section.properties.get("vmid")) and int(vmid) not in self._guests.ids():
+                raise wrong_field("vmid", Message("Guest {vmid} does not exist.", vmid=vmid))
             if section.is_on("local") and user != "root@pam":
                 raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
         tree = self._local_store.tree

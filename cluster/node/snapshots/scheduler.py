@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 from collections.abc import Callable
 from dataclasses import dataclass
-from functools import partial
+from functools import cache, partial
 
 from cluster.alerts.condition import Condition
 from cluster.deadline import wait_for_event
@@ -54,6 +55,7 @@ class SnapshotScheduler(NodeService):
         self._is_ready, self._is_busy, self._now_s = is_ready, is_busy, now_s
         self._progress: dict[tuple[str, int], _Progress] = {}
         self._problems: dict[str, str] = {}
+        self._deadlines = self._files.cached(lambda: cache(self._satisfied_until))
         self._stopping = asyncio.Event()
         self.running: dict[int, asyncio.Task[None]] = {}
 
@@ -83,6 +85,21 @@ class SnapshotScheduler(NodeService):
                 if each.failure
             ),
         ]
+
+    def is_unremedied(self, condition: Condition) -> bool:
+        """Decided from the store, for any node's guest, because a restart or a migration loses the failure."""
+        if condition.kind != FAILED:
+            return False
+        return self._deadlines()(condition.key.rpartition("/")[2], condition.guest) <= self._now_s()
+
+    def _satisfied_until(self, name: str, guest_id: int) -> float:
+        file = self._selection.schedules()
+        if name in file.sections and self._selection.problem(name):
+            return 0
+        schedule, guests = file.valid.get(name), self._files.ids().keys() & {guest_id}
+        if schedule is None or not schedule.enabled or not self._selection.guests(schedule, guests):
+            return math.inf
+        return runs.satisfied_until(schedule, self._files.find(guest_id).config, None)
 
     async def start_due(self) -> None:
         if not self._may_run():

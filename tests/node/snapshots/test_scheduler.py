@@ -7,6 +7,7 @@ from types import SimpleNamespace
 
 import pytest
 
+from cluster.alerts.dispatch import Mark
 from cluster.control import guest_requests as guests
 from cluster.control import snapshot_requests as ask
 from cluster.control.access_requests import AclChange
@@ -191,3 +192,20 @@ async def test_a_schedule_that_would_take_no_snapshot_says_so(office):
             await office.add(**values)
     await office.add(tag="prdo")
     assert (await office.ask(ask.SnapshotSchedules(ROOT)))[0]["problems"] == ["Snapshot schedule auto covers no guest."]
+
+
+@pytest.mark.parametrize("remedy", ["snapshot", "untag", "remove"])
+async def test_a_failure_from_before_a_restart_is_resolved_only_by_a_remedy(office, remedy):
+    await office.add(tag="prod")
+    alerting, key = office.daemon.alerting, "snapshot-failed/100/auto"
+    office.daemon.snapshot_scheduler._now_s = lambda: office.now_s
+    alerting.dispatcher.hear([Mark(key, "raised", time.time())])  # as the other nodes remember it
+    alerting.look(time.time())
+    assert alerting.dispatcher.marks[key].word == "raised"
+    if remedy == "snapshot":
+        await office.advance()
+    elif remedy == "untag":
+        await office.edit(lambda main: main.pop("tags"))
+    else:
+        await office.ask(ask.DeleteSnapshotSchedule(ROOT, "auto"))
+    await office.until(lambda: alerting.dispatcher.marks[key].word == "over")
