@@ -41,7 +41,7 @@ def read_ssh_keys(settings: Values) -> None:
 
 
 def create_guest(call: Invocation) -> int:
-    """The endpoint cannot enable HA, because it returns before the guest exists."""
+    """Enables HA afterwards, because the endpoint cannot do so for a restore."""
     given = call.parameters
     is_managed = given.pop("ha-managed", False)
     if (status := call.run()) == 0 and is_managed:

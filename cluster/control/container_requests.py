@@ -44,6 +44,7 @@ class CreateContainer(Request[GuestCreated], tag="container.create"):
     user: str = "root@pam"
     limit_kib_s: int | None = None
     pool: str = ""
+    ha: bool = False
 
     def settings(self) -> dict[str, str]:
         root = self.values.get("rootfs", "4")

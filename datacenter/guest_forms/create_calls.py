@@ -8,7 +8,7 @@ from django.utils.translation import gettext
 
 from cluster import codec
 from cluster.control.preview_requests import Consequence
-from cluster.errors import Conflict, QuireError, wrong_field
+from cluster.errors import QuireError, wrong_field
 from cluster.message import Message, joined
 from datacenter.api import internal_call
 from datacenter.guest_forms import (
@@ -21,6 +21,7 @@ from datacenter.guest_forms import (
     saved_keys,
 )
 from datacenter.pages import load_snapshot
+from datacenter.sheets.forms import PartlyDone
 
 CREATE, DEPLOY = "/nodes/{node}/qemu", "/nodes/{node}/qemu/{vmid}/deploy"
 OLD_RELEASE = "0.3."  # has no `deploy`, and ignores `ha-managed`
@@ -56,7 +57,8 @@ async def create_vms(request: Any, values: dict[str, Any]) -> None:
             if not done:
                 raise
             counts = {"done": done, "count": len(calls), "reason": joined(error.fields.values()) or error.message}
-            raise Conflict(Message("Only {done} of {count} VMs are being created: {reason}", **counts)) from None
+            message = Message("Only {done} of {count} VMs are being created: {reason}", **counts)
+            raise PartlyDone(message, create_series.remaining(values, done)) from None
 
 
 async def check_container(request: Any, values: dict[str, Any]) -> list[Consequence]:
@@ -66,6 +68,8 @@ async def check_container(request: Any, values: dict[str, Any]) -> list[Conseque
 
 async def create_one_container(request: Any, values: dict[str, Any]) -> None:
     params = create_container.settings(await saved_keys.resolved(request, values))
+    if params.get("ha-managed") == "1":
+        await _check_release({params["node"]})
     await saved_keys.remember(request, values, "ssh-public-keys")
     await internal_call.ask(request, "POST", "/nodes/{node}/lxc", params)
 
@@ -87,5 +91,5 @@ async def _vm_calls(request: Any, values: dict[str, Any]) -> tuple[str, list[dic
 async def _check_release(names: set[str]) -> None:
     for node in (await load_snapshot()).cluster.nodes:
         if node.name in names and node.version.startswith(OLD_RELEASE):
-            reason = Message("Update {node} to create a VM with HA or from a template.", node=node.name)
+            reason = Message("Update {node} to create a guest with HA, or a VM from a template.", node=node.name)
             raise wrong_field("node", reason)

@@ -12,7 +12,7 @@ from django.utils.translation import gettext_noop as _
 from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import InvalidInput
 from datacenter.guest_forms import create_vm, saved_keys
-from datacenter.guest_forms.create_vm import GUEST_ID, NODE, ON_BOOT, START, TAGS, VLAN, chosen_storage
+from datacenter.guest_forms.create_vm import GUEST_ID, HA, NODE, ON_BOOT, START, TAGS, VLAN, chosen_storage
 from datacenter.guest_forms.pools import POOL
 from datacenter.guest_forms.volumes import gib
 from datacenter.sheets.actions import Action, ApiCall
@@ -83,6 +83,7 @@ CREATE = Action(
         TAGS,
         START,
         ON_BOOT,
+        HA,
         saved_keys.SAVED,
         saved_keys.entry_field("ssh-public-keys"),
         saved_keys.REMEMBER,

@@ -31,6 +31,14 @@ def expand(values: dict[str, Any]) -> list[dict[str, Any]]:
     return series
 
 
+def remaining(values: dict[str, Any], done: int) -> dict[str, str]:
+    """The input that continues the series after its first `done` VMs."""
+    rest = expand(values)[done:]
+    return {name: rest[0][name] for name in ("name", "vmid", "address") if rest[0].get(name)} | {
+        "count": str(len(rest))
+    }
+
+
 def _name(first: str, offset: int) -> str:
     """`web` becomes `web-1`, `web-2`. `web09.lan` continues with `web10.lan`."""
     host, dot, domain = first.partition(".")

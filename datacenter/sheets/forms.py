@@ -10,13 +10,21 @@ from typing import Any
 from django.http import QueryDict
 from django.utils.translation import gettext
 
-from cluster.errors import InvalidInput
+from cluster.errors import Conflict, InvalidInput
 from cluster.message import Message, joined
 from datacenter.sheets.actions import Action
 from datacenter.sheets.fields import Field, Values
 
 VALUE_CHARS_MAX = 65536
 DATETIME_FORMAT = "%Y-%m-%dT%H:%M"
+
+
+class PartlyDone(Conflict):
+    """The dialog's fields get the `remaining` values, so that submitting it again repeats nothing."""
+
+    def __init__(self, message: str, remaining: Mapping[str, str]) -> None:
+        super().__init__(message)
+        self.remaining = remaining
 
 
 def read(action: Action, form: QueryDict) -> dict[str, Any]:

@@ -94,7 +94,8 @@ async def standalone(
 def error_response(request: Any, action: Action, error: QuireError) -> HttpResponse:
     """Only the messages are returned, so the dialog keeps its input."""
     located = QuireError(error.message, fields=forms.errors_by_field(action.fields, error.fields))
-    return fragment(request, "sheets/_errors.html", status=422, error=located)
+    remaining = error.remaining if isinstance(error, forms.PartlyDone) else {}
+    return fragment(request, "sheets/_errors.html", status=422, error=located, next_values=remaining)
 
 
 async def _submit(request: Any, action: Action, scope: Values) -> Any:

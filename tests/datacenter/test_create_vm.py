@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from urllib.parse import quote, unquote
 
 import pytest
@@ -168,3 +169,14 @@ async def test_backup_coverage_is_shown_before_a_change(node: Alone, admin: Read
     assert "nightly" in await checked(admin, "/create/container", **container)
     assert "A backup job covers" in await checked(await bob_with(node, POOL_ADMIN), CREATE, tags="db")
     assert set(node.daemon.local_store.tree.guests) == {100}
+
+
+async def test_a_partly_refused_series_continues_with_the_remaining_vms(node: Alone, admin: Reader) -> None:
+    await make_template(node, admin, scsi1="vm:cloudinit")
+    await node.write("datacenter.cfg", "next-id: lower=100,upper=101\n")
+    typed = {"system": "template/900", "size": "1", "start": [], "name": "web", "address": "192.0.2.10/24"}
+    response = await submit(admin, CREATE, **typed, count="3")
+    assert "Only 1 of 3" in errors(response)[""]
+    remaining = dict(re.findall(r'data-next="(\w+)" value="([^"]*)"', response.content.decode()))
+    assert remaining == {"count": "2", "name": "web-2", "address": "192.0.2.11/24"}
+    await created(node, 100)

@@ -7,16 +7,24 @@ from dataclasses import dataclass
 from cluster.control import container_requests as requests
 from cluster.control.guest_requests import GuestCreated
 from cluster.control.storage_requests import CATALOG_PREFIX
-from cluster.errors import InvalidInput
+from cluster.errors import Conflict, InvalidInput
 from cluster.hypervisor.containers.base import ContainerHost, Seed
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.containers.provisioning import ContainerProvisioning
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle.activation import AddHaResource
 from cluster.node.guests.runtime.password_hash import hashed
 from cluster.node.storage.catalog_handlers import TemplateCatalog
+
+
+def _may_create(rights: Rights, request: requests.CreateContainer) -> None:
+    permissions.create(rights, request)
+    if request.ha:
+        rights.demand(request.user, "/", "Sys.Console")
 
 
 @dataclass(frozen=True)
@@ -25,14 +33,17 @@ class ContainerHandlers:
     host: ContainerHost
     provisioning: ContainerProvisioning
     catalog: TemplateCatalog
+    add_ha_resource: AddHaResource
 
     @handles(requests.GuestKind, require.active_user)
     async def kind(self, request: requests.GuestKind) -> str | None:
         kind = self.files.kind(request.vmid)
         return kind.value if kind else None
 
-    @handles(requests.CreateContainer, permissions.create)
+    @handles(requests.CreateContainer, _may_create)
     async def create(self, request: requests.CreateContainer) -> GuestCreated:
+        if request.ha and request.values.get("template") == "1":
+            raise Conflict(Message("A template cannot be managed by HA."))
         template, fetch = request.template, None
         if template.startswith(CATALOG_PREFIX) and "/" not in template:
             storage, fetch = self.catalog.default_storage(), self.catalog.fetch
@@ -50,6 +61,7 @@ class ContainerHandlers:
             request.limit_kib_s,
             fetch,
             request.pool,
+            self.add_ha_resource if request.ha else None,
         )
         return {"upid": upid, "vmid": guest_id}
 

@@ -7,6 +7,7 @@ import contextlib
 import os
 from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from dataclasses import dataclass, replace
+from functools import partial
 
 from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.guests import container, schema, snapshots, ssh_keys, unfinished
@@ -21,6 +22,7 @@ from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
 from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle import activation
 from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.lifecycle.provisioning import Claim, OtherNode, Provisioning
 from cluster.node.guests.operations import Operations
@@ -55,6 +57,7 @@ class ContainerProvisioning:
         limit_kib_s: int | None = None,
         fetch: Callable[[Task, str], Awaitable[None]] | None = None,  # downloads a template that no node has
         pool: str = "",
+        add_ha_resource: activation.AddHaResource | None = None,
     ) -> tuple[str, int]:
         """Returns the UPID and the guest ID. The seed's template is a volume or a path."""
         values = container.checked(
@@ -101,8 +104,11 @@ class ContainerProvisioning:
                 located = replace(seed, template=template, limit_kib_s=limit)
                 _take(config, await self.power.host.unpack(config, paths, located))
                 config.main.setdefault("hostname", f"CT{guest_id}")
-            if start:
-                await self.power.power_on(task, guest_id)
+            power_on = partial(self.power.power_on, task, guest_id) if start else None
+            if add_ha_resource:
+                await activation.activate(task, f"ct:{guest_id}", power_on, add_ha_resource)
+            elif power_on:
+                await power_on()
 
         return self.operations.start("vzcreate", guest_id, user, work), guest_id
 

@@ -109,14 +109,14 @@ async def current(call: Call, params: OfGuest) -> dict[str, Any]:
 
 
 async def create(call: Call, params: Any) -> str:
-    guest_settings.check_supported(params)
     if params.restore:
+        guest_settings.check_supported(params)
         return await guest_settings.restore(
             call, params, params.ostemplate, "lxc", ignore_errors=params.ignore_unpack_errors
         )
     request = CreateContainer(
         params.ostemplate, given(params), params.vmid, params.storage or "local", Secret(params.password or ""),
-        params.ssh_public_keys or "", params.start, call.user, params.bwlimit, params.pool or "",
+        params.ssh_public_keys or "", params.start, call.user, params.bwlimit, params.pool or "", params.ha_managed,
     )  # fmt: skip
     return await begun(request)
 

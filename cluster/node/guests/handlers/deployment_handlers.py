@@ -2,18 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable, Mapping
+from collections.abc import Callable
 from dataclasses import dataclass
 from functools import partial
 
 from cluster.control.deployment_requests import DeployVm
 from cluster.control.guest_requests import GuestCreated
-from cluster.errors import Conflict, QuireError, TaskFailed
+from cluster.errors import Conflict
 from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.lifecycle import activation
 from cluster.node.guests.lifecycle.cloning import Customization
 from cluster.node.guests.lifecycle.provisioning import OtherNode, Provisioning
 from cluster.node.guests.runtime.power import PowerControl
@@ -38,7 +39,7 @@ class DeploymentHandlers:
     power: PowerControl
     other_node: Callable[[str], OtherNode | None]
     open_line: OpenLine
-    add_ha_resource: Callable[[str, Mapping[str, str], str], Awaitable[None]]
+    add_ha_resource: activation.AddHaResource
 
     @handles(DeployVm, _may_deploy)
     async def deploy(self, request: DeployVm) -> GuestCreated:
@@ -73,26 +74,11 @@ class DeploymentHandlers:
         )
 
     async def _activate(self, request: DeployVm, task: Task, guest_id: int) -> None:
-        """HA comes last, so that this task reports why a start failed."""
-        try:
-            if request.start and self.files.is_here(guest_id):
-                await self.power.power_on(task, guest_id)
-            elif request.start:
-                await call(self.open_line, request.target, StartClone(guest_id, task.user))
-        except QuireError as error:
-            reason = error.message
-            if request.ha:
-                raise TaskFailed(
-                    Message("The VM was created, but did not start, so HA is not enabled. {reason}", reason=reason)
-                ) from None
-            raise TaskFailed(Message("The VM was created, but did not start. {reason}", reason=reason)) from None
-        if request.ha:
-            await self._enable_ha(task, guest_id, "started" if request.start else "stopped")
+        start = partial(self._start, task, guest_id, request.target) if request.start else None
+        await activation.activate(task, f"vm:{guest_id}", start, self.add_ha_resource if request.ha else None)
 
-    async def _enable_ha(self, task: Task, guest_id: int, state: str) -> None:
-        try:
-            await self.add_ha_resource(f"vm:{guest_id}", {"state": state}, task.user)
-        except QuireError as error:
-            reason = error.message
-            raise TaskFailed(Message("The VM was created, but HA is not enabled. {reason}", reason=reason)) from None
-        task.log("HA is enabled.")
+    async def _start(self, task: Task, guest_id: int, target: str) -> None:
+        if self.files.is_here(guest_id):
+            await self.power.power_on(task, guest_id)
+        else:
+            await call(self.open_line, target, StartClone(guest_id, task.user))
