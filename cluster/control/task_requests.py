@@ -57,7 +57,9 @@ class ClusterTasks(Request[list[TaskState]], tag="task.cluster"):
 
 
 class LastFailure(Request[list[TaskState]], tag="task.failure"):
-    """The guest's last failed task on any node. Empty once that action has succeeded, or if the user may not see it."""
+    """The guest's last failed task on any node. Empty once that action has succeeded.
+
+    If the user may not read the task, it has no user, reason or valid UPID."""
 
     vmid: int
     user: str = "root@pam"

@@ -10,6 +10,7 @@ from urllib.parse import urlencode
 
 import pytest
 
+from cluster.model import TaskState
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.dialog_form import open_form, save
@@ -128,3 +129,26 @@ async def test_the_former_administrator_of_a_guest_uses_the_trash(node: Alone) -
         await save(bob, url)
         await shows(bob, TRASH, "The trash is empty")
         assert bool(config(node)) == (action == "restore")
+
+
+async def test_a_container_is_created_with_ha(node: Alone) -> None:
+    template = node.daemon.options.local_storage / "template/cache/any.tar.zst"
+    template.parent.mkdir(parents=True, exist_ok=True)
+    template.touch()
+    params = {"vmid": 100, "ostemplate": "local:vztmpl/any.tar.zst", "rootfs": "local:0.01", "ha-managed": 1}
+    bob = await bob_with(node, "/vms:bob@pve:PVEVMAdmin", "/storage:bob@pve:PVEDatastoreAdmin")
+    assert await post(bob, "lxc", **params) == 403
+    bob = await bob_with(node, "/:bob@pve:Administrator")
+    assert await post(bob, "lxc", **params, restore=1) == 400
+    assert await post(bob, "lxc", **params) == 200
+    await shows(bob, "/machines/100/availability", "Stopped (with failover)")
+
+
+async def test_another_users_failure_is_shown_without_its_details(node: Alone) -> None:
+    await node.write(FILE, "name: web\n")
+    upid = "UPID:alpha:00000001:00000001:00000001:qmstart:100:eve@pve:"
+    task = TaskState(upid, "alpha", 1, 1, 1, "qmstart", "100", "eve@pve", 2, "No /srv/hush.", cause="Job hush")
+    node.daemon.task_board.failures.add(task)
+    page = await (await bob_with(node, "/vms/100:bob@pve:PVEVMAdmin")).page("/machines/100")
+    assert "Start of web (100) failed" in page and not re.search("hush|eve(@|%40)|UPID", page)
+    assert "/srv/hush" in await Reader(node, "root@pam").page("/machines/100")

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections import OrderedDict
 
 from cluster.events import task_text
+from cluster.message import Message
 from cluster.model import TaskState
 
 GUESTS_MAX = 5000
@@ -42,6 +43,13 @@ class GuestFailures:
         self._latest.move_to_end(vmid)
         if len(self._latest) > GUESTS_MAX:
             self._latest.popitem(last=False)
+
+
+def redacted(task: TaskState) -> TaskState:
+    """Only which action failed, and when. A UPID contains the user, so another identifier replaces it."""
+    status = Message("The task was started by HA, a job or another user. Its details require Sys.Audit on the node.")
+    identifier = f"{task.type}:{task.id}:{task.end_time_s}"
+    return TaskState(identifier, task.node, 0, 0, task.start_time_s, task.type, task.id, "", task.end_time_s, status)
 
 
 def _ended(task: TaskState) -> int:

@@ -13,6 +13,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.power.shutdown import HostShutdown
 from cluster.node.tasks.board import TaskBoard
+from cluster.node.tasks.failures import redacted
 from cluster.node.tasks.task_runner import TaskRunner
 
 
@@ -37,7 +38,7 @@ class TaskHandlers:
         task, user = self.board.failures.last(request.vmid), request.user
         if task and (is_self_or_token(user, task.user) or self.rights.may(user, f"/nodes/{task.node}", "Sys.Audit")):
             return [task]
-        return []
+        return [redacted(task)] if task else []
 
     @handles(requests.GuestNames, require.active_user)
     async def guest_names(self, request: requests.GuestNames) -> list[str]:
