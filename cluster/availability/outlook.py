@@ -26,3 +26,13 @@ def with_running(inputs: Inputs, guests: Mapping[str, Guest]) -> Inputs:
         services[sid] = Service("started", guest.node, running=1)
     status = replace(inputs.status, service_status=services)
     return replace(inputs, guests={**inputs.guests, **guests}, resources=resources, agents=agents, status=status)
+
+
+def with_memory_taken(inputs: Inputs, taken: Mapping[str, int]) -> Inputs:
+    """`taken` has bytes by node. A negative amount is released."""
+    hosts = {
+        name: replace(host, memory_free=max(host.memory_free - size, 0), memory_used=max(host.memory_used + size, 0))
+        for name, size in taken.items()
+        if (host := inputs.hosts.get(name)) and host.memory_free is not None
+    }
+    return replace(inputs, hosts=inputs.hosts | hosts)

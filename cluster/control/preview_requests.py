@@ -68,3 +68,28 @@ class PreviewColocation(Request[dict[str, str]], tag="preview.colocation"):
 
     vmids: list[int]
     user: str
+
+
+class PreviewArrivals(Request[list[Consequence]], tag="preview.arrivals"):
+    """The combined effect of migrations that each source node has found possible."""
+
+    vmids: list[int]
+    target: str
+    user: str
+
+
+class PreviewStorage(Request[list[Consequence]], tag="preview.storage"):
+    """`values` are in the API's format, and an empty one deletes its key. None removes the storage."""
+
+    storage: str
+    values: dict[str, str] | None
+    user: str
+
+
+class PreviewMapping(Request[list[Consequence]], tag="preview.mapping"):
+    """`nodes` are those that would have an entry."""
+
+    kind: Literal["pci", "usb", "dir"]
+    name: str
+    nodes: list[str]
+    user: str

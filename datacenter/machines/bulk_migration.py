@@ -8,7 +8,7 @@ from typing import Any
 
 from django.utils.translation import gettext
 
-from cluster.control.preview_requests import Consequence, PreviewColocation
+from cluster.control.preview_requests import Consequence, PreviewArrivals, PreviewColocation
 from cluster.errors import Conflict, QuireError
 from cluster.events.task_text import guest_label
 from cluster.message import joined
@@ -19,6 +19,7 @@ from datacenter.sheets.fields import Values
 from datacenter.sheets.privileges import Privileges
 
 PATH = "/nodes/{node}/migrateall"
+COMBINED_S = 20.0  # includes a survey of the target
 
 
 async def require_compatible(request: Any, guests: Sequence[Values]) -> None:
@@ -29,7 +30,7 @@ async def require_compatible(request: Any, guests: Sequence[Values]) -> None:
 
 async def check(guests: Sequence[Values], request: Any, values: dict[str, Any]) -> list[Consequence]:
     target, conflicts, slots = values["target"], await _conflicts(request, guests), asyncio.Semaphore(8)
-    found, by_node = list[Consequence](), dict[str, list[int]]()
+    found, by_node, all_plans = list[Consequence](), dict[str, list[int]](), list[Values]()
     for row in guests:
         subject = guest_label(row["vmid"], row["name"])
         if reason := conflicts.get(str(row["vmid"])):
@@ -46,16 +47,29 @@ async def check(guests: Sequence[Values], request: Any, values: dict[str, Any]) 
                 plans = await internal_call.ask(request, "GET", PATH, params)
         except QuireError as error:
             return [unchecked(error, gettext("Guests on {node} not checked").format(node=node))]
+        all_plans.extend(plans)
         return [each for plan in plans for each in _of_plan(plan, is_selected=plan["vmid"] in by_node[node])]
 
-    return found + [each for part in await asyncio.gather(*map(of_node, by_node)) for each in part]
+    found += [each for part in await asyncio.gather(*map(of_node, by_node)) for each in part]
+    return await _combined(request, all_plans, target) + found
 
 
 async def check_node(request: Any, values: dict[str, Any]) -> list[Consequence]:
     """For all guests of the node whose page is open."""
     params = {"node": request.resolver_match.kwargs["name"], "target": values["target"]}
     plans = await internal_call.ask(request, "GET", PATH, params)
-    return [each for plan in plans for each in _of_plan(plan, is_selected=True)]
+    found = [each for plan in plans for each in _of_plan(plan, is_selected=True)]
+    return await _combined(request, plans, values["target"]) + found
+
+
+async def _combined(request: Any, plans: Sequence[Values], target: str) -> list[Consequence]:
+    privs = await Privileges.of(request)
+    possible = (plan["vmid"] for plan in plans if not plan["hindrances"])
+    vmids = [vmid for vmid in possible if privs.holds("VM.Migrate", f"/vms/{vmid}")]
+    try:
+        return await gateway.call(PreviewArrivals(vmids, target, privs.user), COMBINED_S) if vmids else []
+    except QuireError as error:
+        return [unchecked(error)]
 
 
 async def _conflicts(request: Any, guests: Sequence[Values]) -> dict[str, str]:

@@ -6,14 +6,16 @@ import asyncio
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
-from typing import Any
+from typing import Any, Literal
 
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.control.preview_requests import Consequence, PreviewMapping
 from cluster.deadline import within
 from cluster.errors import InvalidInput, QuireError, wrong_field
 from cluster.guests.properties import parse_properties, render_properties
+from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.guest_forms.host_devices import pci_choices, usb_choices, usb_names
 from datacenter.sheets.actions import Action, ApiCall, Button, Guard
@@ -21,6 +23,7 @@ from datacenter.sheets.fields import ADVANCED, INLINE, Field, Values
 from datacenter.sheets.page import TablePage
 from datacenter.sheets.tables import Column, EmptyState, TableView
 
+MappingKind = Literal["pci", "usb", "dir"]
 CHECK_S = 3.0  # a node that hangs must not hold up the page
 _DESCRIPTION = Field("description", _("Description"), layout=INLINE)
 _MEDIATED = Field("mdev", _("Use with mediated devices"), "check", layout=ADVANCED)
@@ -115,7 +118,12 @@ def _entry(kind: str, node: str, device: str, devices: Sequence[Values], before:
     return render_properties(options)
 
 
-def _table(kind: str, title: str, icon: str, *more: Field) -> TableView:
+async def _check(kind: MappingKind, request: Any, values: dict[str, Any]) -> list[Consequence]:
+    nodes = [name.removeprefix("on-") for name, device in values.items() if name.startswith("on-") and device]
+    return await gateway.call(PreviewMapping(kind, values["id"], nodes, request.quire_user.username))
+
+
+def _table(kind: MappingKind, title: str, icon: str, *more: Field) -> TableView:
     path, acl, prepare = f"/cluster/mapping/{kind}", f"/mapping/{kind}", partial(_prepare, kind)
     denied = _("Requires Mapping.Modify.")
     action = partial(Action, guard=Guard(lambda privs, row: privs.holds("Mapping.Modify", acl), denied))
@@ -153,6 +161,7 @@ def _table(kind: str, title: str, icon: str, *more: Field) -> TableView:
                 (_DESCRIPTION, digest, *more),
                 ("id",),
                 title=_("Edit mapping"),
+                check=partial(_check, kind),
                 prepare=prepare,
                 guard=Guard(lambda privs, row: privs.holds("Mapping.Modify", f"{acl}/{row['id']}"), denied),
             ),
@@ -161,6 +170,7 @@ def _table(kind: str, title: str, icon: str, *more: Field) -> TableView:
                 _("Remove"),
                 ApiCall("DELETE", f"{path}/{{id}}"),
                 title=_("Remove mapping"),
+                check=partial(_check, kind),
                 keys=("id",),
                 dangerous=True,
             ),

@@ -11,6 +11,8 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.preview_requests import Consequence, PreviewChange
+from cluster.events.task_text import guest_label
+from cluster.message import Message
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.api.backup.replication import JOB, JOB_AT_NODE, JOBS, STATUS
@@ -86,6 +88,22 @@ async def _check_removal(request: Any, values: dict[str, Any]) -> list[Consequen
     return await gateway.call(PreviewChange(job["guest"], {}, request.quire_user.username, job["target"]))
 
 
+async def _check_edit(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    """HA still uses the replica of a disabled job, however old it is."""
+    jobs = await internal_call.ask(request, "GET", STATUS) if values["disable"] == "1" else []
+    job = next((each for each in jobs if each["id"] == values["id"]), None)
+    if job is None:
+        return []
+    if job["last_sync"] and not job.get("lacks"):
+        text = Message(
+            "The replica is no longer updated. A failover to {node} loses all changes since the last sync.",
+            node=job["target"],
+        )
+    else:
+        text = Message("The guest cannot fail over to {node}, which has no complete replica.", node=job["target"])
+    return [{"level": "warning", "subject": guest_label(job["guest"], job.get("name", "")), "text": text}]
+
+
 async def _choices(_request: Any) -> dict[str, Choices]:
     return {"schedules": _plain(SCHEDULES)}
 
@@ -156,7 +174,7 @@ _OF_ROW = (
         (_SCHEDULE,
          *(replace(each, layout=replace(each.layout, advanced=False)) for each in (_RATE, _COMMENT, _SKIP_VERIFY)),
          Field("disable", _("Disabled"), "check")),
-        ("id",), title=_("Edit replication job"), guard=GUARD,
+        ("id",), title=_("Edit replication job"), guard=GUARD, check=_check_edit,
     ),
     Action(
         "remove", _("Remove"), ApiCall("DELETE", JOB),

@@ -10,8 +10,10 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster import codec
+from cluster.control.preview_requests import Consequence, PreviewStorage
 from cluster.errors import wrong_field
 from cluster.storage.kinds import KINDS
+from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
@@ -118,6 +120,16 @@ def _changed(kind: str, values: dict[str, Any]) -> dict[str, Any]:
     return {**kept, "delete": ",".join(name for name in names if name not in kept)}
 
 
+async def _check_edit(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    changes = dict.fromkeys(values["delete"].split(","), "") | values
+    relevant = {key: changes[key] for key in ("content", "nodes", "shared", "disable") if key in changes}
+    return await gateway.call(PreviewStorage(values["storage"], relevant, request.quire_user.username))
+
+
+async def _check_removal(request: Any, values: dict[str, Any]) -> list[Consequence]:
+    return await gateway.call(PreviewStorage(values["storage"], None, request.quire_user.username))
+
+
 _storage_action = partial(Action, guard=GUARD)
 
 
@@ -153,6 +165,7 @@ def _edit(kind: str) -> Action:
         fields=(*connection, *_editable(kind), Field("digest", "", "hidden")),
         keys=("storage",),
         applies=lambda row: kind == (LOCAL if row["storage"] == LOCAL else type_of(row)),
+        check=_check_edit,
     )
 
 
@@ -165,6 +178,7 @@ REMOVE = _storage_action(
     dangerous=True,
     dialog=Dialog(intro=_("The data on the storage is kept. Its permissions and pool memberships are removed.")),
     applies=lambda row: row["storage"] != LOCAL,
+    check=_check_removal,
 )
 STORAGES = TableView(
     "storages",

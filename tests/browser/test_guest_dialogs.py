@@ -117,6 +117,63 @@ def test_devices_that_tie_an_ha_guest_to_its_node_are_announced(hosts: Visit, vi
     hosts.first.delete("/cluster/ha/resources/vm:205")
 
 
+def test_changes_elsewhere_name_the_ha_guests_that_lose_failover(hosts: Visit, visitor: Visitor) -> None:
+    run(hosts, "alpha", "", vmid=230, name="erp", memory=32, scsi0="nas:0.01", start=1, **{"ha-managed": 1})
+    protected_on(hosts, 230)
+    lost = "erp (230): After this change, the guest cannot fail over."
+    page = at(visitor, hosts, "alpha", "/datacenter/storage")
+    dialog = opened_by(action(page.locator("#sheet-storages tr", has_text="nas"), "Edit"))
+    dialog.get_by_role("checkbox", name="alpha").check()
+    announces(dialog, f"{lost} Storage nas is not available")
+    dialog.get_by_role("checkbox", name="beta").check()
+    expect(dialog.locator(".consequences li")).to_have_text([re.compile("Used by .*erp")])
+    dialog.get_by_role("checkbox", name="Shared").uncheck()
+    announces(dialog, f"{lost} Storage nas is no longer shared")
+    page.keyboard.press("Escape")
+
+    rule = {"type": "node-affinity", "nodes": "alpha,beta", "strict": 1, "resources": "vm:230"}
+    hosts.first.post("/cluster/ha/rules", rule="erp", **rule)
+    dialog = opened_by(create_item(page, "Create VM"))
+    dialog.get_by_label("Memory").fill("4000000")
+    dialog.get_by_label("Node", exact=True).select_option("beta")
+    announces(dialog, lost)
+    hosts.first.delete("/cluster/ha/rules/erp")
+    hosts.first.delete("/cluster/ha/resources/vm:230")
+
+
+def test_bulk_migration_adds_up_the_memory_from_all_nodes(hosts: Visit, visitor: Visitor) -> None:
+    guests = {240: "alpha", 241: "gamma"}
+    for vmid, node in guests.items():
+        run(hosts, node, "", vmid=vmid, memory=32, start=1)
+        memory = hosts[node].get(f"/nodes/{node}/status")["memory"]["total"] * 6 // 10 >> 20
+        data = f"name: large-{vmid}\nmemory: {memory}\n".encode()  # a start might find too little free
+        ask(hosts.first, StoreWrite(f"nodes/{node}/qemu-server/{vmid}.conf", data))
+    page = at(visitor, hosts, "alpha", "/datacenter/machines")
+    for vmid in guests:
+        page.locator("#content tr", has_text=f"large-{vmid}").filter(has_text="Running").get_by_role("checkbox").click()
+    dialog = opened_by(action(page.get_by_role("group", name="Bulk actions"), "Migrate"))
+    dialog.get_by_label("Target node").select_option("beta")
+    announces(dialog, "Together, the guests need")
+    for vmid, node in guests.items():
+        run(hosts, node, f"/{vmid}/status/stop")
+
+
+def test_a_partly_refused_series_is_continued(hosts: Visit, visitor: Visitor) -> None:
+    hosts.first.put("/cluster/options", **{"next-id": "lower=300,upper=301"})
+    page = at(visitor, hosts, "alpha", "/datacenter/machines")
+    dialog = opened_by(create_item(page, "Create VM"))
+    dialog.get_by_label("Image", exact=True).select_option("")
+    for label, text in (("Name", "batch"), ("Number of VMs", "2"), ("Memory (MiB)", "32")):
+        dialog.get_by_label(label, exact=True).fill(text)
+    dialog.locator("[type=submit]").click()
+    expect(dialog.locator(".form-errors")).to_contain_text("Only 1 of 2")
+    hosts.first.put("/cluster/options", delete="next-id")
+    expect(dialog.get_by_label("Name", exact=True)).to_have_value("batch-2")
+    send(dialog)
+    named(hosts, "batch-2")
+    assert sum("batch" in each["name"] for each in hosts.first.get("/cluster/resources", type="vm")) == 2
+
+
 def test_a_local_disk_is_cloned_from_a_snapshot_and_reassigned(hosts: Visit, visitor: Visitor) -> None:
     run(hosts, "alpha", "", vmid=210, name="build", memory=32, scsi0="local:0.01,format=qcow2")
     run(hosts, "alpha", "/210/snapshot", snapname="clean")

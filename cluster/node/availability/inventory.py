@@ -103,6 +103,18 @@ def proposed_guest(tree: Tree, sid: str, node: str, config: GuestConfig, nodes: 
     return _placed(sid, node, facts, next(states, None), nodes, places)
 
 
+def places_without(tree: Tree, sid: str, node: str, nodes: Mapping[str, NodeState], resource: str) -> Places | None:
+    """Where the guest could fail over if a storage, or a mapping like `pci/gpu`, were on every node.
+
+    None if the guest starts without that resource."""
+    facts = guest_facts(tree, node, sid)
+    if resource not in (*facts.storages, *facts.mappings):
+        return None
+    mappings = tuple(each for each in facts.mappings if each != resource)
+    facts = replace(facts, storages=facts.storages - {resource}, mappings=mappings)
+    return _places(tree, sid, node, facts, nodes, _local_volumes(tree, sid, facts))
+
+
 def _placed(
     sid: str, node: str, facts: GuestFacts, state: MachineState | None, nodes: Mapping[str, NodeState], found: Places
 ) -> Guest:

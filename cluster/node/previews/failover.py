@@ -10,7 +10,7 @@ from msgspec.structs import replace
 from cluster.availability.failure_simulation import Prediction
 from cluster.availability.files import Files
 from cluster.availability.inputs import Guest
-from cluster.availability.outlook import with_running
+from cluster.availability.outlook import with_memory_taken, with_running
 from cluster.availability.resources import guest_of
 from cluster.control.preview_requests import Consequence
 from cluster.guests.config import GuestConfig
@@ -24,6 +24,7 @@ from cluster.model import NodeState
 from cluster.node.availability.inventory import proposed_guest
 from cluster.node.availability.report import Report
 from cluster.node.migration.planning import Planning
+from cluster.node.previews.exposure import newly_exposed
 from cluster.node.replication.replicas import shared
 from cluster.replication.records import jobs_of
 from cluster.replication.volumes import local_disks
@@ -88,6 +89,16 @@ class FailoverPreview:
         elif not was.target and was.reason != will.reason:
             found.append(_outcome(will))
         return found
+
+    async def of_others(self, managed: Sequence[str], node: str, config: GuestConfig, memory: int) -> list[Consequence]:
+        """The other HA guests that lose their failover if `managed` run with this config, and `node` has `memory` bytes
+        less. Each subject is a resource ID."""
+        if not managed and memory <= 0:
+            return []
+        before = self.report.inputs()
+        after = with_running(before, {sid: self._guest(sid, node, config) for sid in managed})
+        after = with_memory_taken(after, {node: memory})
+        return await newly_exposed(self.report, before, after, before.guests.keys() - set(managed))
 
     def _guest(self, sid: str, node: str, config: GuestConfig) -> Guest:
         return proposed_guest(self.files.tree, sid, node, config, {each.name: each for each in self.nodes()})

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator
 
 from msgspec.structs import replace
@@ -14,6 +13,7 @@ from cluster.availability.rules import Rule
 from cluster.control.preview_requests import Consequence
 from cluster.message import Message
 from cluster.node.availability.report import Report
+from cluster.node.previews.exposure import newly_exposed
 
 
 async def of_rule(report: Report, rules: tuple[Rule, ...], name: str) -> AsyncIterator[Consequence]:
@@ -33,11 +33,5 @@ async def of_rule(report: Report, rules: tuple[Rule, ...], name: str) -> AsyncIt
             yield {"level": "warning", "subject": sid, "text": text}
     moved = {sid: replace(after.guests[sid], node=move.target, places=None) for sid, move in moves.items()}
     after = with_running(after, moved)
-    members = {sid for rule in rules if rule.name == name for sid in rule.resources} & after.guests.keys()
-    for node in sorted({after.guests[sid].node for sid in members}):
-        exposed = {each.sid for each in report.predict(before, {node}) if not each.target}
-        for each in report.predict(after, {node}):
-            if each.starts and not each.target and each.sid not in exposed:
-                text = Message("After this change, the guest cannot fail over. {reason}", reason=each.reason)
-                yield {"level": "warning", "subject": each.sid, "text": text}
-        await asyncio.sleep(0)  # each node's simulation is a round over all guests
+    for each in await newly_exposed(report, before, after, after.guests):
+        yield each

@@ -8,12 +8,11 @@ from dataclasses import dataclass, replace
 from cluster.availability import rules
 from cluster.availability.files import KINDS
 from cluster.availability.reservations import Purpose, Reservations
-from cluster.availability.resources import guest_of, kind_of
+from cluster.availability.resources import guest_of
 from cluster.backup import coverage, record
 from cluster.control import preview_requests as requests
 from cluster.control.preview_requests import Consequence
 from cluster.errors import Forbidden, wrong_field
-from cluster.events.task_text import guest_label
 from cluster.guests import creation, snapshots
 from cluster.guests.changes import next_start
 from cluster.guests.config import GuestConfig, parse
@@ -29,8 +28,9 @@ from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle.provisioning import not_shared
 from cluster.node.guests.status.listing import cores_and_memory
-from cluster.node.previews import backups, ha_rules
+from cluster.node.previews import arrivals, backups, ha_rules
 from cluster.node.previews.failover import FailoverPreview
+from cluster.node.previews.subjects import Subjects
 from cluster.node.replication.replicas import shared
 from cluster.replication.volumes import local_disks
 
@@ -53,6 +53,7 @@ class PreviewHandlers:
     jobs: JobFiles
     ha: Availability
     failover: FailoverPreview
+    subjects: Subjects
     rights: Rights
 
     @handles(requests.PreviewChange, require.on_guest("VM.Audit"))
@@ -66,7 +67,10 @@ class PreviewHandlers:
             return backup
         may_audit = self._may_audit(request.user)
         failover = await self.failover.of_change(sid, found.node, old, new, request.lost_replica, may_audit=may_audit)
-        return [*failover, *backup]
+        if may_audit and (growth := _reserved(new) - _reserved(old)) > 0 and self._is_running(request.vmid):
+            managed = [sid] if self.ha.files.is_managed(sid) else []
+            failover += await self.failover.of_others(managed, found.node, new, growth)
+        return self.subjects.named(request.user, [*failover, *backup])
 
     @handles(requests.PreviewRestore, require.on_guest("VM.Audit"))
     async def restore(self, request: requests.PreviewRestore) -> list[Consequence]:
@@ -91,6 +95,9 @@ class PreviewHandlers:
             found += await self.failover.under_ha(sids, node, config)
         else:
             found += self.failover.without_ha(sids[0], node, config)
+        if may_audit and request.start:
+            managed, memory = sids if request.ha else [], _reserved(config) * request.count
+            found += self.subjects.named(request.user, await self.failover.of_others(managed, node, config, memory))
         guest_id = request.vmid if may_audit and request.vmid and request.count == 1 else UNUSED_ID
         guest = coverage.Guest(guest_id, config.kind.value, node, request.pool, config.main, record.parse(None))
         return [*found, backups.of_new_guest(self.jobs.read(), guest, may_audit=may_audit)]
@@ -106,29 +113,42 @@ class PreviewHandlers:
                 node=guest.node,
             )
             return [{"level": "warning", "text": text}]
-        is_running = any(each.guest_id == guest_id for node in self.failover.nodes() for each in node.machines)
+        is_running, config = self._is_running(guest_id), next_start(guest.config)
         if is_running and request.state in ("stopped", "disabled"):
             found.append({"level": "warning", "text": Message("The guest is running and will be shut down.")})
         elif not is_running and request.state == "started":
             found.append({"level": "warning", "text": Message("The guest is stopped and will be started.")})
         if request.state in ("disabled", "ignored"):
             return [*found, {"level": "info", "text": Message("In this state, the guest does not fail over.")}]
-        return [*found, *await self.failover.under_ha([sid], guest.node, next_start(guest.config))]
+        found += await self.failover.under_ha([sid], guest.node, config)
+        if request.state == "started":
+            found += await self.failover.of_others([sid], guest.node, config, 0 if is_running else _reserved(config))
+        return self.subjects.named(request.user, found)
 
     @handles(requests.PreviewHaRule, require.audit)
     async def ha_rule(self, request: requests.PreviewHaRule) -> list[Consequence]:
         data = rules.changed(self.ha.files.read(rules.PATH), request.rule, request.type, request.values)
         found = [each async for each in ha_rules.of_rule(self.ha.report, rules.parse(data)[0], request.rule)]
-        for each in found:
-            if (sid := each.get("subject")) and self.rights.may(request.user, f"/vms/{guest_of(sid)}", "VM.Audit"):
-                name = self.files.settings(guest_of(sid)).get(kind_of(sid).name_key, "")
-                each["subject"] = guest_label(guest_of(sid), name)
-        return found
+        return self.subjects.named(request.user, found)
 
     @handles(requests.PreviewColocation, require.on_guests("VM.Migrate"))
     async def colocation(self, request: requests.PreviewColocation) -> dict[str, str]:
         reservations, selected = Reservations(self.ha.files, "", Purpose.OPTIONAL), set(request.vmids)
         return {str(each): reason for each in sorted(selected) if (reason := reservations.separation(each, selected))}
+
+    @handles(requests.PreviewArrivals, require.on_guests("VM.Migrate"))
+    async def migrations(self, request: requests.PreviewArrivals) -> list[Consequence]:
+        nodes, vmids, target = self.failover.nodes(), set(request.vmids), request.target
+        if target not in self.ha.nodes():
+            raise wrong_field("target", Message("There is no node {name}.", name=target[:64]))
+        sizes = arrivals.memory_by_source(self.files, nodes, vmids)
+        found = await arrivals.of_memory(self.failover.planning, self.files.node, sizes, target)
+        if sizes and self._may_audit(request.user):
+            found += await arrivals.of_failover(self.ha.report, nodes, vmids, target, sizes.total())
+        return self.subjects.named(request.user, found)
+
+    def _is_running(self, guest_id: int) -> bool:
+        return any(each.guest_id == guest_id for node in self.failover.nodes() for each in node.machines)
 
     def _may_audit(self, user: str) -> bool:
         return self.rights.may(user, "/", "Sys.Audit")
@@ -162,6 +182,11 @@ class PreviewHandlers:
             sizes = {"needs": needed >> 20, "node": request.node, "left": host.memory_free >> 20}
             text = Message("Starting requires {needs} MiB of memory, and {node} has {left} MiB free.", **sizes)
             yield {"level": "warning", "text": text}
+
+
+def _reserved(config: GuestConfig) -> int:
+    """In bytes. A container's memory is a limit, and reserves nothing."""
+    return cores_and_memory(config.main)[1] if config.kind is Kind.MACHINE else 0
 
 
 def _changed(config: GuestConfig, values: Mapping[str, str]) -> GuestConfig:
