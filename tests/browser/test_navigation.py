@@ -173,15 +173,3 @@ def test_tags_follow_the_tag_style_and_are_chosen_from_a_picker(page: Page, node
     picker.get_by_role("button").click()
     field.press("Enter")
     expect(tags).to_have_text(["prod", "new", "internal"])
-
-
-def test_the_not_responding_bar_is_cleared_on_reconnect(page: Page, node: Services) -> None:
-    bar = page.locator("#failure-bar")
-    node.stop("whole")
-    try:
-        page.locator("#tree-root").click()
-        expect(bar).to_contain_text("This node is not responding")
-    finally:
-        node.start("whole")
-    expect(page.locator("html")).to_have_attribute("data-socket", "open")
-    expect(bar).to_be_hidden()

@@ -54,6 +54,18 @@ def test_each_service_restarts_under_an_open_page(
         nothing_missed_and_nothing_twice(page.evaluate("() => window.marks"))
 
 
+def test_the_not_responding_bar_is_cleared_on_reconnect(tmp_path: Path, visitor: Visitor) -> None:
+    with services(tmp_path) as here:
+        page = signed_in(visitor(), f"{here.url}/datacenter/cluster")
+        bar = page.locator("#failure-bar")
+        here.stop("web")
+        page.locator("#tree-root").click()
+        expect(bar).to_contain_text("This node is not responding")
+        here.start("web")
+        expect(page.locator("html")).to_have_attribute("data-socket", "open", timeout=SAYS_SO_MS)
+        expect(bar).to_be_hidden()
+
+
 def shows_what_is_so(page: Page, here: Services) -> bool:
     known = [node["name"] + states(node) for node in here.status()["cluster"]["nodes"]]
     return bool(page.evaluate(STATES) == known)
