@@ -151,6 +151,11 @@ async def dialog(request: Any, name: str) -> HttpResponse:
     subjects = {each["subject"] for each in failures}
     refused = _selected(rows, request.POST.get("refused", "")[:SELECTION_CHARS_MAX])  # in earlier batches
     refused += [row for row in guests if row["node" if bulk.per_node else "label"] in subjects]
+    for row in selected:
+        if not bulk.action.applies(row):
+            reason = gettext("Skipped, because its state has changed.")
+            failures.append({"subject": row["label"], "error": Conflict(reason)})
+            refused.append(row)
     if refused or remaining:
         context = {"failures": failures, "refused": _ranges(refused), "remaining": len(remaining)}
         context["vmids"] = _ranges(remaining or refused)  # submitting again must not repeat what has succeeded

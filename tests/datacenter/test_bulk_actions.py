@@ -47,7 +47,7 @@ async def test_selected_guests_start_and_running_ones_are_skipped(root: Reader) 
     dialog = await root.page(f"{MANY}/start?vmids={EVERY}")
     assert "101 mail" in dialog and "102 db" in dialog and "web" not in dialog
     assert "1 selected guest is skipped" in dialog
-    assert (await root.post(f"{MANY}/start", vmids=EVERY)).status_code == 200
+    assert (await root.post(f"{MANY}/start", vmids="101-102")).status_code == 200
     await wait_for_statuses(root, dict.fromkeys((100, 101, 102), "running"))
 
 

@@ -128,3 +128,10 @@ async def test_submitting_again_repeats_only_the_refused_guests(node: Alone) -> 
     bob, url = Reader(node, "bob@pve"), "/datacenter/machines/many/tag"
     assert selection(await bob.post(url, vmids="100-101", tags="new")) == "101"
     assert selection(await bob.post(url, vmids="101", tags="new", refused="100")) == "100-101"
+
+
+async def test_a_guest_that_is_locked_after_the_dialog_opened_is_reported(node: Alone) -> None:
+    await node.write("nodes/alpha/qemu-server/101.conf", "lock: backup\n")
+    response = await Reader(node, "root@pam").post("/datacenter/machines/many/tag", vmids="100-101", tags="new")
+    assert b"Skipped, because its state has changed." in response.content
+    assert selection(response) == "101"
