@@ -111,6 +111,8 @@ class Subscription:
             pause_s = max(PAUSE_S_MIN, min(time.process_time() - began_s, self._topic.interval_s))
             if fragments:
                 await send(fragments)
+            if metrics_only:
+                pause_s = 0.0  # the interval limits these, and a change of state must not wait behind one
             await asyncio.sleep(pause_s)
             with contextlib.suppress(TimeoutError):
                 async with time_limit(self._topic.interval_s - pause_s):

@@ -7,8 +7,12 @@ from __future__ import annotations
 
 import gc
 
+# With Python's default, every update of a list of 1,000 guests starts several collections.
+ALLOCATIONS_PER_COLLECTION = 20_000
+
 
 def freeze_heap() -> None:
     """Exempt all existing objects, and enable collection for new ones."""
     gc.freeze()
+    gc.set_threshold(ALLOCATIONS_PER_COLLECTION)
     gc.enable()

@@ -50,8 +50,11 @@ document.addEventListener("htmx:wsAfterMessage", show);
 // The server reads and writes date inputs in UTC. They are edited in the browser's zone, which [data-zone] names.
 let zone;
 function localize() {
-  zone ??= Intl.DateTimeFormat().resolvedOptions().timeZone;
-  for (const place of document.querySelectorAll("[data-zone]")) if (place.textContent !== zone) place.textContent = zone;
+  for (const place of document.querySelectorAll("[data-zone]")) {
+    if (!zone && getComputedStyle(place).display === "none") continue; // spares a phone the time zone data
+    zone ??= Intl.DateTimeFormat().resolvedOptions().timeZone;
+    if (place.textContent !== zone) place.textContent = zone;
+  }
   for (const input of document.querySelectorAll("[type=datetime-local]")) {
     if ("initial" in input) continue;
     const moment = new Date(`${input.defaultValue}Z`);
@@ -69,5 +72,6 @@ document.addEventListener("htmx:configRequest", ({ detail: { parameters } }) => 
 });
 
 setTimeout(localize); // in a task of its own, because loading the time zone data is slow
+addEventListener("resize", localize);
 document.addEventListener("htmx:afterSwap", localize);
 document.addEventListener("htmx:historyRestore", localize);
