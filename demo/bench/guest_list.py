@@ -68,7 +68,7 @@ def measure(here: Pair, page: Page) -> Iterator[Reading]:
     yield f"{GUESTS} guests: list usable", statistics.median(loads_s), "s", 0.5, note
     yield _search(page)
     yield from _cpu(here, page)
-    yield _changes(here, page, guests)
+    yield from _changes(here, page, guests)
 
 
 def _search(page: Page) -> Reading:
@@ -100,19 +100,23 @@ def _cpu(here: Pair, page: Page) -> Iterator[Reading]:
     yield f"{GUESTS} guests, list open: browser", browser, "% of a core", 15, "all of its processes"
 
 
-def _changes(here: Pair, page: Page, guests: list[tuple[str, sample_guests.Guest]]) -> Reading:
-    """From before the write is requested, so the store's commit is included."""
+def _changes(here: Pair, page: Page, guests: list[tuple[str, sample_guests.Guest]]) -> Iterator[Reading]:
+    """With and without the commit, whose slowest cases are the simulated network's retransmissions."""
     first = int(page.locator("[data-guest]").first.get_attribute("data-guest") or 0)
     node, guest = next(each for each in guests if each[1].vmid == first)
-    took, dice = [], random.Random(1)
+    from_write, from_commit, dice = [], [], random.Random(1)
     for number in range(CHANGES):
         page.evaluate("(selector) => { window.shown = whenShown(selector); }", f'[data-column=tags][title="t{number}"]')
         page.wait_for_timeout(dice.uniform(300, 500))
         began_ms = time.time() * 1000
         _write(here, node, guest, tags=f"t{number}")
-        took.append(page.evaluate("shown.then((at) => performance.timeOrigin + at)") - began_ms)
-    note = f"{CHANGES} changes, median {statistics.median(took):.0f}"
-    return f"{GUESTS} guests: config write → pixel, p99", chrome.percentile(took, 0.99), "ms", 150, note
+        committed_ms = time.time() * 1000
+        shown_ms = page.evaluate("shown.then((at) => performance.timeOrigin + at)")
+        from_write.append(shown_ms - began_ms)
+        from_commit.append(shown_ms - committed_ms)
+    for start, took in (("write", from_write), ("commit", from_commit)):
+        note = f"{CHANGES} changes, median {statistics.median(took):.0f}"
+        yield f"{GUESTS} guests: config {start} → pixel, p99", chrome.percentile(took, 0.99), "ms", 150, note
 
 
 def _write(here: Pair, node: str, guest: sample_guests.Guest, **changed: str) -> None:
