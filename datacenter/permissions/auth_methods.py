@@ -32,7 +32,9 @@ async def tokens(request: Any) -> list[dict[str, Any]]:
 
 
 async def _choices(request: Any) -> dict[str, Choices]:
-    return {"users": tuple((one["userid"], one["userid"]) for one in await people.users(request))}
+    names = [one["userid"] for one in await people.users(request)]
+    names.sort(key=lambda name: name != request.quire_user.username)  # the first is preselected
+    return {"users": tuple((name, name) for name in names)}
 
 
 def may_over(privs: Privileges, row: Values) -> bool:

@@ -130,6 +130,11 @@ async def test_rights_are_given_to_somebody_on_a_path(root: Reader) -> None:
     assert nowhere.status_code == 422 and 'data-field="path"' in text(nowhere)
 
 
+async def test_add_token_preselects_the_signed_in_user(root: Reader) -> None:
+    options = re.findall(r'<option value="([^"]+@[^"]+)"', await root.page(f"{PLACE}/tokens/add"))
+    assert options[0] == "root@pam" and ALICE in options
+
+
 async def test_a_tokens_value_is_shown_once_and_works(node: Alone, root: Reader) -> None:
     answer = await root.post(f"{PLACE}/tokens/add", userid=ALICE, tokenid="ci", privsep="1", **CONFIRMED)
     found = re.search(r'id="secret-value"[^>]*value="([0-9a-f-]{36})"', text(answer))
