@@ -78,7 +78,7 @@ CREATE = Action(
         Field("storage", _("Storage"), "choice", choices="roots", layout=INLINE),
         Field("bridge", _("Network"), "choice", choices="bridges", value=None, layout=INLINE, parameter="net0"),
         VLAN,
-        Field("address", _("IP address (CIDR)"), placeholder="DHCP", layout=INLINE, parameter="net0.ip net0.ip6"),
+        Field("address", _("IP address (CIDR)"), placeholder=_("DHCP"), layout=INLINE, parameter="net0.ip net0.ip6"),
         Field("gateway", _("Gateway"), layout=INLINE, parameter="net0.gw net0.gw6"),
         TAGS,
         START,

@@ -257,7 +257,7 @@ CREATE = Action(
             Field(
                 "address",
                 _("IP address (CIDR)"),
-                placeholder="DHCP",
+                placeholder=_("DHCP"),
                 layout=INLINE,
                 parameter="ipconfig0.ip ipconfig0.ip6",
             )

@@ -10,6 +10,7 @@ from cluster.errors import QuireError
 from cluster.model import SECURITY_UPDATES, TaskState
 from cluster.node.host.system import System
 from cluster.node.lifecycle import NodeService
+from cluster.shielding import shielded
 
 INTERVAL_S = 300.0
 
@@ -31,4 +32,5 @@ class SecurityUpdates(NodeService):
             await wait_for_event(self._changed, INTERVAL_S)  # first, so that apt does not slow down the guests' start
             self._changed.clear()
             with contextlib.suppress(QuireError, OSError):
-                self._count = sum("Security" in each for each in await self._system.updates())
+                updates = await shielded(self._system.updates())  # apt-cache must not outlive the daemon
+                self._count = sum("Security" in each for each in updates)

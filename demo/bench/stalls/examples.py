@@ -67,6 +67,7 @@ _GIVEN = {
     "POST .*/snapshot ": "snapname=new",
     "/template |/migrate |/move_|/unlink": "vmid=102",
     "/lxc.*(/template |/migrate |/move_)": "vmid=202",
+    "/deploy ": "vmid=104 newid=300",
     "/move_": "storage=old",
     "POST .*/agent ": "command=ping",
     "POST .*/content/{volume} ": "volume=local:100/vm-100-disk-9.raw target=100/vm-100-copy.raw target_node=alpha",
@@ -184,10 +185,11 @@ SETUP = (
     *(
         f"POST {_NODE}/qemu vmid={vmid} scsi0=local:1,format=qcow2 ide2=local:cloudinit "
         "net0=virtio,bridge=vmbr0 serial0=socket agent=1"
-        for vmid in range(100, 104)
+        for vmid in range(100, 105)
     ),
     *(f"POST {_NODE}/lxc vmid={vmid}" for vmid in (200, 202)),
     f"DELETE {_VM} vmid=103",
+    f"POST {_VM}/template vmid=104",
     f"POST {_NODE}/storage/{{storage}}/content filename=vm-100-disk-9.raw",
     *(f"POST {guest}/snapshot snapname=old" for guest in (_VM, _CT)),
     f"POST {_NODE}/vzdump vmid=100,200",
