@@ -54,8 +54,11 @@ def ask_again(load: Load, nodes: Iterable[Visited]) -> None:
         data = content_of(call.path, load.size).encode()
         request = store_requests.StoreWrite(call.path, data, digest="", request_id=call.request_id)
         revision = ask(node, request)["revision"]
-        told = ask(node, store_requests.StoreHistory(call.path))["changes"]
-        assert [one["revision"] for one in told] == [revision], f"{call} happened {len(told)} times"
+        assert ask(node, store_requests.StoreRead(call.path))["data"] == data
+        history = ask(node, store_requests.StoreHistory(call.path))
+        # A node that caught up with a whole tree has no history before it.
+        allowed = ([revision], []) if revision[1] <= history["first"][1] else ([revision],)
+        assert [one["revision"] for one in history["changes"]] in allowed, f"{call.path} at {revision}: {history}"
 
 
 # --- what disks held --------------------------------------------------------------------------------------------------
