@@ -43,6 +43,8 @@ async def response(request: Any, action: Action, scope: Values) -> HttpResponse:
 
 
 async def _check(request: Any, action: Action, scope: Values) -> list[Consequence]:
+    if action.keys and not any(key in request.GET or key in scope for key in action.keys):
+        return []  # no row is named
     if action.prepare:
         action = await action.prepare(request, action, {**forms.keys_of(action, request.GET), **scope})
     if action.check is None:

@@ -35,6 +35,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
         str: "x", bytes: b"\x00\xff", int: 7, list[str]: ["x"], dict[str, str]: {"a": "b"}, dict[int, str]: {7: "b"},
         msgspec.structs.fields(Plan)[0].type: membership_requests.JoinCluster("alpha", "AB", Secret(SECRET)),
         list[NodeChange]: [NodeChange("alpha", "apply")], list[Secret]: [Secret("x")],
+        dict[str, str] | None: {"a": "b"},
         list[int]: [7], list[tuple[int, str]]: [(7, "x")], list[tuple[int, str, int | None]]: [(7, "x", None)],
     }
     # fmt: on
