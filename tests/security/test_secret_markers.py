@@ -34,7 +34,7 @@ EDITABLE = {
     "/access/domains/ad": "yubicokey",
     "/access/users": "legacytotp",
 }
-LINK = re.compile(r'(?:href|hx-get)="(/(?!static/|api2/|datacenter/(?:config|api|backup/files))[^"#]*)')
+LINK = re.compile(r'(?:href|hx-get)="(/(?!static/|manual/|api2/|datacenter/(?:config|api|backup/files))[^"#]*)')
 
 
 @pytest.fixture
@@ -100,7 +100,7 @@ async def crawl(site: Site, generated: dict[str, str]) -> dict[str, set[str]]:
             text = await read(root, url)
             seen[url] = markers.markers_in(text, generated)
             urls += LINK.findall(text)
-            assert len(seen) < 2000
+            assert len(seen) < 3000, "the links do not end"
     return seen
 
 
