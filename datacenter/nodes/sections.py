@@ -124,9 +124,9 @@ def named(name: str) -> NodeSection | None:
 
 
 def content(section: NodeSection, result: Any) -> dict[str, Any]:
-    """The template's context: `tasks`, `lines`, the `rows` of a table, or a single `record`."""
+    """The template's context: `node_tasks`, `lines`, the `rows` of a table, or a single `record`."""
     if section.name == "tasks":
-        return {"tasks": [task_of(row) for row in result]}
+        return {"node_tasks": [task_of(row) for row in result]}
     if section.name == "journal":
         return {"lines": result[1:-1]}  # the first and the last are journal cursors
     if section.name == "storage":
