@@ -1,4 +1,4 @@
-"""Decides whether a problem that nobody reports any more may only be out of sight. Pure."""
+"""Decides whether an alert that is no longer reported may still apply. Pure."""
 
 from __future__ import annotations
 

@@ -18,7 +18,7 @@ from cluster.node.status.schedule import BEAT_S, until_beat_s
 
 class Sampling(NodeService):
     """`recorded` is the number of this node's newest event; `read` is what is asked instead of this host, where the
-    host is a pretended one. `extra` returns figures that other services keep."""
+    host is simulated. `extra` returns figures that other services keep."""
 
     def __init__(
         self,
