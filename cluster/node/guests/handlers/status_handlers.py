@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import time
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from cluster.access.names import ROOT
@@ -19,6 +19,7 @@ from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.status import listing
 from cluster.node.guests.status.inventory import Inventory, visible
 from cluster.node.guests.status.usage_history import UsageHistory
+from cluster.node.guests.status.watch import GuestWatch
 from cluster.node.metrics.archive import FRAMES
 from cluster.node.status.board import Board
 from cluster.node.status.publisher import Publisher
@@ -29,6 +30,7 @@ class GuestStatusHandlers:
     files: GuestFiles
     inventory: Inventory
     usage: UsageHistory
+    watcher: GuestWatch
     publisher: Publisher
     board: Board
     ha: Report
@@ -40,6 +42,8 @@ class GuestStatusHandlers:
     async def list_guests(self, request: requests.Guests) -> list[requests.GuestStatus]:
         state, now_s, rows = self.publisher.state, time.time(), []
         nodes = {each.name: each for each in state.nodes} if state is not None else {}
+        if own := nodes.get(self.files.node):  # the published state may lag behind a task that has just ended
+            nodes[own.name] = replace(own, machines=self.watcher.states())
         pools = {
             guest: name
             for name, pool in self.directory.users().pools.items()

@@ -40,6 +40,7 @@ def build_handlers(node: Services) -> list[object]:
             files,
             inventory,
             guests.usage,
+            guests.watcher,
             node.publisher,
             node.board,
             ha,
