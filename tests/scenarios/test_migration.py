@@ -174,7 +174,7 @@ def test_canceling_a_migration_that_is_stuck_in_its_final_pause_resumes_the_vm(
     before, digest = start_filled(hosts, web, storage, with_disk=False, migrate_downtime="600")
     source, netns = qemus(hosts, web.vmid), lab_of(hosts).netns("beta")
     chain = "add chain inet cut input { type filter hook input priority 0; }"
-    rule = f"add rule inet cut input tcp dport {PORTS[0]}-{PORTS[-1]} quota over 8 mbytes drop"
+    rule = f"add rule inet cut input tcp dport {PORTS[0]}-{PORTS[-1]} tcp sport != 8006 quota over 8 mbytes drop"
     nft(netns, ["add table inet cut", chain, rule])
     try:
         upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
@@ -277,7 +277,7 @@ def test_qemu_refuses_clients_and_sources_without_the_right_certificate(hosts: V
 def test_closed_ports_and_foreign_certificates_fall_back_to_the_tunnel(hosts: Visit, web: Machine) -> None:
     before, _ = web.create(image=COUNTER).check()
     lab, chain = lab_of(hosts), "add chain inet closed input { type filter hook input priority 0; }"
-    rule = f"add rule inet closed input tcp dport {PORTS[0]}-{PORTS[-1]} tcp flags syn drop"
+    rule = f"add rule inet closed input tcp dport {PORTS[0]}-{PORTS[-1]} tcp flags & (syn|ack) == syn drop"
     nft(lab.netns("beta"), ["add table inet closed", chain, rule])
     try:
         assert re.search(rf"{TUNNEL}.* port 49\d+ on \S+ is not reachable \(no response\)", migrated(web, "beta"))

@@ -65,7 +65,7 @@ def only_on(hosts, interface, payloads=1):
 @contextlib.contextmanager
 def closed(hosts, ports):
     chain = "add chain inet closed input { type filter hook input priority 0; }"
-    rule = f"add rule inet closed input tcp dport {{ {ports} }} tcp flags syn reject with tcp reset"
+    rule = f"add rule inet closed input tcp dport {{ {ports} }} tcp flags & (syn|ack) == syn reject with tcp reset"
     for name in hosts.nodes:
         nft(lab_of(hosts).netns(name), ["add table inet closed", chain, rule])
     try:
