@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from cluster.control.installation_requests import CreateAnswerFile
 from cluster.corosync import names
-from cluster.first_boot import answer_network, answer_pinning, section, toml_text
+from cluster.first_boot import answer_pinning, former_network, member_network, section, toml_text
 from cluster.first_boot.answer_network import Network
 from cluster.first_boot.custom import FormerFile
 from cluster.first_boot.interfaces import MAC
@@ -54,9 +54,9 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
     """`former` is the record of the node to reinstall, and `taken` has the owner of each of the others' addresses."""
     source, disks = former or member, former.disks if former else Disks()
     if request.reinstall and not request.cidr:
-        network = answer_network.restored(request, former or HostRecord())
+        network = former_network.restored(request, former or HostRecord())
     else:
-        network = answer_network.like_member(request, member)
+        network = member_network.like_member(request, member)
     addresses = {"cidr": str(network.address.ip)} | {f"link{number}": each for number, each in network.links.items()}
     for field, address in addresses.items():
         if address in taken:

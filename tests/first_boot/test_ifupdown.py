@@ -7,7 +7,7 @@ import sys
 import pytest
 
 from cluster.control.installation_requests import CreateAnswerFile
-from cluster.first_boot import answer_network, network, record, section
+from cluster.first_boot import former_network, network, record, section
 from cluster.netconfig.ifupdown.manager import Ifupdown
 from cluster.network.host import validation
 from cluster.secret import Secret
@@ -41,7 +41,7 @@ async def restore(text):
     sandbox.boot()
     before = sandbox.state()
     former = record.HostRecord(address="192.0.2.7", interfaces=record.configured(await layout(), {}, ()))
-    wanted = answer_network.restored(CreateAnswerFile("alpha", Secret()), former).interfaces
+    wanted = former_network.restored(CreateAnswerFile("alpha", Secret()), former).interfaces
     settings = section.decode(section.encode(section.ClusterSection(interfaces=wanted)))
     sandbox.write({"interfaces": INSTALLED})
     sandbox.boot()
