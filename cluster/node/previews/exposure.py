@@ -19,8 +19,13 @@ async def newly_exposed(report: Report, before: Inputs, after: Inputs, sids: Ite
 
 
 def lost_failover(sid: str, reason: str) -> Consequence:
+    return failover_warning(reason) | {"subject": sid}
+
+
+def failover_warning(reason: str) -> Consequence:
+    """Without a subject, for the guest that is being changed."""
     text = Message("After this change, the guest cannot fail over. {reason}", reason=reason)
-    return {"level": "warning", "subject": sid, "text": text}
+    return {"level": "warning", "text": text}
 
 
 async def _exposed(report: Report, inputs: Inputs, sids: set[str]) -> dict[str, str]:

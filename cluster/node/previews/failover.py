@@ -9,7 +9,7 @@ from msgspec.structs import replace
 
 from cluster.availability.failure_simulation import Prediction
 from cluster.availability.files import Files
-from cluster.availability.inputs import Guest
+from cluster.availability.inputs import Guest, Inputs
 from cluster.availability.outlook import with_memory_taken, with_running
 from cluster.availability.resources import guest_of
 from cluster.control.preview_requests import Consequence
@@ -24,7 +24,7 @@ from cluster.model import NodeState
 from cluster.node.availability.inventory import proposed_guest
 from cluster.node.availability.report import Report
 from cluster.node.migration.planning import Planning
-from cluster.node.previews.exposure import newly_exposed
+from cluster.node.previews.exposure import failover_warning, newly_exposed
 from cluster.node.replication.replicas import shared
 from cluster.replication.records import jobs_of
 from cluster.replication.volumes import local_disks
@@ -44,10 +44,11 @@ class FailoverPreview:
 
     async def under_ha(self, sids: Sequence[str], node: str, config: GuestConfig) -> list[Consequence]:
         """The worst outcome among equal guests, which compete for the other nodes' memory."""
-        guest = await self._with_bridges(self._guest(sids[0], node, config), config)
-        prediction = self._predict(sids, guest)
+        inputs = self.report.inputs()
+        guest = await self._with_bridges(inputs, self._guest(sids[0], node, config), config)
+        prediction = self._predict(inputs, sids, guest)
         found = [_outcome(prediction), *self._ejected(GuestConfig(config.kind), config)]
-        if prediction.target and not self.report.inputs().agent(node).is_active:  # see `with_running`
+        if prediction.target and not inputs.agent(node).is_active:  # see `with_running`
             text = Message("Failover also needs the watchdog of {node}, which is checked when HA starts.", node=node)
             found.append({"level": "info", "text": text})
         return found
@@ -75,17 +76,16 @@ class FailoverPreview:
             return [{"level": "warning", "text": text}, *found]
         if not (is_managed and may_audit):
             if after.places == () and before.places != ():
-                text = Message("After this change, the guest cannot fail over. {reason}", reason=after.tie)
-                found.append({"level": "warning", "text": text})
+                found.append(failover_warning(after.tie))
             return found
+        inputs = self.report.inputs()
         if _REPORTED & {series_name(key) or key for key, _ in old.main.items() ^ new.main.items()}:
             # Only bridges can be checked in advance, so an improvement would be a guess.
-            after = await self._with_bridges(replace(after, unfit={}), new)
+            after = await self._with_bridges(inputs, replace(after, unfit={}), new)
             before = replace(before, unfit={})
-        was, will = self._predict([sid], before), self._predict([sid], after)
+        was, will = self._predict(inputs, [sid], before), self._predict(inputs, [sid], after)
         if was.target and not will.target:
-            text = Message("After this change, the guest cannot fail over. {reason}", reason=will.reason)
-            found.append({"level": "warning", "text": text})
+            found.append(failover_warning(will.reason))
         elif not was.target and was.reason != will.reason:
             found.append(_outcome(will))
         return found
@@ -103,15 +103,15 @@ class FailoverPreview:
     def _guest(self, sid: str, node: str, config: GuestConfig) -> Guest:
         return proposed_guest(self.files.tree, sid, node, config, {each.name: each for each in self.nodes()})
 
-    def _predict(self, sids: Sequence[str], guest: Guest) -> Prediction:
-        inputs = with_running(self.report.inputs(), dict.fromkeys(sids, guest))
+    def _predict(self, inputs: Inputs, sids: Sequence[str], guest: Guest) -> Prediction:
+        inputs = with_running(inputs, dict.fromkeys(sids, guest))
         own = (each for each in self.report.predict(inputs, {guest.node}) if each.sid in sids)
         return min(own, key=lambda each: bool(each.target))
 
-    async def _with_bridges(self, guest: Guest, config: GuestConfig) -> Guest:
+    async def _with_bridges(self, inputs: Inputs, guest: Guest, config: GuestConfig) -> Guest:
         """The other nodes report missing networks only for stored HA guests, so they are surveyed."""
         needed = requirements(config).bridges
-        others = [name for name, host in self.report.inputs().hosts.items() if host.online and name != guest.node]
+        others = [name for name, host in inputs.hosts.items() if host.online and name != guest.node]
         if not needed or guest.places == ():
             return guest
         unfit: dict[str, str] = {
