@@ -1,12 +1,14 @@
 """Who owns a volume, who refers to it, and what may therefore be done with it. Pure.
 
 A disk image belongs to the guest in whose directory it is stored, or whose ID is in its name on a pool. Only that guest
-may delete, rename or roll back the image, and only while nothing else refers to it. `node/guests/volumes/ownership.py`
+may delete, rename or roll back the image, and only while nothing else refers to it. The exception is a guest that a
+join has renumbered, which may snapshot and roll back its disks. `node/guests/volumes/ownership.py`
 finds the references.
 """
 
 from __future__ import annotations
 
+import re
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
@@ -142,6 +144,11 @@ def _attachment_fault(key: str, value: str, guest_id: int | None) -> str:
 def is_disk_image(volume: str) -> bool:
     # Saved memory contains the domain XML, so a guest that could write to it could take over the host.
     return owner_of(volume) is not None and not is_memory(volume)
+
+
+def has_generated_name(volume: str) -> bool:
+    """Whether it is named like a disk that was created for a guest. CSI drivers choose other names."""
+    return re.search(r"-disk-[0-9]+(\.\w+)?$", volume) is not None
 
 
 def _content(volume: str) -> str:

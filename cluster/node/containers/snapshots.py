@@ -22,7 +22,7 @@ from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.ownership import of_guest
-from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks, check_owner
+from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks
 
 
 class ContainerSnapshots:
@@ -48,7 +48,7 @@ class ContainerSnapshots:
             snapshots.prepare(found.config, name, int(time.time()), description, schedule=schedule)
             snapshots.commit(found.config, name)
             in_pools, files = _by_type(found.config.main)
-            check_owner(guest_id, in_pools, f"Cannot create snapshot '{name}'", "Detach the volume first.")
+            self._checks.check_owner(guest_id, in_pools, f"Cannot create snapshot '{name}'", "Detach the volume first.")
             await self._checks.check_unused(name, in_pools)
             copies = await self._volumes.planned(guest_id, files)
             noted = [*copies.values(), *(volume for _, volume in in_pools)]
@@ -77,7 +77,9 @@ class ContainerSnapshots:
             found = self._files.here(guest_id)
             if precondition:
                 precondition(found.config)
-            copies = _own(snapshots.find(found.config, name), guest_id).values()
+            snapshot, ownership = snapshots.find(found.config, name), self._disks.ownership
+            inherited = [each for _, each in _by_type(snapshot)[0] if ownership.is_inherited(guest_id, each)]
+            copies = [*_own(snapshot, guest_id).values(), *inherited]
             in_pools = name if any(map(on_pool, copies)) else ""
             async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies, in_pools):
                 await self._files.change(guest_id, finish, user)
@@ -94,8 +96,7 @@ class ContainerSnapshots:
             kept = self._operations.admission.admit_rollback(user, found, name, start=start)  # it may have waited
             snapshots.begin_rollback(found.config, name)
             in_pools, files = _by_type(found.config.snapshots[name])
-            for _, volume in in_pools:
-                self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
+            self._checks.check_unshared(guest_id, in_pools)
             await self._checks.check_reachable(name, in_pools)
             copies = await self._volumes.planned(guest_id, files)
             replaced = [volume for key, volume in _own(found.config.main, guest_id).items() if key == "rootfs"]

@@ -57,3 +57,21 @@ async def test_a_container_releases_the_source_of_a_move_without_deleting_it(sit
     await site.api("POST", f"{NODE}/lxc/100/move_volume", volume="mp0", storage="local")
     assert site.values(100)["mp0"].startswith("local:100/") and unused(site) == []
     assert (await site.api("GET", f"{NODE}/storage/local/content/{volume}"))["size"]
+
+
+async def test_a_renumbered_vm_has_snapshots_while_no_other_guest_uses_its_disks(site):
+    disk, efi = [await allocate(site, "700", name) for name in ("vm-700-disk-0.qcow2", "vm-700-disk-1.raw")]
+    await site.node.write("nodes/alpha/qemu-server/100.conf", f"scsi0: {disk}\nefidisk0: {efi}\n")
+    await site.api("POST", f"{VM}/snapshot", snapname="one")
+    await site.node.write("nodes/alpha/qemu-server/700.conf", f"unused0: {disk}\n")
+    assert "belongs to guest 700" in await site.failure("POST", f"{VM}/snapshot/one/rollback")
+    await site.node.write("nodes/alpha/qemu-server/700.conf", "name: other\n")
+    await site.api("POST", f"{VM}/snapshot/one/rollback")
+    await site.api("DELETE", f"{VM}/snapshot/one")
+    await site.api("POST", f"{VM}/snapshot", snapname="one")  # refused if the image still had it
+    assert unused(site) == []
+
+
+async def test_a_persistent_volume_is_not_snapshotted(site):
+    await site.api("POST", f"{NODE}/qemu", vmid="100", scsi0=await allocate(site, "9999", "vm-9999-pvc-1.qcow2"))
+    assert "belongs to guest 9999" in await site.failure("POST", f"{VM}/snapshot", snapname="one")

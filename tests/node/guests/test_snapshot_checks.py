@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pytest
 
+from cluster.guests.config import parse
 from tests.node.guests.office import Office
 
 USER = "root@pam"
@@ -61,6 +62,7 @@ async def test_a_snapshot_left_in_an_image_is_neither_reused_nor_deleted(two_dis
 async def test_the_disk_of_another_guest_is_never_part_of_a_snapshot_operation(two_disks):
     other = await two_disks.volumes.work("local", "allocate", guest=101, size=1 << 30, format="qcow2")
     await two_disks.volumes.work("local", "snapshot", name=other, act="create", snapshot="before")
+    await two_disks.files.create(101, parse(f"unused0: local:{other}\n".encode()), USER)
 
     def attach(config):
         config.main["scsi2"] = config.snapshots["before"]["scsi2"] = f"local:{other}"

@@ -28,7 +28,7 @@ from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.live_snapshots import snapshot_running
 from cluster.node.guests.volumes.quiescing import reporter, resume_interrupted
-from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks, is_own
+from cluster.node.guests.volumes.snapshot_checks import SnapshotChecks
 from cluster.node.guests.volumes.state_volumes import copy_state
 
 # Runs when a queued task gets its turn, and raises to prevent it: the name may mean another snapshot by then.
@@ -146,8 +146,9 @@ class GuestSnapshots:
         """Delete a snapshot, even an incomplete one. `force` skips disks that do not have it."""
         config = self._files.here(guest_id).config
         snapshot = snapshots.find(config, name)
+        is_own = partial(self._checks.is_own, guest_id)
         # Another guest's disk is left alone: a snapshot of this name in it may be its owner's.
-        disks = [each for each in snapshots.internal_disks(config, snapshot) if is_own(each[1], guest_id)]
+        disks = [each for each in snapshots.internal_disks(config, snapshot) if is_own(each[1])]
         if not force:
             snapshots.begin_deletion(config.copy(), name)
             await self._checks.before_delete(name, disks)
@@ -190,7 +191,7 @@ class GuestSnapshots:
             deleted = partial(snapshots.volume_deleted, name=name, key=key, volume=volume)
             await self._files.change(guest_id, deleted, task.user)
         snapshot = self._files.here(guest_id).config.snapshots[name]
-        released = [volume for key, volume in snapshot.items() if key.startswith("unused") and is_own(volume, guest_id)]
+        released = [volume for key, volume in snapshot.items() if key.startswith("unused") and is_own(volume)]
         released = [volume for volume in released if not await self._checks.is_missing(volume)]
 
         def finish(config: GuestConfig) -> None:
@@ -279,7 +280,7 @@ class GuestSnapshots:
 def record_kept(task: Task, keys: list[str]) -> Values:
     """Report the settings that a rollback keeps, and return its record."""
     for key in keys:
-        task.warn(f"{key} is kept, because you lack the privileges to remove it.")
+        task.warn(f"{key} is kept, because you lack the privileges to change it.")
     return {unfinished.KEPT: ",".join(keys)}
 
 

@@ -15,7 +15,7 @@ from cluster.formats.pool_names import pool_name
 from cluster.guests import ownership, unfinished
 from cluster.guests.cloud_init import is_disc
 from cluster.guests.config import GuestConfig, parse
-from cluster.guests.drives import owner_of, volume_in
+from cluster.guests.drives import is_base, owner_of, volume_in
 from cluster.guests.keys import Kind
 from cluster.guests.ownership import Reference
 from cluster.guests.volume_ids import file_of
@@ -117,6 +117,12 @@ class Ownership:
     def distinct(self, volumes: Iterable[str]) -> list[str]:
         """Two storages on one directory list the same volume under two names."""
         return list({path: volume for volume, path in self.paths(volumes).items()}.values())
+
+    def is_inherited(self, guest_id: int, volume: str) -> bool:
+        """Whether the disk is named after another ID, but only this guest uses it, as after a renumbering."""
+        if owner_of(volume) in (None, guest_id) or is_base(volume) or not ownership.has_generated_name(volume):
+            return False
+        return all(map(of_guest(guest_id), self.references(volume) + self.in_progress(volume, guest_id)))
 
     def obstacle(self, guest_id: int | None, volume: str, ignoring: Ignored = nothing) -> str:
         """Why the volume may not be deleted, renamed or overwritten; empty if it may.

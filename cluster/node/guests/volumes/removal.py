@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Collection, Mapping
 
 from cluster.guests import snapshots
@@ -10,6 +9,7 @@ from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import is_mount
+from cluster.guests.ownership import has_generated_name
 from cluster.node.guests.volumes.ownership import Ownership, settings_of
 
 
@@ -56,6 +56,6 @@ def is_borrowed(ownership: Ownership, guest_id: int, volume: str) -> bool:
     """The disks of a guest that a join has renumbered are named after another guest, and would pass to that one."""
     if (owner := owner_of(volume)) in (None, guest_id):
         return False
-    if owner not in ownership.store.tree.guests or not re.search(r"-disk-[0-9]+(\.\w+)?$", volume):
+    if owner not in ownership.store.tree.guests or not has_generated_name(volume):
         return True
     return any(each.guest_id != guest_id for each in ownership.references(volume))

@@ -16,19 +16,29 @@ from cluster.node.guests.volumes.ownership import of_guest
 DiskList = Sequence[tuple[str, str]]  # config key and volume
 
 
-def is_own(volume: str, guest_id: int) -> bool:
-    return owner_of(volume) in (guest_id, None)
-
-
 class SnapshotChecks:
     def __init__(self, disks: Disks) -> None:
         self._disks = disks
+
+    def is_own(self, guest_id: int, volume: str) -> bool:
+        return owner_of(volume) in (guest_id, None) or self._disks.ownership.is_inherited(guest_id, volume)
+
+    def check_owner(self, guest_id: int, disks: DiskList, refusal: str, fix: str) -> None:
+        for key, volume in disks:
+            if not self.is_own(guest_id, volume):
+                raise Conflict(f"{refusal}: {key} ({volume}) belongs to guest {owner_of(volume)}. {fix}")
+
+    def check_unshared(self, guest_id: int, disks: DiskList) -> None:
+        """A rollback must not change another guest's data."""
+        for _, volume in disks:
+            if not self._disks.ownership.is_inherited(guest_id, volume):
+                self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
 
     async def before_create(self, guest_id: int, config: GuestConfig, name: str) -> None:
         if config.main.get("template") == "1":
             raise Conflict("you can't take a snapshot if it's a template")
         disks, refusal = snapshots.data_disks(config, config.main), f"Cannot create snapshot '{name}'"
-        check_owner(guest_id, snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
+        self.check_owner(guest_id, snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
         if wrong := [key for key, volume in disks if not has_snapshots(volume)]:
             raise InvalidInput(f"snapshot feature is not available: {', '.join(wrong)} is not in the format qcow2")
         await self._check_exist(snapshots.kept_volumes(config, config.main), refusal, "Detach the disk first.")
@@ -45,9 +55,8 @@ class SnapshotChecks:
         volumes = snapshots.kept_volumes(config, snapshot)
         volumes += [(key, snapshot[key]) for key in snapshots.STATE_KEYS if key in snapshot]
         fix = "Choose another snapshot, or restore a backup."
-        check_owner(guest_id, volumes, refusal, fix)
-        for _, volume in volumes:
-            self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
+        self.check_owner(guest_id, volumes, refusal, fix)
+        self.check_unshared(guest_id, volumes)
         await self._check_exist(volumes, refusal, fix)
         await self.check_reachable(name, snapshots.internal_disks(config, snapshot))
 
@@ -93,9 +102,3 @@ class SnapshotChecks:
         for key, volume in disks:
             if name not in await self._disks.act(volume, "snapshot_names"):
                 raise Conflict(f"{refusal}: {key} ({volume}) does not contain the snapshot. {fix}")
-
-
-def check_owner(guest_id: int, disks: DiskList, refusal: str, fix: str) -> None:
-    for key, volume in disks:
-        if not is_own(volume, guest_id):
-            raise Conflict(f"{refusal}: {key} ({volume}) belongs to guest {owner_of(volume)}. {fix}")
