@@ -7,8 +7,8 @@ keeps an ID from being handed out again; any client may still create a guest wit
 from __future__ import annotations
 
 import re
-from collections.abc import Container
-from itertools import takewhile
+from collections.abc import Container, Iterator, Set
+from itertools import chain, takewhile
 
 from cluster.errors import NotFound
 from cluster.formats.key_values import read_key_values
@@ -29,12 +29,14 @@ class Identifiers:
     def __init__(self) -> None:
         self._told: dict[int, float] = {}
 
-    def next_free(self, taken: Container[int], now_s: float, within: range = DEFAULT) -> int:
-        """One that was told lately comes again when there is no other. Raises NotFound when all are taken."""
+    def next_free(
+        self, taken: Container[int], now_s: float, within: range = DEFAULT, in_trash: Set[int] = frozenset()
+    ) -> int:
+        """If no other ID is free, a reserved one is repeated. One `in_trash` comes last, because a new guest with it
+        blocks the restore. Raises NotFound when all are taken."""
         self._expire(now_s)
-        free = next((each for each in within if each not in taken and each not in self._told), None)
-        if free is None:
-            free = next((each for each in self._told if each in within and each not in taken), None)
+        preferred = (each for each in self._free(taken, within) if each not in in_trash)
+        free = next(chain(preferred, self._free(taken, within)), None)
         if free is None:
             raise NotFound(
                 Message("All guest IDs from {first} to {last} are in use.", first=within.start, last=within.stop - 1)
@@ -46,6 +48,10 @@ class Identifiers:
         self._expire(now_s)
         self._told.pop(guest_id, None)  # keeps the oldest first
         self._told[guest_id] = now_s
+
+    def _free(self, taken: Container[int], within: range) -> Iterator[int]:
+        yield from (each for each in within if each not in taken and each not in self._told)
+        yield from (each for each in self._told if each in within and each not in taken)
 
     def _expire(self, now_s: float) -> None:
         for guest_id in list(takewhile(lambda each: now_s - self._told[each] >= TOLD_FOR_S, self._told)):

@@ -63,7 +63,14 @@ class Download:
     """The permission to make the node connect to a URL."""
 
 
-Requirement = Root | Privilege | Volume | Download
+@dataclass(frozen=True, slots=True)
+class Tag:
+    """Sys.Modify on /, for a tag that the datacenter options restrict."""
+
+    name: str
+
+
+Requirement = Root | Privilege | Volume | Download | Tag
 
 
 @dataclass(frozen=True, slots=True)

@@ -218,6 +218,7 @@ def finish_rollback(config: GuestConfig, name: str) -> None:
     if "runningmachine" not in snapshot and "vmstate" in snapshot and "machine" not in before:
         now.pop("machine", None)  # it was noted for the memory's sake alone
     kept = unfinished.get(config, unfinished.KEPT).split(",")
+    now = {key: value for key, value in now.items() if key not in kept}
     now |= {key: value for key, value in (before | config.pending).items() if key in kept}
     now["parent"] = name
     unused = [value for key, value in before.items() if (series_of(key) or ("", 0))[0] == "unused"]

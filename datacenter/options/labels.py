@@ -168,6 +168,23 @@ APPLIED: dict[str, Input | Structured] = {
             ),
         },
     ),
+    "user-tag-access": Structured(
+        _("User tag access"),
+        {
+            "user-allow": Input(
+                _("Mode"),
+                words={
+                    "none": _("None"),
+                    "list": _("Allowed tags"),
+                    "existing": _("Existing tags"),
+                    "free": _("Any tag"),
+                },
+            ),
+            "user-allow-list": _tags(_("Allowed tags")),
+        },
+        _("Any tag"),
+    ),
+    "registered-tags": _tags(_("Registered tags")),
     "description": Input(_("Notes"), kind="textarea", hint=_("Markdown is supported.")),
 }
 
@@ -191,22 +208,6 @@ STORED_ONLY: dict[str, Input | Structured] = {
             "allow-subdomains": Input(_("Allow subdomains")),
         },
     ),
-    "user-tag-access": Structured(
-        _("User tag access"),
-        {
-            "user-allow": Input(
-                _("Mode"),
-                words={
-                    "none": _("None"),
-                    "list": _("Allowed tags"),
-                    "existing": _("Existing tags"),
-                    "free": _("Any tag"),
-                },
-            ),
-            "user-allow-list": _tags(_("Allowed tags")),
-        },
-    ),
-    "registered-tags": _tags(_("Registered tags")),
     "location": Structured(
         _("Location"),
         {

@@ -9,6 +9,8 @@ from django.utils.translation import gettext
 
 from cluster.guests.tags import TagStyle
 from datacenter.api import internal_call
+from datacenter.api.call import Call
+from datacenter.api.config.options import allowed_tags, tag_access
 from datacenter.machines import inventory
 
 OFFERED_MAX = 2000
@@ -19,12 +21,13 @@ async def load_style(request: Any) -> TagStyle:
 
 
 async def offer(request: Any) -> dict[str, Any]:
-    """The tags of the user's guests, the most used first, and then those that the datacenter options name."""
-    options = await internal_call.ask(request, "GET", "/cluster/options")
-    style, guests = _style(options), await inventory.configured(request.quire_user.username)
+    """The tags of the user's guests, the most used first, and then those that the datacenter options name.
+    Tags that the user may not set are omitted."""
+    call = Call.of(request)
+    access = await tag_access(call)
+    style, guests = access.style, await inventory.configured(request.quire_user.username)
     used = Counter(tag for guest in guests for tag in guest.tags)
-    registered = options["allowed-tags"] if isinstance(options["allowed-tags"], list) else []
-    tags = style.arrange([*used, *registered, *(name for name, *_colors in style.colors)])
+    tags = await allowed_tags(call, access, used, [name for name, *_colors in style.colors])
     tags.sort(key=lambda tag: -used[tag])
     return {"label": gettext("Suggestions"), "tags": tags[:OFFERED_MAX], "case_sensitive": style.case_sensitive}
 

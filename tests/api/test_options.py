@@ -66,7 +66,7 @@ async def test_a_new_cluster_has_no_options_but_their_defaults(api: Api) -> None
 
 async def test_whoever_may_not_look_at_everything_sees_how_pages_look(kept: FakeNode) -> None:
     shown = data(await Api().sign_in(ALICE).get("/cluster/options"))
-    assert shown == {"tag-style": {"shape": "full", "case-sensitive": 1}, "allowed-tags": ["blue", "green"]}
+    assert shown == {"tag-style": {"shape": "full", "case-sensitive": 1}, "allowed-tags": []}
 
 
 async def test_a_change_leaves_the_rest_as_it_is(api: Api, kept: FakeNode) -> None:

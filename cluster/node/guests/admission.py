@@ -1,7 +1,7 @@
 """The admission check that every change of a guest passes before anything is written.
 
 A route describes its result as a `Proposal`, and has no rules of its own. The rules for settings are in
-`cluster/guests/privileges.py` and `restrictions.py`.
+`cluster/guests/privileges.py`, `restrictions.py` and `tags.py`.
 """
 
 from __future__ import annotations
@@ -11,6 +11,7 @@ from dataclasses import dataclass
 
 from cluster.access.names import ROOT
 from cluster.errors import Conflict, Forbidden, InvalidInput
+from cluster.formats.key_values import read_key_values
 from cluster.guests import restrictions
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
@@ -18,15 +19,26 @@ from cluster.guests.keys import Kind, series_name
 from cluster.guests.ownership import own_volumes
 from cluster.guests.privileges import NETWORK, privileges_for
 from cluster.guests.properties import is_true, parse_properties
-from cluster.guests.restrictions import Download, Origin, Privilege, Requirement, Restriction, Root, Volume, effective
+from cluster.guests.restrictions import (
+    Download,
+    Origin,
+    Privilege,
+    Requirement,
+    Restriction,
+    Root,
+    Tag,
+    Volume,
+    effective,
+)
 from cluster.guests.snapshots import settings_of
+from cluster.guests.tags import TagAccess, split_tags
 from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.access.bridges import BridgeAccess
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.guests.config.address_changes import ANY, FULL
-from cluster.node.guests.config.files import Found, GuestFiles
+from cluster.node.guests.config.files import OPTIONS, Found, GuestFiles
 from cluster.node.guests.foreign_ids import ForeignIds
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.outgoing.permission import demand_network
@@ -51,6 +63,7 @@ class Proposal:
     source_id: int | None = None  # the guest that is cloned
     pool: str = ""
     start: bool = False
+    replaced_tags: str = ""  # those of the template, if the request sets the tags of its clone
 
 
 def disk_work(user: str, found: Found, storages: Collection[str] = (), sources: Collection[str] = ()) -> Proposal:
@@ -97,14 +110,15 @@ class Admission:
         return [*(key for key, _ in lines), *sorted(keys)]
 
     def admit_rollback(self, user: str, found: Found, name: str, *, start: bool) -> list[str]:
-        """Returns the keys to keep: settings that were added since the snapshot, and that the user may not remove."""
+        """Returns the keys to keep: settings that were added since the snapshot and that the user may not remove, and
+        tags that the user may not change."""
         old = new = found.config
         if name in old.snapshots:  # otherwise the task fails
             new = GuestConfig(old.kind, settings_of(old, name), raw={"": old.raw.get(name, [])})
         proposal, current = Proposal(user, found.guest_id, old, new, Origin.SNAPSHOT, start=start), effective(old)
         refused = self._refused(proposal) if user != ROOT else []
-        kept = sorted({each.key for each in refused if each.pinned} - new.main.keys())
-        new.main |= {key: current[key] for key in kept}
+        kept = sorted({each.key for each in refused if each.pinned} - (new.main.keys() - {"tags"}))
+        new.main |= {key: current.get(key, "") for key in kept}
         self.admit(proposal)
         return kept
 
@@ -143,7 +157,16 @@ class Admission:
         if any(before.values()):  # an older config must not bypass the guest's firewall
             unfiltered = (key for key, is_filtered in after.items() if not is_filtered and before.get(key, True))
             found += [Restriction(key, "", Privilege(_path(proposal), (NETWORK,))) for key in unfiltered]
-        return found
+        return found + [Restriction("tags", tag, Tag(tag), pinned=True) for tag in self._restricted_tags(proposal)]
+
+    def _restricted_tags(self, proposal: Proposal) -> list[str]:
+        old, new = effective(proposal.old).get("tags", proposal.replaced_tags), effective(proposal.new).get("tags", "")
+        if old == new or proposal.origin is Origin.CLONE:
+            return []
+        access = TagAccess.of(read_key_values(self._files.read(OPTIONS) or b"").values)
+        visible = (each for each in self._files.ids() if self._rights.may(proposal.user, f"/vms/{each}", "VM.Audit"))
+        existing = (tag for each in visible for tag in split_tags(self._files.settings(each).get("tags", "")))
+        return sorted(access.restricted(access.changed(old, new), existing))
 
     def _refused(self, proposal: Proposal) -> list[Restriction]:
         refused = []
@@ -160,6 +183,8 @@ class Admission:
                 raise Forbidden(reason)
             case Privilege(path, names):
                 self._rights.demand(proposal.user, path, *names, one_is_enough=True)
+            case Tag(name) if not self._rights.may(proposal.user, "/", "Sys.Modify"):
+                raise Forbidden(Message("Permission check failed (/, Sys.Modify for modifying tag '{tag}')", tag=name))
             case Download():
                 demand_network(self._rights, proposal.user, self._files.node)
             case Volume(volume, copied):

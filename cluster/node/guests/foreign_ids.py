@@ -63,8 +63,7 @@ class ForeignIds:
         return user == ROOT or self._rights.may(user, "/vms" if guest_id is None else f"/vms/{guest_id}", ALLOCATE)
 
     def _trash(self) -> list[trash.Entry]:
-        tree = self._disks.ownership.store.tree
-        return [each for node in tree.listing("nodes") or () for each in trash.entries(tree, node.name)]
+        return trash.all_entries(self._disks.ownership.store.tree)
 
     async def _stored(self, user: str) -> list[tuple[int, str, int]]:
         """What is on those of this node's storages where the user's access depends on the ID."""

@@ -6,6 +6,7 @@ the store. Comment lines are the description; what this product does not use is 
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import replace
 from typing import Annotated, Any
 
@@ -17,6 +18,7 @@ from cluster.control.guest_requests import NextGuestId
 from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import InvalidInput, NotFound
 from cluster.formats.key_values import KeyValues, read_key_values, write_key_values
+from cluster.guests.tags import TagAccess
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.config.option_keys import FOR_EVERYBODY, OPTIONS
@@ -63,11 +65,27 @@ class NextIdParameters(Parameters, kw_only=True):
 async def options(call: Call, _asked: NoParameters) -> dict[str, Any]:
     kept, _digest = await _read(call)
     shown = {name: OPTIONS[name].value_of(text) for name, text in kept.values.items() if name in OPTIONS}
-    tags = shown.get("registered-tags", [])
+    tags = await allowed_tags(call, TagAccess.of(kept.values))
     if not await permitted(call, AUDIT):
         return {name: value for name, value in shown.items() if name in FOR_EVERYBODY} | {"allowed-tags": tags}
     defaults = {"mac_prefix": DEFAULT_MAC_PREFIX, "description": kept.description}
     return {**defaults, **shown, "allowed-tags": tags}
+
+
+async def tag_access(call: Call) -> TagAccess:
+    kept, _digest = await _read(call)
+    return TagAccess.of(kept.values)
+
+
+async def allowed_tags(
+    call: Call, access: TagAccess, existing: Collection[str] = (), others: Collection[str] = ()
+) -> list[str]:
+    """The tags that the caller may set, among those that `access` names, those of the caller's guests and `others`."""
+    tags = [*existing, *sorted(access.listed | access.registered), *others]
+    restricted = access.restricted(tags, existing)
+    if restricted and not await permitted(call, perm("/", "Sys.Modify")):
+        tags = [each for each in tags if each not in restricted]
+    return access.style.arrange(tags)
 
 
 async def change_options(call: Call, asked: Any) -> None:

@@ -202,6 +202,16 @@ async def test_removing_a_setting_gets_the_same_verdict_on_every_route(routes):
     assert not wrong
 
 
+@pytest.mark.parametrize("kind", Kind)
+async def test_a_registered_tag_gets_the_same_verdict_on_every_route(routes, kind):
+    await routes.office.node.write("datacenter.cfg", "registered-tags: prod\n")
+    case = Case(kind, "tags", "prod", HOST_ADMINS, COPY)  # a rollback is admitted, and keeps the current tags
+    async for route, roles in routes.adding(case):
+        assert roles == (set(BUILT_IN) if route in case.inherited else case.roles), route
+    async for route, roles in routes.removing(case):
+        assert roles == case.roles, route
+
+
 async def test_copying_a_disk_gets_the_same_verdict_on_every_route(routes):
     for source, expected in (("/srv/a.raw", NO_ROLE), (FOREIGN_DISK, STORAGE_ADMINS | holders("VM.Clone"))):
         await routes.store(VM, f"{BASE[VM]}scsi1: {source}\n")

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import errno
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Mapping, Sequence, Set
 from dataclasses import dataclass
 from typing import TypeVar
 
@@ -11,12 +11,13 @@ from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, read_modi
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
 from cluster.guests import adoption, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
-from cluster.guests.identifiers import allowed
+from cluster.guests.identifiers import Identifiers, allowed
 from cluster.guests.keys import Kind
 from cluster.guests.tags import TagStyle, read_style
 from cluster.membership import roles
 from cluster.message import Message
 from cluster.network.sdn.address_book import Cause
+from cluster.node.guests.config import trash
 from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, AddressChanges
 from cluster.node.guests.config.address_changes import Store as Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
@@ -132,8 +133,10 @@ class GuestFiles:
         """Raises Conflict for an adopted guest, whose hardware its config does not define."""
         adoption.check_native(self.find(guest_id).config)
 
-    def allowed_ids(self) -> range:
-        return allowed(self._store.tree.read(OPTIONS) or b"")
+    def next_id(self, ids: Identifiers, skip: Set[int], now_s: float) -> int:
+        """Choose and reserve the ID of a new guest. Raises NotFound."""
+        in_trash = {each.guest_id for each in trash.all_entries(self._store.tree)}
+        return ids.next_free(self.taken_ids() | skip, now_s, allowed(self.read(OPTIONS) or b""), in_trash)
 
     def mac_prefix(self) -> str:
         """For generated MAC addresses."""

@@ -37,7 +37,7 @@ class IdReservations:
         """If the group is stalled, the ID is only known to be free on this node. Raises NotFound."""
         deadline_s = time.monotonic() + WAIT_S
         while True:
-            guest_id = self._ids.next_free(self._files.taken_ids() | skip, time.time(), self._files.allowed_ids())
+            guest_id = self._files.next_id(self._ids, skip, time.time())
             left_s = deadline_s - time.monotonic()
             if len(self._board.members) < 2 or left_s <= 0 or await self._reserve(guest_id, left_s):
                 return guest_id

@@ -33,3 +33,7 @@ def entries(tree: Tree, node: str) -> Iterator[Entry]:
         if match := _NAME.fullmatch(file.name):
             kind = Kind.CONTAINER if match[3] else Kind.MACHINE
             yield Entry(int(match[1]), kind, int(match[2]), f"{folder_of(node)}/{file.name}")
+
+
+def all_entries(tree: Tree) -> list[Entry]:
+    return [each for node in tree.listing("nodes") or () for each in entries(tree, node.name)]

@@ -153,15 +153,20 @@ class Provisioning:
             memory = parse_properties(values.get("memory", ""), "current")
             self._room.check_memory(int(memory.get("current", MEMORY_MIB)))
 
-    def _admit_custom(self, custom: cloning.Customization, user: str, guest_id: int | None, pool: str) -> Values:
+    def _admit_custom(
+        self, custom: cloning.Customization, source_id: int, user: str, guest_id: int | None, pool: str
+    ) -> Values:
         """The normalized settings. They require the same permissions as those of any new VM."""
         if drives := sorted(key for key in custom.values if is_drive(key) or key.startswith(("unused", "cdrom"))):
             raise wrong_field(drives[0], "cannot be changed while cloning")
         given = {key: value for key, value in custom.values.items() if value}
         values = kept(creation.checked(Kind.MACHINE, given, None, self._files.cpu_models(), self._files.tag_style()))
         config = GuestConfig(Kind.MACHINE, self._completed(values))
+        tags = self._files.find(source_id).config.main.get("tags", "") if "tags" in custom.values else ""
         self._operations.admission.admit(
-            Proposal(user, guest_id, None, config, requested=custom.values, pool=pool, start=custom.start)
+            Proposal(
+                user, guest_id, None, config, requested=custom.values, pool=pool, start=custom.start, replaced_tags=tags
+            )
         )
         return values
 
@@ -201,7 +206,7 @@ class Provisioning:
         if guest_id is not None:
             return await create(guest_id)
         for _ in range(TRIES):
-            free = self._ids.next_free(self._files.taken_ids() | foreign, self._now_s(), self._files.allowed_ids())
+            free = self._files.next_id(self._ids, foreign, self._now_s())
             try:
                 return await create(free)
             except Conflict:
@@ -306,7 +311,7 @@ class Provisioning:
         activate: Activate | None = None,
     ) -> tuple[str, int]:
         """A template gets a linked clone unless `full` is set. Returns and raises like `create`."""
-        overrides = self._admit_custom(custom, user, guest_id, pool) if custom else {}
+        overrides = self._admit_custom(custom, source_id, user, guest_id, pool) if custom else {}
 
         def admitted(new_id: int | None) -> tuple[Proposal, list[DriveWish]]:
             source = self._operations.find(source_id).config
