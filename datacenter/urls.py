@@ -33,7 +33,6 @@ from datacenter.membership import (
 )
 from datacenter.membership import views as membership
 from datacenter.metrics.views import metrics
-from datacenter.options import tables as options
 from datacenter.permissions import views as permissions
 from datacenter.replication import tables as replication
 from datacenter.session import openid
@@ -89,7 +88,7 @@ urlpatterns = [
     path("datacenter/config/restore", configs.restore, name="config-restore"),
     path("datacenter/permissions/rights", permissions.rights_page, name="rights"),
     *permissions.PAGE.urls(),
-    *options.PAGE.urls(AUDIT),
+    path("", include("datacenter.options.urls")),
     path("datacenter/acme/terms", acme.terms, name="acme-terms"),
     *acme.PAGE.urls(ROOT),
     *mappings.PAGE.urls(),

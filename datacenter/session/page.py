@@ -12,7 +12,7 @@ from typing import Any
 
 from django.http import HttpRequest, HttpResponse, HttpResponseRedirect
 from django.shortcuts import redirect, render
-from django.views.decorators.http import require_GET
+from django.views.decorators.http import require_GET, require_http_methods
 
 from cluster.control.realm_requests import RealmList
 from cluster.errors import QuireError
@@ -52,6 +52,17 @@ def moved_to(url_name: str) -> View:
     @page
     async def moved(_request: Any) -> HttpResponse:
         return redirect(url_name)
+
+    return moved
+
+
+def dialog_moved_to(url: str) -> View:
+    """The view of a dialog's former URL. The redirect keeps the method, the query and the form."""
+
+    @require_http_methods(["GET", "POST"])
+    @page
+    async def moved(request: Any) -> HttpResponse:
+        return HttpResponseRedirect(f"{url}?{request.GET.urlencode()}", status=308)
 
     return moved
 

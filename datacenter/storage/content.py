@@ -37,7 +37,8 @@ async def status_of(request: Any) -> dict[str, Any]:
 async def listing(request: Any) -> Listing:
     """The volumes of the page's section, or why they cannot be listed. The node is queried once per request."""
     if not hasattr(request, "storage_listing"):
-        request.storage_listing = await _list(request, request.resolver_match.kwargs.get("tab", ""))
+        tab = request.resolver_match.kwargs.get("tab", "")
+        request.storage_listing = await _list(request, tab if tab in TABLES else "")
     found: Listing = request.storage_listing
     return found
 
@@ -116,6 +117,8 @@ _DISKS = replace(
     empty=EmptyState("storage", _("No volumes")),
     row_actions=(DELETE_DISK,),
 )
+# Only for the dialog URLs of release 0.3.0, which name no content type.
+ALL_VOLUMES = replace(_FILES, name="volumes", row_actions=(library.DELETE, DELETE_DISK))
 _BACKUPS = replace(
     archives.ARCHIVES,
     columns=tuple(each for each in archives.ARCHIVES.columns if each.key != "place"),

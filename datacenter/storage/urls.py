@@ -15,6 +15,8 @@ urlpatterns = [
     *tables.PAGE.urls(),
     path("datacenter/ceph", ceph.ceph_page, name="ceph"),
     path("storage/<str:node>/<str:storage>", views.storage_page, name="node-storage"),
+    path("storage/<str:node>/<str:storage>/remove", views.dialog, {"tab": "volumes", "action": "remove"}),
+    path("storage/<str:node>/<str:storage>/delete-disk", views.dialog, {"tab": "volumes", "action": "delete-disk"}),
     path("storage/<str:node>/<str:storage>/<str:tab>", views.storage_page, name="storage-tab"),
     path("storage/<str:node>/<str:storage>/<str:tab>/<str:action>", views.dialog),
 ]

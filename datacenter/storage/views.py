@@ -69,7 +69,11 @@ PERMISSIONS = permissions_table(
     hint=_("Add a permission to let a user or group use this storage."),
 )
 SECTIONS = {**content.TABLES, PERMISSIONS.name: PERMISSIONS}
-DIALOGS = {**SECTIONS, "actions": replace(library.LIBRARY, actions=ACTIONS, row_actions=())}
+DIALOGS = {
+    **SECTIONS,
+    "volumes": content.ALL_VOLUMES,
+    "actions": replace(library.LIBRARY, actions=ACTIONS, row_actions=()),
+}
 
 
 @require_GET
