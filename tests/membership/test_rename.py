@@ -186,3 +186,12 @@ async def test_status_files_left_under_a_name_do_not_reserve_it(three: Any) -> N
     await three.alpha.store_write_all(left | {"nodes/gamma/lrm_status": b"current"})
     await give(three, "gamma", "delta")
     assert [three.alpha.disk.store.files.get(path) for path in left] == [b"current", None]
+
+
+async def test_the_renamed_node_may_take_the_quorum_with_it_when_it_restarts(three: Any) -> None:
+    async def restart() -> None:
+        three.alpha._has_majority = lambda without: False
+
+    three.alpha.activate_configuration = restart
+    story = await give(three, "gamma", "delta")
+    assert story.warnings == [] and "delta deletes it after its restart" in story.text

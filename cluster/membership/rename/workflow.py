@@ -9,7 +9,7 @@ from dataclasses import dataclass
 
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf, names
-from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound
+from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound, OutcomeUnknown
 from cluster.membership import waiting
 from cluster.membership.configuration import NO_QUORUM, read_configuration
 from cluster.membership.create import engine_word
@@ -79,13 +79,11 @@ class _Renaming:
             done = f"The cluster is now named {name}."
         check = Message("Check that the name is free and all nodes are online")
         reload = Message("Reload {engine} on all nodes", engine=engine_word(self._host))
+        tidy = [Step("folder", Message("Delete the old node directory"), self._tidy, 15.0)] if node else []
         return Workflow(
             "rename",
             [Step("check", check, self._check, 30.0, read_only=True), Step("commit", commit, self._commit, 30.0)],
-            [
-                Step("engine", reload, self._activate, 15.0, "It is read at the next change as well."),
-                Step("folder", Message("Delete the old node directory"), self._tidy, 15.0),
-            ],
+            [Step("engine", reload, self._activate, 15.0, "It is read at the next change as well."), *tidy],
             undo_steps(self._host),
             f"{done} Rename it again to undo this.",
         )
@@ -153,6 +151,8 @@ class _Renaming:
                 await self._host.store_clean(TreeChange(removed=(folder,)))
             except Conflict:
                 return f"{folder} is not empty; the node deletes leftover status files when it restarts"
+            except (NoQuorum, OutcomeUnknown):  # the node is already restarting, and its vote is needed
+                return f"{self._plan.name} deletes it after its restart"
         return None
 
 
