@@ -238,3 +238,10 @@ def test_a_guest_with_backups_causes_a_warning_and_is_named_before_the_cluster_i
     own = OWN | {"backups/100.json": b"{}"}
     assert "Guest 100 becomes 102" in plan_import(own, "beta", taken(THEIRS)).warnings[0]
     assert [row.what for row in plan_import(own, "beta", Taken()).rows if "retention" in row.sentence] == ["guest 100"]
+
+
+def test_a_guest_that_the_cluster_already_has_on_this_node_is_not_duplicated() -> None:
+    """After a forced leave, both stores have the config. A copy under another ID would share its disks."""
+    both = {path: OWN[path] for path in ("nodes/beta/qemu-server/100.conf", "firewall/100.fw")}
+    plan = plan_import(both, "beta", taken(both))
+    assert (plan.files, plan.warnings, plan.notes) == ({}, (), ())

@@ -57,7 +57,8 @@ class _Planning:
         self._secret_paths: dict[str, str] = {}  # these three map the former name to the new one
         self._storage_names: dict[str, str] = {}
         self._mapping_names: dict[str, str] = {}
-        self._mine, self._numbers = taken(own), self._numbered()
+        self._mine = taken(own)
+        self._numbers = self._numbered()
         self._lost_vnets = {name for name, digest in self._mine.vnets.items() if theirs.vnets.get(name) != digest}
 
     def plan(self) -> ImportPlan:
@@ -74,11 +75,14 @@ class _Planning:
 
     def _numbered(self) -> dict[int, int]:
         """Maps each local guest ID to its ID in the cluster."""
-        mine = references.guests_in(path for path in self._own if path.startswith(f"nodes/{self._node}/"))
+        paths = [path for path in self._own if path.startswith(f"nodes/{self._node}/")]
+        mine = references.guests_in(paths)
+        # After a forced leave, both stores can have the same guest. A copy under another ID would share its disks.
+        same = references.guests_in(filter(self._is_identical, paths))
         used, numbers = self._theirs.unavailable_ids() | mine, {}
         for number in sorted(mine):
             numbers[number] = number
-            if number in self._theirs.guests:
+            if number in self._theirs.guests and number not in same:
                 numbers[number] = next(free for free in range(GUEST_MIN, GUEST_MAX) if free not in used)
                 used.add(numbers[number])
         return numbers
@@ -96,7 +100,7 @@ class _Planning:
             self._report_file(path, self._secret_paths[path], "renamed")
         elif why := self._reason_to_drop(path, data, rule):
             self._report(path, "", "dropped", why)
-        elif rule is Join.GUEST:
+        elif rule is Join.GUEST and not self._is_identical(path):
             self._guest(path, guest_of(path) or 0, data)
         elif rule is Join.WITH_GUEST:
             self._guest_file(path, guest_of(path) or 0, data)
