@@ -125,6 +125,8 @@ CONFIRM = Action(
     keys=("node",),
     dialog=Dialog(intro=_("The change becomes permanent.")),
     guard=rollout.GUARD,
+    immediate=True,
+    done=_("Network change confirmed"),
 )
 ROLL_BACK = Action(
     "roll-back",

@@ -41,7 +41,12 @@ _FIELDS = (
         when=_VLAN,
         layout=INLINE,
     ),
-    Field("subnet", _("Subnet"), hint=_("Its first address becomes the gateway."), required=True, when=_NAT),
+    Field(
+        "subnet",
+        _("Subnet"),
+        hint=_("Its first address becomes the gateway. Leave empty for routed addresses."),
+        when=_NAT,
+    ),
     Field("dhcp", _("Assign addresses by DHCP"), "check", value=True, when=_NAT),
     Field("vni", "VNI", "number", _("VXLAN traffic between the nodes is not encrypted."), required=True, when=_VXLAN),
     Field("alias", _("Description")),
@@ -76,7 +81,7 @@ async def _prepare(request: Any, action: Action, _keys: Values) -> Action:
 
 async def _create(request: Any, values: dict[str, Any]) -> None:
     """If a step is refused, the earlier ones are undone."""
-    subnet = _subnet(values) if values["type"] == "simple" else None
+    subnet = _subnet(values) if values["type"] == "simple" and values["subnet"] else None
     async with AsyncExitStack() as undo:
         vnet = {"vnet": values["vnet"], "zone": await _zone(request, values, undo), "alias": values["alias"]}
         try:

@@ -189,3 +189,10 @@ async def test_a_problem_in_the_sdn_files_is_listed_until_it_is_corrected(root: 
     assert "VNet trunk: vlanaware is not supported" in await root.page(f"{PAGE}/vnets")
     await save(root, f"{PAGE}/vnets/edit?vnet=trunk", vlanaware=[])
     assert "VNet trunk:" not in await root.page(f"{PAGE}/vnets")
+
+
+async def test_a_routed_network_has_only_the_public_address(root: Reader) -> None:
+    await save(root, f"{PAGE}/vnets/create", vnet="public", subnet="", apply=[])
+    await save(root, f"{PAGE}/subnets/add", subnet="203.0.113.5/32", gateway="198.51.100.30")
+    (subnet,) = await api(root, "/cluster/sdn/subnets")
+    assert (subnet["cidr"], subnet["gateway"]) == ("203.0.113.5/32", "198.51.100.30") and not subnet.get("snat")
