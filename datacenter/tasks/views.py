@@ -75,7 +75,7 @@ async def stop(request: Any, upid: str) -> HttpResponse:
 @page
 async def follow(request: Any, upid: str) -> HttpResponse:
     """Inside the window of another node's task: how it stands now."""
-    return fragment(request, "tasks/_follow.html", **await _task_and_log(request, upid))
+    return fragment(request, "tasks/_follow.html", is_poll=True, **await _task_and_log(request, upid))
 
 
 async def task_window(request: Any, upid: str, replaces_dialog: bool = False) -> HttpResponse:
