@@ -79,6 +79,7 @@ class ContainerSnapshots:
                 precondition(found.config)
             snapshot, ownership = snapshots.find(found.config, name), self._disks.ownership
             inherited = [each for _, each in _by_type(snapshot)[0] if ownership.is_inherited(guest_id, each)]
+            self._checks.warn_of_skipped(guest_id, name, _by_type(snapshot)[0], task.warn)
             copies = [*_own(snapshot, guest_id).values(), *inherited]
             in_pools = name if any(map(on_pool, copies)) else ""
             async with self._volumes.locked(task, guest_id, found.digest, "snapshot-delete", copies, in_pools):

@@ -2,6 +2,7 @@
 
 import pytest
 
+from cluster.node.guests.tasks import Account
 from tests.api.on_node.conftest import NODE
 
 pytestmark = pytest.mark.slow
@@ -75,3 +76,30 @@ async def test_a_renumbered_vm_has_snapshots_while_no_other_guest_uses_its_disks
 async def test_a_persistent_volume_is_not_snapshotted(site):
     await site.api("POST", f"{NODE}/qemu", vmid="100", scsi0=await allocate(site, "9999", "vm-9999-pvc-1.qcow2"))
     assert "belongs to guest 9999" in await site.failure("POST", f"{VM}/snapshot", snapname="one")
+
+
+async def renumbered_with_snapshot(site):
+    disk = await allocate(site, "700", "vm-700-disk-0.qcow2")
+    await site.node.write("nodes/alpha/qemu-server/100.conf", f"scsi0: {disk}\n")
+    await site.node.write("nodes/alpha/qemu-server/700.conf", "name: other\n")
+    await site.api("POST", f"{VM}/snapshot", snapname="one")
+    return disk
+
+
+async def test_the_disk_of_a_renumbered_vm_cannot_be_attached_during_its_rollback(site):
+    disk, guests = await renumbered_with_snapshot(site), site.daemon.guests
+    with guests.operations.tasks.expect(100):  # holds off the recovery
+        await guests.operations.lock(Account(""), 100, "rollback", snapshot="one")
+        assert "guest 100" in await site.failure("POST", f"{NODE}/qemu/700/config", scsi0=disk)
+        assert "guest 100" in await site.failure("POST", f"{NODE}/qemu", vmid="101", scsi0=disk)
+        await guests.snapshots.go_back(Account(""), 100, "one")
+    await site.api("POST", f"{NODE}/qemu/700/config", scsi0=disk)
+
+
+async def test_a_snapshot_that_stays_in_a_shared_disk_is_reported(site):
+    await site.api("POST", f"{NODE}/qemu/700/config", scsi0=await renumbered_with_snapshot(site))
+    assert await site.failure("DELETE", f"{VM}/snapshot/one") == "WARNINGS: 1"
+    volume = "rootfs: tank:subvol-701-disk-0\n"
+    await site.node.write("nodes/alpha/lxc/701.conf", volume)
+    await site.node.write("nodes/alpha/lxc/101.conf", f"{volume}\n[one]\n{volume}")
+    assert await site.failure("DELETE", f"{NODE}/lxc/101/snapshot/one") == "WARNINGS: 1"

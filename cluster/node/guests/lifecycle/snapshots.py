@@ -149,6 +149,7 @@ class GuestSnapshots:
         is_own = partial(self._checks.is_own, guest_id)
         # Another guest's disk is left alone: a snapshot of this name in it may be its owner's.
         disks = [each for each in snapshots.internal_disks(config, snapshot) if is_own(each[1])]
+        self._checks.warn_of_skipped(guest_id, name, snapshots.internal_disks(config, snapshot), task.warn)
         if not force:
             snapshots.begin_deletion(config.copy(), name)
             await self._checks.before_delete(name, disks)

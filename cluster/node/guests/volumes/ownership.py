@@ -158,6 +158,8 @@ class Ownership:
             owner = owner_of(volume := volume_in(key, value))
             if volume in self._deleting:
                 faults.setdefault(key, Message("is being deleted"))
+            if owner and (heir := self._in_snapshot_operation(volume, but=(owner, guest_id))):
+                faults.setdefault(key, f"is used by a snapshot operation of guest {heir}")
             # The owner's running task has already checked that it is the only user of its disks.
             is_foreign = owner != guest_id and owner is not None and self._files.kind(owner) is not None
             if owner and is_foreign and (lock := self._files.settings(owner).get("lock")):
@@ -166,6 +168,12 @@ class Ownership:
                 faults.setdefault(key, f"belongs to guest {owner}, which is locked ({lock})")
         if faults:
             raise InvalidInput("Parameter verification failed.", fields=faults)
+
+    def _in_snapshot_operation(self, volume: str, but: tuple[int | None, ...]) -> int | None:
+        """A renumbered guest's rollback cannot be finished, or would overwrite data, once its disk is shared."""
+        users = {each.guest_id for each in self.references(volume) if not (each.trash or each.as_base)} - {*but}
+        busy = (each for each in users if unfinished.get(self._files.find(each).config, unfinished.SNAPSHOT))
+        return min(busy, default=None)
 
     def _configs(self) -> Iterator[tuple[str, Kind, int, str]]:
         """Node, kind, ID and trash path of every guest and trash entry in the cluster."""

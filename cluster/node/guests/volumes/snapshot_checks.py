@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import snapshots
@@ -33,6 +33,12 @@ class SnapshotChecks:
         for _, volume in disks:
             if not self._disks.ownership.is_inherited(guest_id, volume):
                 self._disks.ownership.check("roll back", guest_id, volume, ignoring=of_guest(guest_id))
+
+    def warn_of_skipped(self, guest_id: int, name: str, disks: DiskList, warn: Callable[[str], None]) -> None:
+        """A snapshot that stays in a disk uses space, and on ZFS blocks a rollback to an older one."""
+        for key, volume in disks:
+            if not self.is_own(guest_id, volume):
+                warn(f"Snapshot '{name}' is not deleted from {key} ({volume}), which another guest owns or uses.")
 
     async def before_create(self, guest_id: int, config: GuestConfig, name: str) -> None:
         if config.main.get("template") == "1":
