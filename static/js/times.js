@@ -63,8 +63,10 @@ function localize() {
   }
 }
 
-document.addEventListener("htmx:configRequest", ({ detail: { parameters } }) => {
-  for (const { name, value, initial, defaultValue } of document.querySelectorAll("[type=datetime-local]")) {
+document.addEventListener("htmx:configRequest", ({ detail: { parameters, verb } }) => {
+  for (const { name, value, initial, defaultValue, validity } of document.querySelectorAll("[type=datetime-local]")) {
+    // An incomplete date has an empty value, which means "never" or "now". The server refuses this one instead.
+    if (verb === "post" && validity.badInput && parameters[name] === "") parameters[name] = "-";
     if (!value || parameters[name] !== value) continue;
     // An unchanged time is not converted, because the hour in which daylight saving time ends occurs twice.
     parameters[name] = value === initial ? defaultValue : (new Date(value).toJSON()?.slice(0, value.length) ?? value);
