@@ -110,9 +110,9 @@ def _of_several(tasks: Sequence[TaskState]) -> Notice:
     problems = failed + [task for task in tasks if level(task) == "warning"]
     names = ", ".join(sorted({translate(task_text.title(task)) for task in tasks}))
     if failed:
-        title = Message("{tasks}: {count} of {total} failed", tasks=names, count=len(failed), total=len(tasks))
+        title = Message("{tasks}: {count} of {total} tasks failed", tasks=names, count=len(failed), total=len(tasks))
     else:
-        title = Message("{tasks}: {count} of {total} finished", tasks=names, count=len(ended), total=len(tasks))
+        title = Message("{tasks}: {count} of {total} tasks finished", tasks=names, count=len(ended), total=len(tasks))
     details = [Detail(translate(task_text.sentence(task)), _log_url(task)) for task in problems[:TASKS_SHOWN]]
     if len(problems) > TASKS_SHOWN:
         details.append(Detail(translate(Message("and {count} more", count=len(problems) - TASKS_SHOWN))))

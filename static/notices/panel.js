@@ -23,7 +23,7 @@ await new Promise((done) => {
 export function show(source) {
   store = source;
   const notices = store.read();
-  const visible = notices.filter((notice) => notice.title && !notice.hidden);
+  const visible = notices.filter((notice) => notice.title && !notice.hidden && !isOver(notice));
   for (const [id, row] of rows) {
     if (visible.some((notice) => notice.id === id)) continue;
     row.remove();
@@ -42,6 +42,7 @@ export function show(source) {
 
 const find = (id) => store.read().find((notice) => notice.id === id);
 const remove = (id) => store.write(store.read().filter((notice) => notice.id !== id));
+const isOver = ({ id, until }) => until < Date.now() && !rows.has(id);
 const pause = (ms) => new Promise((done) => setTimeout(done, ms));
 
 function once(running, id, work) {
@@ -68,9 +69,12 @@ async function refresh(id) {
   store.write(store.read().map((notice) => (notice.id === id && notice.pending ? { ...notice, ...result } : notice)));
 }
 
+// The deadline is stored, so that a reload does not restart it.
 async function expire(id) {
-  do await pause(SUCCESS_MS);
-  while (rows.get(id)?.matches(":hover, :focus-within"));
+  const until = Math.min(find(id)?.until ?? Infinity, Date.now() + SUCCESS_MS);
+  store.write(store.read().map((notice) => (notice.id === id ? { ...notice, until } : notice)));
+  await pause(until - Date.now());
+  while (rows.get(id)?.matches(":hover, :focus-within")) await pause(SUCCESS_MS);
   remove(id);
 }
 

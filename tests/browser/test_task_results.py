@@ -36,6 +36,11 @@ FOLLOW_LINK = """(href) => {
   htmx.process(link);
   link.click();
 }"""
+ANNOUNCE = """(notices) => notices.forEach((notice) => {
+  const xhr = Object.assign(new EventTarget(), { getResponseHeader: () => JSON.stringify(notice) });
+  document.dispatchEvent(new CustomEvent('htmx:beforeSend', { detail: { xhr, requestConfig: { verb: 'post' } } }));
+  xhr.dispatchEvent(new Event('load'));
+})"""
 Clicks = Callable[[Page], None]
 
 
@@ -244,6 +249,18 @@ def test_a_start_without_its_disk_is_reported_until_it_is_dismissed(page: Page) 
     go_again(page)
     expect(notice).to_have_count(0)
     expect(banner).to_be_hidden()
+
+
+def test_a_reload_does_not_prolong_a_success(page: Page) -> None:
+    success = {"id": "done", "level": "good", "title": "Finished earlier", "details": []}
+    failure = {"id": "failed", "level": "bad", "title": "Failed earlier", "details": []}
+    page.evaluate(ANNOUNCE, [success, failure])
+    expect(page.locator("#notices")).to_contain_text("Failed earlier")
+    with page.context.new_page() as later:
+        later.add_init_script("{ const now = Date.now; Date.now = () => now() + 60000; }")
+        notices = go(later, page.url).locator("#notices")
+        expect(notices).to_contain_text("Failed earlier")
+        assert "Finished earlier" not in notices.inner_text()
 
 
 def test_progress_is_shown_and_a_hidden_task_still_reports_its_failure(page: Page, switch: Path) -> None:

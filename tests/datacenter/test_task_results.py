@@ -44,7 +44,7 @@ async def finished(node: Alone, path: str, **fields: str) -> str:
 async def test_a_bulk_action_has_one_notification_that_names_each_failure(node: Alone) -> None:
     url = await finished(node, "/datacenter/machines/many/start", vmids="100.101")
     notice = (await Reader(node, "root@pam").get(url)).json()
-    assert (notice["level"], notice["title"], notice["pending"]) == ("bad", "Start VM: 1 of 2 failed", False)
+    assert (notice["level"], notice["title"], notice["pending"]) == ("bad", "Start VM: 1 of 2 tasks failed", False)
     assert notice["details"][0]["text"].startswith("Start of broken (101) failed: ")
     of_another_user = await Reader(node, "bob@pve").page(url)
     assert "failed" not in of_another_user and "broken" not in of_another_user
