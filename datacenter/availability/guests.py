@@ -142,6 +142,7 @@ OF_ROW = (
         keys=("sid",),
         dialog=Dialog(intro=_("Clears the error and starts the guest on its current node.")),
         applies=lambda row: row.get("now") == "error",
+        immediate=True,
     ),
     change(
         "edit",

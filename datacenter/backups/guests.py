@@ -160,7 +160,7 @@ EXCUSE = Action(
 )
 INCLUDE = Action(
     "include", _("Include"), ApiCall("DELETE", EXCUSE_PATH), keys=("vmid",), title=_("Include in backups"),
-    guard=MODIFY_CLUSTER, applies=lambda row: "excuse" in row,
+    guard=MODIFY_CLUSTER, applies=lambda row: "excuse" in row, immediate=True,
 )  # fmt: skip
 # Opened by its picture, not by a button of the row.
 SEE = Action(

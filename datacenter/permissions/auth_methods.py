@@ -7,6 +7,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from datacenter.api import internal_call
+from datacenter.cells import status_cell
 from datacenter.permissions import people
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard, ShowResult
 from datacenter.sheets.fields import Choices, Field, Values
@@ -110,13 +111,18 @@ def factor_row(entry: Values) -> dict[str, Any]:
     return {**entry, "kind": FACTOR_TYPES.get(entry["type"], entry["type"])}
 
 
+def _lock(user: Values, kind: str) -> dict[str, Any]:
+    locked = bool(user.get("tfa-locked-until") or (kind == "totp" and user.get("totp-locked")))
+    return {"locked": locked, "lock": status_cell("warning", _("Yes")) if locked else status_cell("plain", _("No"))}
+
+
 async def factors(request: Any) -> list[dict[str, Any]]:
     found = await internal_call.ask(request, "GET", "/access/tfa")
     kept = {one["userid"]: one["groups"] for one in await people.users(request)}
     return [
         {
             **factor_row(entry), "userid": row["userid"], "groups": kept.get(row["userid"], ""),
-            "locked": bool(row.get("totp-locked") or row.get("tfa-locked-until")),
+            **_lock(row, entry["type"]),
         }
         for row in found
         for entry in row["entries"]
@@ -145,16 +151,16 @@ FACTOR_ACTIONS = (
 
 FACTORS = TableView(
     "two-factor", _("2FA"),
-    (Column("userid", _("User"), "name"), *FACTOR_COLUMNS, Column("locked", _("Locked"), "flag")),
+    (Column("userid", _("User"), "name"), *FACTOR_COLUMNS, Column("lock", _("Locked"), "template")),
     factors,
     EmptyState("lock", _("No second factors"), _("Users set up two-factor authentication under My account.")),
     row_actions=(
-        *FACTOR_ACTIONS,
         Action(
             "unlock", _("Unlock"),
             ApiCall("PUT", "/access/users/{userid}/unlock-tfa"),
             keys=("userid",), title=_("Unlock two-factor authentication"), applies=lambda row: bool(row["locked"]),
-            guard=USER_GUARD,
+            guard=USER_GUARD, immediate=True,
         ),
+        *FACTOR_ACTIONS,
     ),
 )  # fmt: skip

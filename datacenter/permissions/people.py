@@ -146,6 +146,7 @@ USERS = TableView(
             keys=("userid",),
             title=_("Unlock two-factor authentication"),
             applies=lambda row: bool(row["locked"]),
+            immediate=True,
             guard=USER_GUARD,
         ),
         Action(

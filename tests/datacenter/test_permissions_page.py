@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import re
 import textwrap
 from collections.abc import AsyncIterator
@@ -276,3 +277,10 @@ async def test_the_example_in_the_sheets_package_works(node: Alone, settings: An
     assert "On call" in await root.page("/datacenter/teams")
     await save(root, "/datacenter/teams/groups/delete?groupid=admins")
     assert "On call" not in await root.page("/datacenter/teams")
+
+
+async def test_a_totp_lock_does_not_mark_the_security_key_as_locked(node: Alone, root: Reader) -> None:
+    factors = {kind: [{"id": kind, "created": 1, "entry": {}}] for kind in ("totp", "webauthn")}
+    await node.write("priv/tfa.cfg", json.dumps({"users": {ALICE: {**factors, "totp-locked": True}}}))
+    page = await root.page("/datacenter/permissions/two-factor")
+    assert "Security key" in page and page.count('hx-post="/datacenter/permissions/two-factor/unlock"') == 1
