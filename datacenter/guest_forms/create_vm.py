@@ -58,7 +58,7 @@ def choices(storages: Choices, bridges: Choices, iso_images: Choices, disk_image
         "storages": storages,
         "networks": (*bridges, (NAT, _("No bridge (NAT)"))),
         "systems": (*cloud_images, *disk_images, *installers, *others),
-        "installers": (*installers, *disk_images, *others),
+        "installers": (*installers, *others, *disk_images),  # a disk image is probably Linux, so never the default
         "drivers": (*drivers, (VIRTIO_DRIVERS, _("Download virtio-win")), ("", _("None (SATA and E1000E)"))),
     }
 

@@ -106,7 +106,9 @@ async def _snapshots(request: Any, guest: Guest) -> list[str] | None:
     """Oldest first; None if they cannot be read."""
     with contextlib.suppress(QuireError):
         rows = await gateway.call(GuestSnapshots(guest.vmid, user=request.quire_user.username))
-        return [row["name"] for row in rows if row["name"] != CURRENT]
+        parents = {row.get("parent") for row in rows if row["name"] != CURRENT}  # older within the same second
+        ordered = sorted(rows, key=lambda row: (row.get("snaptime", 0), row["name"] not in parents))
+        return [row["name"] for row in ordered if row["name"] != CURRENT]
     return None
 
 

@@ -11,6 +11,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.ssh_keys import describe
 from cluster.message import Message
 from datacenter.guest_forms.create_series import expand
+from datacenter.guest_forms.create_vm import URL, choices
 from datacenter.templatetags.quire import sentence
 from tests.datacenter.dialog_form import errors, open_form, save, submit
 from tests.datacenter.guest_list import wait_for_statuses
@@ -180,3 +181,16 @@ async def test_a_partly_refused_series_continues_with_the_remaining_vms(node: Al
     remaining = dict(re.findall(r'data-next="(\w+)" value="([^"]*)"', response.content.decode()))
     assert remaining == {"count": "2", "name": "web-2", "address": "192.0.2.11/24"}
     await created(node, 100)
+
+
+def test_a_disk_image_is_never_the_default_installation_media() -> None:
+    image = ("vm:import/debian.qcow2", "debian.qcow2")
+    default, *others = choices((), (), (), (image,))["installers"]
+    assert default[0] == URL and image in others
+
+
+async def test_the_latest_of_two_snapshots_in_one_second_is_the_child(node: Alone, admin: Reader) -> None:
+    config = "parent: after\n\n[before]\nsnaptime: 5\n\n[after]\nparent: before\nsnaptime: 5\n"
+    await node.write("nodes/alpha/qemu-server/100.conf", config)
+    await shows(admin, "/machines/100", "2, latest:")
+    assert ">after</a>" in await admin.page("/machines/100")
