@@ -105,7 +105,8 @@ class ResourcePreviewHandlers:
         return resource in (*facts.storages, *facts.mappings)
 
     async def _of_change(self, change: _Change, users: dict[str, Found], user: str) -> list[Consequence]:
-        found, lost = await self._of_failover(change, user), change.before - change.after
+        failover, lost = await self._of_failover(change, user), change.before - change.after
+        found: list[Consequence] = []
         for sid, guest in users.items():
             if guest.node in lost:
                 names = {"node": guest.node, "name": change.resource}
@@ -115,7 +116,7 @@ class ResourcePreviewHandlers:
                     text = Message("The guest refers to a volume on {name}, which {node} can no longer use.", **names)
                 found.append({"level": "warning", "subject": sid, "text": text})
                 await asyncio.sleep(0)
-        return [*found, {"level": "info", "text": self._usage(users, user)}]
+        return [*found, *failover, {"level": "info", "text": self._usage(users, user)}]
 
     async def _of_failover(self, change: _Change, user: str) -> list[Consequence]:
         before, nodes, changed = self.report.inputs(), {each.name: each for each in self.nodes()}, {}
