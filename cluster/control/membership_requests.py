@@ -313,7 +313,8 @@ class UndoJoin(Request[TaskStarted], tag="cluster.undo-join"):
 class ContentInUse(TypedDict):
     """The SHA-1 digests of files and mount points (by path), storages (by section header), mappings and VNets.
 
-    `guests` are the IDs in use, and `granted` the free IDs that have permissions."""
+    `guests` are the IDs in use, and `granted` the free IDs that have permissions. `disks` has a digest of each
+    disk's location, by the path of the guest's config."""
 
     files: dict[str, str]
     storages: dict[str, str]
@@ -322,6 +323,7 @@ class ContentInUse(TypedDict):
     mappings: dict[str, str]
     vnets: dict[str, str]
     granted: list[int]
+    disks: dict[str, list[str]]
 
 
 class ContentTaken(Request[ContentInUse], tag="cluster.content-taken"):

@@ -245,3 +245,23 @@ def test_a_guest_that_the_cluster_already_has_on_this_node_is_not_duplicated() -
     both = {path: OWN[path] for path in ("nodes/beta/qemu-server/100.conf", "firewall/100.fw")}
     plan = plan_import(both, "beta", taken(both))
     assert (plan.files, plan.warnings, plan.notes) == ({}, (), ())
+
+
+@pytest.mark.parametrize(
+    ("node", "storage", "server", "is_shared"),
+    [
+        ("beta", "local", "a", True),
+        ("alpha", "nas", "a", True),
+        ("alpha", "local", "a", False),
+        ("alpha", "nas", "b", False),
+    ],
+)
+@pytest.mark.parametrize(("folder", "key"), [("qemu-server", "scsi0"), ("lxc", "rootfs")])
+def test_a_guest_whose_disks_the_cluster_already_uses_is_imported_locked(node, storage, server, is_shared, folder, key):
+    config, nas = f"{key}: {storage}:100/vm-100-disk-0.raw\n".encode(), "nfs: nas\n\tserver {}\n\texport /vm\n"
+    own = {f"nodes/beta/{folder}/100.conf": config + b"cores: 2\n", "storage.cfg": nas.format("a").encode()}
+    theirs = {f"nodes/{node}/{folder}/100.conf": config, "storage.cfg": nas.format(server).encode()}
+    plan = plan_import(own, "beta", taken(theirs))
+    imported = plan.files[f"nodes/beta/{folder}/101.conf"]
+    assert (b"lock: migrate" in imported) == is_shared and b"cores: 2" in imported
+    assert any("Guest 101 is locked" in each for each in plan.warnings) == is_shared

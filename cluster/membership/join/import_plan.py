@@ -12,11 +12,11 @@ from cluster.backup import record
 from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.devices import mappings
 from cluster.formats.sections import read_property
-from cluster.guests.config import parse
+from cluster.guests.config import parse, render
 from cluster.guests.host_resources import host_resources
 from cluster.membership import references
 from cluster.membership.join import import_references
-from cluster.membership.join.in_use import Taken, source_of, storage_sections, taken
+from cluster.membership.join.in_use import Taken, kind_of, source_of, storage_sections, taken
 from cluster.message import Message
 from cluster.storage import definition, secrets
 from cluster.store_files import guest_rights
@@ -38,7 +38,7 @@ class ImportPlan:
     files: Mapping[str, bytes]
     sections: Mapping[str, list[bytes]]
     secrets: Mapping[str, bytes] = field(repr=False)
-    warnings: tuple[str, ...]  # for renumbered guests with a backup record
+    warnings: tuple[str, ...]  # for locked guests, and renumbered guests with a backup record
     notes: tuple[str, ...]  # for the other renumbered guests
 
 
@@ -59,6 +59,8 @@ class _Planning:
         self._mapping_names: dict[str, str] = {}
         self._mine = taken(own)
         self._numbers = self._numbered()
+        self._disk_users = {disk: guest_of(path) for path, disks in theirs.disks.items() for disk in disks}
+        self._warnings: list[str] = []
         self._lost_vnets = {name for name, digest in self._mine.vnets.items() if theirs.vnets.get(name) != digest}
 
     def plan(self) -> ImportPlan:
@@ -66,7 +68,7 @@ class _Planning:
         for path in sorted(self._own, key=lambda path: (declaration_of(path).join not in merged, path)):
             self._file(path, self._own[path])
         left = {old: _left_behind(old, new) for old, new in self._numbers.items() if old != new}
-        warnings = tuple(text for old, text in left.items() if self._has_backups(old))
+        warnings = (*self._warnings, *(text for old, text in left.items() if self._has_backups(old)))
         notes = tuple(text for old, text in left.items() if not self._has_backups(old))
         return ImportPlan(tuple(self._rows), self._files, self._sections, self._secrets, warnings, notes)
 
@@ -183,7 +185,9 @@ class _Planning:
 
     def _guest(self, path: str, number: int, data: bytes) -> None:
         fresh, what = self._numbers[number], f"guest {number}"
-        self._files[f"{path.rsplit('/', 1)[0]}/{fresh}.conf"] = self._rewritten(data)
+        self._files[f"{path.rsplit('/', 1)[0]}/{fresh}.conf"] = self._locked_if_shared(
+            path, fresh, self._rewritten(data)
+        )
         if fresh == number:
             self._report(path, what, "kept", Message("Keeps ID {number}.", number=number))
         else:
@@ -211,6 +215,23 @@ class _Planning:
             if (tag := self._mapping_names.get(each.mapping_path, each.mapping)) != each.mapping:
                 message = Message("The mount tag becomes {tag}. Change it in the guest.", tag=tag)
                 self._report(path, f"{what}, {each.key}", "renamed", message)
+
+    def _locked_if_shared(self, path: str, number: int, data: bytes) -> bytes:
+        """Two running guests would corrupt a disk. Only the administrator knows which config is the right one."""
+        other = next(filter(None, map(self._disk_users.get, self._mine.disks.get(path, ()))), None)
+        if other is None:
+            return data
+        self._warnings.append(
+            Message(
+                "Guest {number} is locked, because the cluster's guest {other} uses the same disks. "
+                "Never run both. If it is a duplicate, delete its config file.",
+                number=number,
+                other=other,
+            )
+        )
+        config = parse(data, kind_of(path))
+        config.main["lock"] = "migrate"
+        return render(config)
 
     def _lost_vnet(self, name: str) -> str:
         if name not in self._theirs.vnets:

@@ -8,13 +8,16 @@ from fnmatch import fnmatchcase
 
 from cluster.access import user_cfg
 from cluster.devices import mappings
+from cluster.guests import ownership
+from cluster.guests.config import parse
+from cluster.guests.keys import Kind
 from cluster.membership import references
 from cluster.network.sdn import files as sdn
 from cluster.replica.operations import digest_of
 from cluster.replication import jobs
 from cluster.storage import definition
 from cluster.store_files import guest_rights
-from cluster.store_files.catalog import guest_of
+from cluster.store_files.catalog import guest_of, node_of
 from cluster.store_files.node_references import sections
 
 _SOURCE = ("server", "export", "share", "subdir", "monhost", "fs-name")
@@ -29,6 +32,7 @@ class Taken:
     mappings: Mapping[str, str] = field(default_factory=dict)  # like pci/gpu
     vnets: Mapping[str, str] = field(default_factory=dict)
     granted: frozenset[int] = frozenset()  # free guest IDs that have ACL entries or are in a pool
+    disks: Mapping[str, list[str]] = field(default_factory=dict)  # their locations, by the path of the guest's config
 
     def unavailable_ids(self) -> set[int]:
         """A renumbered guest must not inherit rights or files."""
@@ -50,7 +54,27 @@ def taken(files: Mapping[str, bytes]) -> Taken:
         },
         vnets={name: _network_of(networks, name) for name in networks.vnets},
         granted=frozenset(guest_rights.ids_in(user_cfg.parse(files.get(user_cfg.PATH, b""))) - guests),
+        disks=_disks(files),
     )
+
+
+def kind_of(path: str) -> Kind:
+    return Kind.CONTAINER if path.split("/")[2] == "lxc" else Kind.MACHINE
+
+
+def _disks(files: Mapping[str, bytes]) -> dict[str, list[str]]:
+    storages = {each.name: each for each in definition.storages(files.get(definition.PATH, b""))}
+    found = {}
+    for path in filter(references.GUEST.fullmatch, files):
+        volumes = (each.partition(":") for each in ownership.named_images(parse(files[path], kind_of(path))))
+        found[path] = sorted(_location(storages[on], node_of(path), name) for on, _, name in volumes if on in storages)
+    return found
+
+
+def _location(storage: definition.Storage, node: str, volume: str) -> str:
+    """Equal in two stores for the same disk, whatever they call its storage."""
+    place = ["" if storage.shared else node, source_of(storage), "" if storage.can.is_mounted else storage.path]
+    return digest_of(repr([*place, *map(storage.properties.get, ("pool", "namespace", "vgname")), volume]).encode())
 
 
 def _replicated_ids(files: Mapping[str, bytes]) -> set[int]:

@@ -81,6 +81,7 @@ class JoinHandlers:
             "mappings": dict(taken.mappings),
             "vnets": dict(taken.vnets),
             "granted": sorted(taken.granted),
+            "disks": dict(taken.disks),
         }
 
     @handles(requests.PlanImport, require.root)
