@@ -314,7 +314,7 @@ class ContentInUse(TypedDict):
     """The SHA-1 digests of files and mount points (by path), storages (by section header), mappings and VNets.
 
     `guests` are the IDs in use, and `granted` the free IDs that have permissions. `disks` has a digest of each
-    disk's location, by the path of the guest's config."""
+    disk's location, by guest ID."""
 
     files: dict[str, str]
     storages: dict[str, str]

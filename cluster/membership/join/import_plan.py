@@ -59,7 +59,7 @@ class _Planning:
         self._mapping_names: dict[str, str] = {}
         self._mine = taken(own)
         self._numbers = self._numbered()
-        self._disk_users = {disk: guest_of(path) for path, disks in theirs.disks.items() for disk in disks}
+        self._disk_users = {disk: guest for guest, disks in theirs.disks.items() for disk in disks}
         self._warnings: list[str] = []
         self._lost_vnets = {name for name, digest in self._mine.vnets.items() if theirs.vnets.get(name) != digest}
 
@@ -218,7 +218,7 @@ class _Planning:
 
     def _locked_if_shared(self, path: str, number: int, data: bytes) -> bytes:
         """Two running guests would corrupt a disk. Only the administrator knows which config is the right one."""
-        other = next(filter(None, map(self._disk_users.get, self._mine.disks.get(path, ()))), None)
+        other = next(filter(None, map(self._disk_users.get, self._mine.disks.get(str(guest_of(path)), ()))), None)
         if other is None:
             return data
         self._warnings.append(

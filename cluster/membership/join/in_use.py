@@ -21,6 +21,7 @@ from cluster.store_files.catalog import guest_of, node_of
 from cluster.store_files.node_references import sections
 
 _SOURCE = ("server", "export", "share", "subdir", "monhost", "fs-name")
+_LOCATION_DIGITS = 12  # a joining node accepts a response of 1 MiB
 
 
 @dataclass(frozen=True, slots=True)
@@ -32,7 +33,7 @@ class Taken:
     mappings: Mapping[str, str] = field(default_factory=dict)  # like pci/gpu
     vnets: Mapping[str, str] = field(default_factory=dict)
     granted: frozenset[int] = frozenset()  # free guest IDs that have ACL entries or are in a pool
-    disks: Mapping[str, list[str]] = field(default_factory=dict)  # their locations, by the path of the guest's config
+    disks: Mapping[str, list[str]] = field(default_factory=dict)  # their locations, by guest ID
 
     def unavailable_ids(self) -> set[int]:
         """A renumbered guest must not inherit rights or files."""
@@ -67,7 +68,8 @@ def _disks(files: Mapping[str, bytes]) -> dict[str, list[str]]:
     found = {}
     for path in filter(references.GUEST.fullmatch, files):
         volumes = (each.partition(":") for each in ownership.named_images(parse(files[path], kind_of(path))))
-        found[path] = sorted(_location(storages[on], node_of(path), name) for on, _, name in volumes if on in storages)
+        locations = (_location(storages[on], node_of(path), name) for on, _, name in volumes if on in storages)
+        found[str(guest_of(path))] = sorted(each[:_LOCATION_DIGITS] for each in locations)
     return found
 
 
