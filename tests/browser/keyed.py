@@ -24,7 +24,7 @@ TABS_MAX, PASTED_FROM = 250, 40
 DIALOGS: dict[str, dict[str, str]] = {
     "lists": {
         "sheets/_dialog.html": "act-title", "sheets/_secret.html": "secret-title",
-        "alerts/_tested.html": "tested-title", "account/_recovery.html": "recovery-title",
+        "account/_recovery.html": "recovery-title",
         "account/_webauthn.html": "act-title", "updates/_upload.html": "act-title",
         "membership/_compare.html": "compare-title", "membership/_link_history.html": "history-title",
     },
@@ -33,6 +33,7 @@ DIALOGS: dict[str, dict[str, str]] = {
     "test_real_machine.py": {"storage/_upload.html": "act-title"},
     "test_networks.py": {"networks/_progress_dialog.html": "rollout-title"},
     "test_add_node.py": {"membership/_answer_file.html": "answer-title"},
+    "test_alerts_page.py": {"alerts/_tested.html": "tested-title"},
     "test_axe.py": {"backups/_view.html": "act-title"},
     "test_survival.py": {"availability/_replay.html": "act-title", "replication/_log.html": "act-title"},
     "session": {

@@ -12,6 +12,7 @@ import pytest
 from playwright.sync_api import Page, expect
 
 from tests.browser.conftest import Visitor
+from tests.browser.keyed import Keyed
 from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import authenticate, go
@@ -81,11 +82,13 @@ def test_a_target_is_added_tried_and_removed(node: Services, page: Page, hook: t
     submit(page)
     expect(row(page, "here")).to_contain_text("Critical Tags: prod")
     expect(row(page, "here")).to_contain_text(address)
-    row(page, "here").get_by_role("button", name="Test").click()
-    told = page.locator("dialog[open]")
-    expect(told).to_contain_text("Test notification sent")
+    keyed, button = Keyed(page), row(page, "here").get_by_role("button", name="Test")
+    keyed.open(button)
+    expect(keyed.dialog).to_contain_text("Test notification sent")
     assert sent and "Test notification" in json.dumps(sent)
-    told.get_by_role("button", name="Close").click()
+    keyed.fill({})
+    keyed.escape(button)
+    assert keyed.problems == []
     action(row(page, "here"), "Remove").click()
     submit(page)
     expect(page.locator("#content")).to_contain_text("No notification targets")
