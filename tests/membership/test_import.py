@@ -6,6 +6,7 @@ from typing import Any
 
 import pytest
 
+from cluster.availability.master_role import STALE_LOCKS
 from cluster.errors import Conflict, PeerRefused, Unavailable
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig, render
@@ -261,7 +262,10 @@ def test_a_guest_whose_disks_the_cluster_already_uses_is_imported_locked(node, s
     config, nas = f"{key}: {storage}:100/vm-100-disk-0.raw\n".encode(), "nfs: nas\n\tserver {}\n\texport /vm\n"
     own = {f"nodes/beta/{folder}/100.conf": config + b"cores: 2\n", "storage.cfg": nas.format("a").encode()}
     theirs = {f"nodes/{node}/{folder}/100.conf": config, "storage.cfg": nas.format(server).encode()}
-    plan = plan_import(own, "beta", taken(theirs))
+    plan = plan_import(own | {"backups/100.json": b"{}"}, "beta", taken(theirs))
+    assert ("backups/101.json" in plan.files) != is_shared
     imported = plan.files[f"nodes/beta/{folder}/101.conf"]
-    assert (b"lock: migrate" in imported) == is_shared and b"cores: 2" in imported
+    assert (b"lock: " in imported) == is_shared and b"cores: 2" in imported
+    assert not any(f"lock: {each}".encode() in imported for each in STALE_LOCKS), "a failover would unlock it"
+    assert any("delete its old backups" in each for each in (*plan.warnings, *plan.notes)) != is_shared
     assert any("Guest 101 is locked" in each for each in plan.warnings) == is_shared

@@ -67,7 +67,8 @@ class _Planning:
         merged = (Join.STORAGES, Join.MAPPINGS)  # first, because the other files follow their new names
         for path in sorted(self._own, key=lambda path: (declaration_of(path).join not in merged, path)):
             self._file(path, self._own[path])
-        left = {old: _left_behind(old, new) for old, new in self._numbers.items() if old != new}
+        renumbered = {old: new for old, new in self._numbers.items() if old != new}
+        left = {old: _left_behind(old, new) for old, new in renumbered.items() if not self._is_duplicate(old)}
         warnings = (*self._warnings, *(text for old, text in left.items() if self._has_backups(old)))
         notes = tuple(text for old, text in left.items() if not self._has_backups(old))
         return ImportPlan(tuple(self._rows), self._files, self._sections, self._secrets, warnings, notes)
@@ -116,7 +117,8 @@ class _Planning:
                 self._files[target + guest_rights.TRASH_SUFFIX] = guest_rights.render(guest_rights.GuestRights())
 
     def _reason_to_drop(self, path: str, data: bytes, rule: Join) -> str:
-        if rule in (Join.DROP, Join.WITH_STORAGE):
+        number = guest_of(path) or 0
+        if rule in (Join.DROP, Join.WITH_STORAGE) or (path == record.path_of(number) and self._is_duplicate(number)):
             return Message("Not imported: only the cluster's settings apply.")
         if node_of(path) not in ("", self._node):
             return Message("Not imported: belongs to another node.")
@@ -216,9 +218,17 @@ class _Planning:
                 message = Message("The mount tag becomes {tag}. Change it in the guest.", tag=tag)
                 self._report(path, f"{what}, {each.key}", "renamed", message)
 
+    def _is_duplicate(self, number: int) -> bool:
+        """Whether it is imported as a copy of the cluster's guest with this ID, which keeps the backups."""
+        return self._numbers.get(number, number) != number and self._disk_user(number) == str(number)
+
+    def _disk_user(self, number: int) -> str | None:
+        """The ID of a guest in the cluster that uses a disk of this local guest."""
+        return next(filter(None, map(self._disk_users.get, self._mine.disks.get(str(number), ()))), None)
+
     def _locked_if_shared(self, path: str, number: int, data: bytes) -> bytes:
         """Two running guests would corrupt a disk. Only the administrator knows which config is the right one."""
-        other = next(filter(None, map(self._disk_users.get, self._mine.disks.get(str(guest_of(path)), ()))), None)
+        other = self._disk_user(guest_of(path) or 0)
         if other is None:
             return data
         self._warnings.append(
@@ -230,7 +240,7 @@ class _Planning:
             )
         )
         config = parse(data, kind_of(path))
-        config.main["lock"] = "migrate"
+        config.main["lock"] = "disk"  # unlike most locks, it survives an HA failover
         return render(config)
 
     def _lost_vnet(self, name: str) -> str:
