@@ -6,14 +6,15 @@ Creating or leaving a cluster keeps the tree and starts a new log. Joining a clu
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterable, Iterator
 from contextlib import closing, contextmanager
 from dataclasses import replace
+from itertools import groupby
 from pathlib import Path
 
-from cluster.replica.log import FIRST
-from cluster.replica.machine import StateMachine
-from cluster.replica.operations import Command, Remove
+from cluster.replica.log import FIRST, Entry
+from cluster.replica.machine import CONFIGURATION, StateMachine, body_of
+from cluster.replica.operations import Command, Remove, Write
 from cluster.replica.snapshot import Snapshot
 from cluster.store import mark, schema
 from cluster.store.base import first_point
@@ -30,7 +31,7 @@ def found(path: Path, uuid: str, node_id: int, votes: int) -> None:
     """
     with locked(path):
         machine = _committed_machine(path)
-        _start_lineage(path, machine, uuid, node_id, votes)
+        _start_lineage(path, machine, uuid, node_id, votes, machine.log.suffix)
 
 
 def begin(path: Path, uuid: str, node_id: int, snapshot: Snapshot) -> None:
@@ -43,10 +44,11 @@ def separate(path: Path, uuid: str, node_id: int, without: Callable[[str], bool]
     """Like `found`, but for leaving a cluster: also delete the paths that `without` selects."""
     with locked(path):
         machine = _committed_machine(path)
+        dropped = _apply_remaining(machine)
         paths = sorted(machine.tree.path_of(entry.inode) for entry in machine.tree.walk())
         operations = tuple(Remove(each) for each in reversed(paths) if without(each))
         machine.tree.apply(Command(f"separate {uuid}", node_id, int(time.time() * 1000), "", "", operations))
-        _start_lineage(path, machine, uuid, node_id, 1)
+        _start_lineage(path, machine, uuid, node_id, 1, dropped)
 
 
 def blank(path: Path, uuid: str, node_id: int) -> None:
@@ -63,10 +65,31 @@ def _committed_machine(path: Path) -> StateMachine:
     return machine
 
 
-def _start_lineage(path: Path, machine: StateMachine, uuid: str, node_id: int, votes: int) -> None:
+def _apply_remaining(machine: StateMachine) -> list[Entry]:
+    """After a crash, entries beyond the saved commit point may have been acknowledged.
+
+    Membership changes could rename or delete this node's files, so they are skipped and returned."""
+    skipped: list[Entry] = []
+    for is_membership, entries in groupby(tuple(machine.log.suffix), _changes_membership):
+        *_, last = entries
+        if is_membership:
+            skipped += machine.log.take_committed(last.point.index)
+        else:
+            machine.commit({}, [], known=last.point)
+    return skipped
+
+
+def _changes_membership(entry: Entry) -> bool:
+    operations = body.operations if isinstance(body := body_of(entry), Command) else ()
+    return any(isinstance(each, Write) and each.path == CONFIGURATION for each in operations)
+
+
+def _start_lineage(
+    path: Path, machine: StateMachine, uuid: str, node_id: int, votes: int, dropped: Iterable[Entry]
+) -> None:
     snapshot = replace(machine.snapshot(), point=first_point(uuid), electorate={node_id: votes}, remembered=())
     with _transaction(path) as records:
-        records.reset_lineage(uuid, node_id, snapshot, blank=False, dropped=tuple(machine.log.suffix))
+        records.reset_lineage(uuid, node_id, snapshot, blank=False, dropped=dropped)
 
 
 @contextmanager

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import stat
+from contextlib import closing
 from dataclasses import replace
 from pathlib import Path
 
@@ -361,6 +362,21 @@ def test_founding_a_cluster_keeps_acknowledged_writes_and_starts_a_new_log(scrib
         "news": b"answered, and not kept yet",
     }
     disk.close()
+
+
+def test_leaving_after_a_crash_keeps_the_writes_that_may_have_been_acknowledged(scribe: Scribe) -> None:
+    scribe.append(body=encode_body(ElectorateChange(before={1: 1}, after={1: 1, 2: 1})))
+    scribe.write("guest", b"lock: create")
+    scribe.append(Write("guest", b"complete"))
+    scribe.append(Write("corosync.conf", b"without this node"), Remove("guest"))
+    scribe.append(Write("motd", b"later"))
+    scribe.settle()
+    scribe.disk.close()
+    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf")
+    again = Scribe(scribe.path, make=False)
+    with closing(again.disk) as disk:
+        assert [again.machine.tree.read(path) for path in ("guest", "motd")] == [b"complete", b"later"]
+        assert len(disk.conflicts()) == 1 and disk.verify() == ()
 
 
 def test_a_blank_store_has_only_its_identity(scribe: Scribe) -> None:
