@@ -7,6 +7,7 @@ directory, a host path and the short name of a linked clone all count as referen
 from __future__ import annotations
 
 import contextlib
+import functools
 import os
 from collections.abc import Callable, Iterable, Iterator, Mapping
 
@@ -26,6 +27,7 @@ from cluster.storage import names
 from cluster.storage.definition import Storage
 
 Ignored = Callable[[Reference], bool]
+_Extractor = Callable[[GuestConfig, int, str], Iterable[Reference]]
 _VERBS = {
     str(verb): verb
     for verb in (Message("delete"), Message("reassign"), Message("convert"), Message("replace"), Message("roll back"))
@@ -65,20 +67,20 @@ class Ownership:
         found = self._find(volume, ownership.in_progress, everywhere=guest_id is None)
         return [each for each in found if each.guest_id != guest_id]
 
-    def _find(
-        self, volume: str, references: Callable[[GuestConfig, int, str], Iterable[Reference]], everywhere: bool
-    ) -> list[Reference]:
+    def _find(self, volume: str, references: _Extractor, everywhere: bool) -> list[Reference]:
         storages = {each.name: each for each in self.storages()}
         path, is_shared = _locate(volume, storages)
-        file = os.path.basename(path).encode(errors="replace")
-        found = []
+        name = os.path.basename(path)
+        file, found = name.encode(errors="replace"), []
         for node, kind, guest_id, entry in self._configs():
             data = self.store.tree.read(entry or path_of(node, kind, guest_id)) or b""
             if file not in data:  # parsing every config of a large cluster would block the daemon
                 continue
             is_here = node == self._files.node or is_shared or (everywhere and not entry)
-            for reference in references(parse(data, kind), guest_id, entry):
-                its_path, its_shared = _locate(reference.volume, storages)
+            candidates = [each for each in _extract(references, data, kind, guest_id, entry) if name in each.volume]
+            places = {each: _locate(each, storages) for each in {one.volume for one in candidates}}
+            for reference in candidates:
+                its_path, its_shared = places[reference.volume]
                 if its_path == path and (is_here or its_shared):
                     found.append(reference)
         return found
@@ -154,26 +156,35 @@ class Ownership:
     def check_attachable(self, guest_id: int | None, values: Mapping[str, str]) -> None:
         """Raises InvalidInput by key for a volume that these settings may not use."""
         faults = ownership.attachment_faults(values, guest_id)
+        in_snapshot_operation = functools.cache(self._guests_in_snapshot_operation)
+        config_of = functools.cache(lambda owner: self._files.find(owner).config)
         for key, value in values.items():
             owner = owner_of(volume := volume_in(key, value))
             if volume in self._deleting:
                 faults.setdefault(key, Message("is being deleted"))
-            if owner and (heir := self._in_snapshot_operation(volume, but=(owner, guest_id))):
+            # A renumbered guest's rollback cannot be finished, or would overwrite data, once its disk is shared.
+            if owner and (heir := self._first_user(volume, in_snapshot_operation() - {owner, guest_id})):
                 faults.setdefault(key, f"is used by a snapshot operation of guest {heir}")
             # The owner's running task has already checked that it is the only user of its disks.
             is_foreign = owner != guest_id and owner is not None and self._files.kind(owner) is not None
             if owner and is_foreign and (lock := self._files.settings(owner).get("lock")):
-                if unfinished.get(self._files.find(owner).config, unfinished.FOR_GUEST) == str(guest_id):
+                if unfinished.get(config_of(owner), unfinished.FOR_GUEST) == str(guest_id):
                     continue
                 faults.setdefault(key, f"belongs to guest {owner}, which is locked ({lock})")
         if faults:
             raise InvalidInput("Parameter verification failed.", fields=faults)
 
-    def _in_snapshot_operation(self, volume: str, but: tuple[int | None, ...]) -> int | None:
-        """A renumbered guest's rollback cannot be finished, or would overwrite data, once its disk is shared."""
-        users = {each.guest_id for each in self.references(volume) if not (each.trash or each.as_base)} - {*but}
-        busy = (each for each in users if unfinished.get(self._files.find(each).config, unfinished.SNAPSHOT))
-        return min(busy, default=None)
+    def _guests_in_snapshot_operation(self) -> set[int]:
+        found, key = set(), unfinished.SNAPSHOT.encode()
+        for node, kind, guest_id, entry in self._configs():
+            data = b"" if entry else self.store.tree.read(path_of(node, kind, guest_id)) or b""
+            if key in data and unfinished.get(parse(data, kind), unfinished.SNAPSHOT):
+                found.add(guest_id)
+        return found
+
+    def _first_user(self, volume: str, among: set[int]) -> int | None:
+        references = self.references(volume) if among else []
+        return min(among & {each.guest_id for each in references if not (each.trash or each.as_base)}, default=None)
 
     def _configs(self) -> Iterator[tuple[str, Kind, int, str]]:
         """Node, kind, ID and trash path of every guest and trash entry in the cluster."""
@@ -182,6 +193,11 @@ class Ownership:
         for folder in self.store.tree.listing("nodes") or ():
             for entry in trash.entries(self.store.tree, folder.name):
                 yield folder.name, entry.kind, entry.guest_id, entry.path
+
+
+@functools.lru_cache(maxsize=8)  # callers look up a guest's volumes one after another
+def _extract(references: _Extractor, data: bytes, kind: Kind, guest_id: int, entry: str) -> tuple[Reference, ...]:
+    return tuple(references(parse(data, kind), guest_id, entry))
 
 
 def _locate(volume: str, storages: Mapping[str, Storage]) -> tuple[str, bool]:
