@@ -54,6 +54,12 @@ class SimulatedVolumes:
     def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
         return {}
 
+    def replica_guests(self) -> Sequence[int]:
+        return []
+
+    def prune_generations(self, guests: Sequence[int], keep: Sequence[str]) -> None:
+        """Replication takes no snapshots here."""
+
     def is_among(self, name: str, paths: Sequence[str]) -> bool:
         return False
 
