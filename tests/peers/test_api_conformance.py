@@ -133,9 +133,12 @@ async def test_every_response_has_the_required_fields_and_types(tmp_path, settin
         calls += [(name, {"storage": kind}) for kind in STORAGES]
     found = {}
     async with populated(tmp_path, settings) as site:
+        # Listing a VM's files would boot the file restore VM.
+        in_container = {"volume": await site.back_up(101), "filepath": "/etc/vzdump"}
         await add_objects(site)
         for name, values in calls:
             endpoint = OURS[name]
+            values |= in_container if "/file-restore/" in name else {}
             if endpoint.method == "GET" and endpoint.returns is not bytes and not re.search(NOT_CALLED, name):
                 response = await site.call(ROOT, "GET", endpoint.path, site.parameters(endpoint) | values)
                 assert response.status_code == 200, (name, response.content)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import html
 import re
 from collections import defaultdict
@@ -14,6 +15,7 @@ import pytest
 
 from cluster.access.privileges import BUILT_IN, PRIVILEGES
 from datacenter.api.table import ENDPOINTS
+from demo.backups import FILES_S
 from tests.datacenter.reader import Reader
 from tests.security import markers
 from tests.security.populated import DISK, ROOT, Site, api_url, populated
@@ -83,7 +85,9 @@ async def store_urls(site: Site) -> AsyncIterator[str]:
 
 
 async def read(reader: Reader, url: str) -> str:
-    response = await reader.get(url)
+    async with asyncio.timeout(FILES_S):  # the file restore VM may take longer to start than a request waits
+        while not (response := await reader.get(url)).streaming and b"is still being read" in response.content:
+            pass
     assert response.status_code != 401 or url.startswith("/session/"), url
     content = b"".join([each async for each in response.streaming_content]) if response.streaming else response.content
     return html.unescape(content.decode(errors="replace"))
