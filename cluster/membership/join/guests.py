@@ -8,10 +8,9 @@ from collections.abc import Mapping
 from cluster.errors import Conflict
 from cluster.guests import adoption
 from cluster.guests.config import parse
-from cluster.guests.keys import Kind
 from cluster.membership import references
 from cluster.membership.join.import_plan import CLUSTER_RULES, STORAGE
-from cluster.membership.join.in_use import Taken, storage_sections
+from cluster.membership.join.in_use import Taken, kind_of, storage_sections
 from cluster.message import Message
 from cluster.network.sdn import files as sdn
 from cluster.storage import secrets
@@ -37,7 +36,7 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
         guest = references.GUEST.fullmatch(path)
         if guest is None or guest[1] != node or path in theirs.files:
             continue
-        if int(guest[2]) in running or adoption.is_adopted(parse(data, _kind(path))):
+        if int(guest[2]) in running or adoption.is_adopted(parse(data, kind_of(path))):
             files[path] = data
     if not files:
         return {}
@@ -53,7 +52,3 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
         if path in needed or rule is Join.MAPPINGS or (rule is Join.WITH_GUEST and guest_of(path) in ids):
             files[path] = data
     return files | {STORAGE: b"".join(line for lines in used.values() for line in lines)} if used else files
-
-
-def _kind(path: str) -> Kind:
-    return Kind.CONTAINER if "/lxc/" in path else Kind.MACHINE

@@ -8,7 +8,7 @@ from functools import cache
 from cluster.backup import coverage
 from cluster.control.guest_requests import ConfiguredGuest, InventoryRow
 from cluster.guests.keys import Kind
-from cluster.guests.tags import TagStyle
+from cluster.guests.tags import TagStyle, split_tags
 from cluster.node.backup.jobs.files import JobFiles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.status import addresses, listing
@@ -69,7 +69,7 @@ class Inventory:
                 "name": listing.name_of(guest_id, kind, values),
                 "template": values.get("template") == "1",
                 "lock": values.get("lock", ""),
-                "tags": self._tag_style.arrange(values.get("tags", "").replace(",", " ").replace(";", " ").split()),
+                "tags": self._tag_style.arrange(split_tags(values.get("tags", ""))),
                 "cpus": cpus if kind is Kind.MACHINE else listing.whole(values.get("cores"), 0),
                 "maxmem": memory,
                 "maxdisk": listing.boot_disk_size(values),
