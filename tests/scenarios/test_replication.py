@@ -58,9 +58,10 @@ def ended(one: Machine, before: str = "") -> dict[str, Any]:
         text, told = log(one), one.node.get(f"{job(one)}/status")
         return told if text != before and "end replication job" in text and "pid" not in told else {}
 
-    told = eventually("the run has ended", look, SOON_S, pause_s=0.2)
-    print(log(one))
-    return told
+    try:
+        return eventually("the run has ended", look, SOON_S, pause_s=0.2)
+    finally:
+        print(log(one))
 
 
 def copy_now(one: Machine) -> dict[str, Any]:

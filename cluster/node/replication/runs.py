@@ -71,14 +71,14 @@ class Runs:
         self._holders, self._ended = holders, ended
         self._running: dict[int, _Running] = {}  # by guest
         self._migrating: set[int] = set()
-        self._requested: set[str] = set()
+        self._requested: dict[str, Job] = {}  # each job as it was at the request
         self._not_before_s: dict[str, float] = {}
         self._aborted: dict[str, int] = {}
         self._online: Collection[str] = ()
 
     def ask(self, job: Job) -> None:
-        """Requests a run as soon as possible."""
-        self._requested.add(job.name)
+        """Requests a run as soon as possible. Disabling the job cancels the request."""
+        self._requested[job.name] = job
 
     def is_asked(self, job: Job) -> bool:
         return job.name in self._requested
@@ -125,10 +125,11 @@ class Runs:
         await self._follow()
         tree, now_s, due = self._store.tree, self._source.now_s(), []
         own = [job for job in self._own() if job.source == self._files.node]
-        self._requested &= {job.name for job in own}
+        current = {job.name: job for job in own}
+        self._requested = {name: job for name, job in self._requested.items() if _is_wanted(job, current.get(name))}
         for job in own:
             if job.target in back and not job.is_disabled and records.outcome_of(tree, job).failures:
-                self._requested.add(job.name)
+                self.ask(job)
             at_s = 0 if job.name in self._requested else next_run_s(tree, job)
             if at_s is not None and max(at_s, self._not_before_s.get(job.name, 0)) <= now_s:
                 due.append((at_s, job))
@@ -136,7 +137,7 @@ class Runs:
             is_free = self._files.settings(job.guest_id).get("lock") in (None, "suspended")
             is_free = is_free and job.guest_id not in self._running and not self._is_needed(job.guest_id)
             if is_free and len(self._running) < AT_ONCE:
-                self._requested.discard(job.name)
+                self._requested.pop(job.name, None)
                 running = self._running[job.guest_id] = _Running(job, RunLog(job.name))
                 running.task = asyncio.create_task(self._run(job, running.log), name=f"replication job {job.name}")
 
@@ -202,9 +203,11 @@ class Runs:
         if isinstance(error, Changed) and self._aborted.get(job.name, 0) < ABORTS_MAX:
             self._aborted[job.name] = self._aborted.get(job.name, 0) + 1
             self._not_before_s[job.name] = self._source.now_s() + AGAIN_S
-            run_log.log(f"The run was aborted and will be retried: {error.message}")
-            if not job.is_disabled:
-                self._requested.add(job.name)
+            if _is_wanted(job, self._current(job)):
+                run_log.log(f"The run was aborted and will be retried: {error.message}")
+                self.ask(job)
+            else:
+                run_log.log(f"The run was aborted: {error.message}")
             await self._record(job, last)
             return
         run_log.log(f"end replication job with error: {error.message}")
@@ -232,8 +235,7 @@ class Runs:
         try:
             is_shown = False
             while not (await asyncio.wait([working], timeout=POLL_S))[0]:
-                now = self._current(job)
-                if now is None or (now.is_disabled and not job.is_disabled):
+                if not _is_wanted(job, self._current(job)):
                     raise Changed("The job was changed during the run.")
                 if self._is_needed(job.guest_id):
                     raise Changed("Another task needs the guest.")
@@ -273,3 +275,8 @@ class Runs:
 
     def _log_path(self, job: Job) -> Path:
         return self._folder / f"{job.guest_id}-{job.number}.log"
+
+
+def _is_wanted(requested: Job, current: Job | None) -> bool:
+    """A disabled job runs only if it was already disabled when the run was requested."""
+    return current is not None and (requested.is_disabled or not current.is_disabled)

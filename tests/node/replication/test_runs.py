@@ -223,6 +223,36 @@ async def test_a_slow_run_gives_way_to_a_migration_and_goes_on_where_it_was(hall
     assert [each.read_bytes() for each in hall.kept("beta")] == [content]
 
 
+async def begin_slow_run(hall: CopyHall, **values: str) -> asyncio.Task[dict]:
+    await hall.alpha.make(runs=False)
+    write(hall.disk("alpha"), 0, random.Random(1).randbytes(24 << 20))
+    await hall.add(rate="1", **values)
+    runs = hall.copiers["alpha"].runs
+    runs.ask(*records.all_jobs(hall.store.tree))
+    running = asyncio.create_task(hall.later())
+    while not runs.is_busy(100):
+        assert not (await asyncio.wait([running], timeout=0.05))[0]
+    return running
+
+
+async def test_a_job_that_is_disabled_during_a_run_is_not_retried(hall: CopyHall) -> None:
+    running = await begin_slow_run(hall)
+    await hall.copiers["alpha"].edits.change("100-0", {"disable": "1"}, ["rate"], "", ROOT)
+    await running
+    assert (await hall.later())["last_sync"] == 0
+    assert "retried" not in hall.copiers["alpha"].runs.log_of(*records.all_jobs(hall.store.tree))[-1]
+
+
+async def test_an_aborted_manual_sync_of_a_disabled_job_is_retried(hall: CopyHall) -> None:
+    running, alpha = await begin_slow_run(hall, disable="1"), hall.copiers["alpha"]
+    alpha.holders.append("UPID:alpha:1:2:3:qmsuspend:100:root@pam:")
+    await running
+    alpha.holders.clear()
+    await alpha.edits.change("100-0", {}, ["rate"], "", ROOT)
+    assert (await hall.later())["last_sync"]
+    assert [each.read_bytes() for each in hall.kept("beta")] == [hall.disk("alpha").read_bytes()]
+
+
 async def test_a_container_is_copied_as_it_was_while_it_stood_still(hall: CopyHall) -> None:
     image, held = await hall.alpha.make_container(), []
 
