@@ -37,14 +37,15 @@ class Services:
         redis_url = f"unix://{folder / 'redis.sock'}"
         node = ["--state", str(folder), "--name", "alpha", "--address", ADDRESS, "--port", str(self.port)]
         manage = ["manage.py"]
+        # Random node failures would change the pages under any test that takes longer than a minute.
+        cluster = ["--engine", "simulated", "--simulated", str(simulated), "--simulated-stable"]
+        daemon = [*manage, "runnode", *node, *cluster, "--password-hash-file", str(folder / "hash")]
         self._commands = {
             "redis": redis_server.command(folder, folder / "redis.sock"),
-            "daemon": [*manage, "runnode", *node, "--engine", "simulated", "--simulated", str(simulated),
-                       "--password-hash-file", str(folder / "hash"), "--redis-url", redis_url],
+            "daemon": [*daemon, "--redis-url", redis_url],
             "web": [*manage, "runweb", *node, "--redis-url", redis_url],
-            "whole": [*manage, "runnode", *node, "--engine", "simulated", "--simulated", str(simulated), "--web",
-                      "--password-hash-file", str(folder / "hash")],
-        }  # fmt: skip
+            "whole": [*daemon, "--web"],
+        }
         self._answers = {"redis": self._redis_answers, "daemon": self._daemon_answers, "web": self._web_answers,
                          "whole": self._web_answers}  # fmt: skip
         self._running: dict[str, subprocess.Popen[bytes] | preloaded.Process] = {}
