@@ -23,11 +23,11 @@ from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 
-pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(1500)]
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(3000)]
 
 IMAGE = "local:import/debian.qcow2.xz"
 BRIDGE, HOST_ADDRESS, ADDRESS = "vmbr9", "198.51.100.1", "198.51.100.7"
-BOOT_S = 600.0
+BOOT_S = 1200.0  # Secure Boot has taken eight minutes on a busy machine
 EFIVARS = "/sys/firmware/efi/efivars"
 VENDOR = "6f1d4a52-7c1e-4b7e-9a53-0d2c8e5b3f10"
 SECURE_BOOT = f"{EFIVARS}/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"

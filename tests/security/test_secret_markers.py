@@ -21,7 +21,7 @@ from tests.security import markers
 from tests.security.populated import DISK, ROOT, Site, api_url, populated
 from tests.security.test_urls import PAGES, filled
 
-pytestmark = pytest.mark.slow
+pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 ACL = {
     **{role: {"/": role} for role in BUILT_IN},
