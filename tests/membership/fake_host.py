@@ -10,6 +10,7 @@ import hashlib
 import inspect
 from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass, field, replace
+from functools import lru_cache
 from typing import Any
 
 from cluster.corosync import conf
@@ -24,6 +25,7 @@ from cluster.version import VERSION
 
 CONFIGURATION = "corosync.conf"
 PRISTINE = {"authkey.pub": b"own public key", "pve-root-ca.pem": b"own authority", "nodes/{}/pve-ssl.pem": b"own"}
+parse = lru_cache(conf.parse)  # every step compares the hosts' configurations
 
 
 class Killed(BaseException):
@@ -129,11 +131,11 @@ class FakeHost:
     async def engine_status(self) -> EngineStatus:
         if not self.engine_runs or self.disk.conf is None:
             return EngineStatus(running=self.engine_runs)
-        nodes = conf.parse(self.disk.conf).nodes()
+        nodes = parse(self.disk.conf).nodes()
         seen = self._seen()
         present = [node for node in nodes if node.name in seen]
         votes, expected = sum(node.votes for node in present), sum(node.votes for node in nodes)
-        if device_of(conf.parse(self.disk.conf)) is not None:
+        if device_of(parse(self.disk.conf)) is not None:
             votes, expected = votes + self.witness_votes, expected + 1
         needed = expected // 2 + 1
         links = [
@@ -173,7 +175,7 @@ class FakeHost:
         return hashlib.shake_256(f"key of {self.name}".encode()).digest(256)
 
     async def check_configuration(self, text: bytes) -> None:
-        if not conf.verify(conf.parse(text)).ok:
+        if not conf.verify(parse(text)).ok:
             raise InvalidInput("corosync would not take this.")
 
     async def install_configuration(self, text: bytes, key: bytes) -> None:
@@ -290,7 +292,7 @@ class FakeHost:
         present = self.disk.store.files.get(CONFIGURATION)
         if present is None or conf.digest(present) != expected_digest:
             raise Conflict("corosync.conf was changed meanwhile.")
-        removed = next(node.name for node in conf.parse(present).nodes() if node.node_id == node_id)
+        removed = next(node.name for node in parse(present).nodes() if node.node_id == node_id)
         self.lingering |= {node_id} if removed in self._seen() - {self.name} else set()
         self._commit({CONFIGURATION: text, **self._cleaned(tree_change)}, frozenset({removed}))
         self._drop(tree_change)
@@ -341,13 +343,13 @@ class FakeHost:
 
     def _document(self) -> conf.Document | None:
         text = self.disk.store.files.get(CONFIGURATION)
-        return conf.parse(text) if text is not None else None
+        return parse(text) if text is not None else None
 
     def _seen(self) -> set[str]:
         """Names of the hosts in this one's membership, itself included."""
         if not self.engine_runs or self.disk.conf is None:
             return set()
-        listed = {node.name for node in conf.parse(self.disk.conf).nodes()}
+        listed = {node.name for node in parse(self.disk.conf).nodes()}
         return {host.name for host in self.network.hosts if host.name in listed and self._meets(host)}
 
     def _meets(self, other: FakeHost) -> bool:
@@ -355,7 +357,7 @@ class FakeHost:
             return True
         if not other.engine_runs or other.disk.conf is None or other.disk.key != self.disk.key:
             return False
-        return self.network.connects(self, other) and conf.parse(other.disk.conf).node(self.name) is not None
+        return self.network.connects(self, other) and parse(other.disk.conf).node(self.name) is not None
 
     def _synchronise(self) -> None:
         """A blank store fills from any member of its lineage."""
@@ -389,6 +391,6 @@ class FakeHost:
             if host.name in seen and host.disk.store.uuid == self.disk.store.uuid and not host.disk.store.blank:
                 host.disk.store.files.update(files)
                 host.disk.store.voters -= without
-                listed = CONFIGURATION in files and conf.parse(files[CONFIGURATION]).node(host.name) is not None
+                listed = CONFIGURATION in files and parse(files[CONFIGURATION]).node(host.name) is not None
                 if listed and host.disk.conf is not None:
                     host.disk.conf = files[CONFIGURATION]

@@ -12,7 +12,7 @@ from cluster.guests.passthrough import Assigned
 from cluster.guests.source import Source
 from tests.hypervisor.pci import pci_devices
 from tests.node.guests.test_real_hardware import daemon, host
-from tests.peers.test_guest_machines import CASES, STARTING
+from tests.peers.test_guest_machines import CASES, STARTING, machine_of
 
 __all__ = ["daemon", "host"]
 pytestmark = [pytest.mark.slow, pytest.mark.corosync, pytest.mark.timeout(300)]
@@ -23,6 +23,7 @@ Q35 = {
     **{f"pci.{n}": ("1e.0", f"0{n + 1}.0") for n in range(4)},
     **{f"ich9-pcie-port-{n + 1}": (f"1c.{n}" if n < 4 else f"10.{n - 4}",) for n in range(8)},
 }
+KINDS = ("networks", "disks", "cdroms", "pci")
 # These need the original host, and place no PCI device.
 LEFT_OUT = ("bios", "efidisk", "tpmstate", "cpu", "numa", "memory", "serial", "cores", "sockets", "vcpus", "freeze")
 
@@ -51,12 +52,30 @@ def runnable_xml(name, host, qemu):
     return machine, ET.tostring(domain, encoding="unicode")
 
 
-@pytest.mark.parametrize("name", STARTING)
+def expected_addresses(name):
+    wanted = CASES[name]["expect"]
+    devices = [("vga", wanted.get("vga") or {})]
+    devices += [(kind, each) for kind in (*KINDS, "controllers") for each in wanted.get(kind, ())]
+    keys = ("interface", "slot", "at", "model", "device", "type")
+    return {(machine_of(name).q35, kind, *(str(each.get(key)) for key in keys)) for kind, each in devices}
+
+
+def cases():
+    """Most cases differ only in settings that place no device, so a subset has every device at every address."""
+    uncovered = {name: expected_addresses(name) for name in STARTING}
+    while any(uncovered.values()):
+        yield (richest := max(uncovered, key=lambda name: len(uncovered[name])))
+        covered = uncovered.pop(richest)
+        uncovered = {name: addresses - covered for name, addresses in uncovered.items()}
+    yield from (pytest.param(name, marks=pytest.mark.exhaustive) for name in uncovered)
+
+
+@pytest.mark.parametrize("name", list(cases()))
 async def test_a_started_vm_has_the_expected_addresses(host, name):
     machine, xml = runnable_xml(name, host, (await host.hypervisor.abilities()).version)
     await host.hypervisor.start(100, xml)
     found, wanted = await pci_devices(host.hypervisor, 100), CASES[name]["expect"]
-    listed = [each for kind in ("networks", "disks", "cdroms", "pci") for each in wanted.get(kind, ())]
+    listed = [each for kind in KINDS for each in wanted.get(kind, ())]
     slots = {f"ua-{each['interface']}": each["slot"] for each in listed if "slot" in each}
     slots |= {
         f"scsi{ours.index}": each["slot"]

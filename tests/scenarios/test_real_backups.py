@@ -207,6 +207,7 @@ def test_a_drill_proves_a_machine_that_starts_and_not_one_that_has_no_system(alp
     assert [*libvirt.machines(lab_of(host), "alpha")] == [web.vmid] and "99" not in run(alpha, "ls", f"{LOCAL}/images")
 
 
+@pytest.mark.exhaustive
 def test_single_files_come_out_of_a_partition_of_a_machine(alpha: Visited, host: Visit, tmp_path: Path) -> None:
     (tmp_path / "etc").mkdir()
     (tmp_path / "etc/große datei").write_bytes(content := os.urandom(3 << 20))
