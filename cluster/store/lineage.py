@@ -68,15 +68,24 @@ def _committed_machine(path: Path) -> StateMachine:
 def _apply_remaining(machine: StateMachine) -> list[Entry]:
     """After a crash, entries beyond the saved commit point may have been acknowledged.
 
-    Membership changes could rename or delete this node's files, so they are skipped and returned."""
+    Membership changes could rename or delete this node's files, so they are skipped. They are returned with the
+    later writes that fail without them."""
     skipped: list[Entry] = []
-    for is_membership, entries in groupby(tuple(machine.log.suffix), _changes_membership):
-        *_, last = entries
+    for is_membership, group in groupby(tuple(machine.log.suffix), _changes_membership):
+        *_, last = entries = list(group)
         if is_membership:
             skipped += machine.log.take_committed(last.point.index)
         else:
             machine.commit({}, [], known=last.point)
+            skipped += [each for each in entries if skipped and not _succeeded(machine, each)]
     return skipped
+
+
+def _succeeded(machine: StateMachine, entry: Entry) -> bool:
+    if not isinstance(body := body_of(entry), Command):
+        return True
+    result = machine.remembered.get(body.request_id)
+    return result is not None and not result.errno
 
 
 def _changes_membership(entry: Entry) -> bool:

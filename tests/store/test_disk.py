@@ -379,6 +379,18 @@ def test_leaving_after_a_crash_keeps_the_writes_that_may_have_been_acknowledged(
         assert len(disk.conflicts()) == 1 and disk.verify() == ()
 
 
+def test_leaving_journals_a_write_that_depends_on_a_skipped_membership_change(scribe: Scribe) -> None:
+    scribe.append(body=encode_body(ElectorateChange(before={1: 1}, after={1: 1, 2: 1})))
+    scribe.write("motd", b"committed")
+    scribe.append(Write("corosync.conf", b"with a new name"), Mkdir("renamed"))
+    scribe.append(Write("renamed/guest", b"changed"))
+    scribe.settle()
+    scribe.disk.close()
+    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf")
+    with closing(Scribe(scribe.path, make=False).disk) as disk:
+        assert len(disk.conflicts()) == 2 and disk.verify() == ()
+
+
 def test_a_blank_store_has_only_its_identity(scribe: Scribe) -> None:
     scribe.write("motd", b"secret of the old lineage")
     scribe.disk.close()
