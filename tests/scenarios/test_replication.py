@@ -56,7 +56,8 @@ def ended(one: Machine, before: str = "") -> dict[str, Any]:
 
     def look() -> dict[str, Any]:
         text, told = log(one), one.node.get(f"{job(one)}/status")
-        return told if text != before and "end replication job" in text and "pid" not in told else {}
+        has_ended = "end replication job" in text and "will be retried" not in text
+        return told if text != before and has_ended and "pid" not in told else {}
 
     try:
         return eventually("the run has ended", look, SOON_S, pause_s=0.2)

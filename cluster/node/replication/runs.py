@@ -192,6 +192,9 @@ class Runs:
             await asyncio.to_thread(self._keep_log, job, run_log.lines)
         except (QuireError, OSError) as error:
             log.warning("Cannot record the result of replication job %s: %s", job.name, error)
+            run_log.log(f"The result cannot be saved, so the run will be retried: {error}")
+            self._requested.setdefault(job.name, job)
+            await asyncio.to_thread(self._keep_log, job, run_log.lines)
         finally:
             if not is_recorded:  # it is due still
                 self._not_before_s[job.name] = self._source.now_s() + AGAIN_S
@@ -270,8 +273,11 @@ class Runs:
         return any(f":{type_}:" in upid for upid in self._holders(guest_id) for type_ in URGENT)
 
     def _keep_log(self, job: Job, lines: list[str]) -> None:
-        self._folder.mkdir(mode=0o700, exist_ok=True)
-        self._log_path(job).write_text("".join(f"{line}\n" for line in lines))
+        try:
+            self._folder.mkdir(mode=0o700, exist_ok=True)
+            self._log_path(job).write_text("".join(f"{line}\n" for line in lines))
+        except OSError as error:
+            log.warning("Cannot save the log of replication job %s: %s", job.name, error)
 
     def _log_path(self, job: Job) -> Path:
         return self._folder / f"{job.guest_id}-{job.number}.log"

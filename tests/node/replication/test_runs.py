@@ -10,7 +10,7 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import Conflict, InvalidInput, TaskFailed
+from cluster.errors import Conflict, InvalidInput, NoQuorum, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.node.replication import status
 from cluster.node.replication.replicas import replica_times
@@ -249,6 +249,24 @@ async def test_an_aborted_manual_sync_of_a_disabled_job_is_retried(hall: CopyHal
     await running
     alpha.holders.clear()
     await alpha.edits.change("100-0", {}, ["rate"], "", ROOT)
+    assert (await hall.later())["last_sync"]
+    assert [each.read_bytes() for each in hall.kept("beta")] == [hall.disk("alpha").read_bytes()]
+
+
+async def test_a_manual_sync_is_retried_if_the_store_refuses_its_result(hall: CopyHall) -> None:
+    await hall.alpha.make(runs=False)
+    await hall.add(disable="1")
+    runs, (job,) = hall.copiers["alpha"].runs, records.all_jobs(hall.store.tree)
+
+    def refuse_writes(name: str) -> None:
+        if name == "alpha before propose":
+            raise NoQuorum("No quorum.")
+
+    runs.ask(job)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(hall, "at_step", refuse_writes)
+        await hall.later()
+    assert "will be retried: No quorum." in "".join(runs.log_of(job))
     assert (await hall.later())["last_sync"]
     assert [each.read_bytes() for each in hall.kept("beta")] == [hall.disk("alpha").read_bytes()]
 
