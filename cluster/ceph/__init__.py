@@ -1,0 +1,1 @@
+"""The Ceph cluster that Quire deploys: its files, maps, plans and safety rules. Pure."""

@@ -1,0 +1,1 @@
+"""Deploys, operates and monitors Ceph on this node."""

@@ -1,0 +1,1 @@
+"""Ceph's packages, daemons and disks on this host."""
