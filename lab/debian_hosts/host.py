@@ -102,7 +102,8 @@ class Host:
             image.truncate(size)
         backend = {"driver": "file", "filename": str(file), "cache": {"no-flush": True}, "discard": "unmap"}
         self.qemu.execute("blockdev-add", {"node-name": serial, **backend})
-        self.qemu.execute("device_add", {"driver": "virtio-blk-pci", "drive": serial, "serial": serial})
+        device = {"driver": "virtio-blk-pci", "id": f"disk-{serial}", "drive": serial, "serial": serial}
+        self.qemu.execute("device_add", device)
         self.shell(f"until [ -e /dev/disk/by-id/virtio-{serial} ]; do sleep 0.5; done; udevadm settle")
         return f"/dev/disk/by-id/virtio-{serial}"
 

@@ -39,6 +39,11 @@ def ifupdown2(image: Image, prefix: Sequence[str] = ()) -> Path:
     return _built(prefix, image.folder.parent, "ifupdown2.sh", str(image.tree))
 
 
+def ceph(image: Image, prefix: Sequence[str] = ()) -> Path:
+    """An apt repository with Ceph's servers."""
+    return _built(prefix, image.folder.parent, "ceph.sh", str(image.tree))
+
+
 def _built(prefix: Sequence[str], parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
     def build(folder: Path) -> None:
         command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]
