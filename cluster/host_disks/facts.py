@@ -6,6 +6,7 @@ import asyncio
 import contextlib
 import json
 import os
+import re
 import shutil
 from collections.abc import Mapping
 from dataclasses import replace
@@ -24,7 +25,7 @@ from cluster.storage.scanning import Scanner
 T = TypeVar("T")
 BLOCK, UDEV = Path("/sys/block"), Path("/run/udev/data")
 SMART_S, SMART_AT_ONCE = 10.0, 8
-_FILES = ("size", "dev", "serial", "hidden", "queue/rotational", "device/vendor", "device/model")
+_FILES = ("size", "dev", "diskseq", "ro", "serial", "hidden", "queue/rotational", "device/vendor", "device/model")
 
 
 def is_installed(program: str) -> bool:
@@ -107,7 +108,14 @@ def read_device(directory: Path) -> Device:
             read_device(each.parent)
             for each in sorted(directory.glob("*/partition"), key=lambda each: _natural(each.parent))
         ],
+        is_remote=_is_remote(directory),
     )
+
+
+def _is_remote(directory: Path) -> bool:
+    """With native multipathing, an NVMe disk belongs to a subsystem, which links to its controllers."""
+    places = (directory, *directory.glob("device/nvme[0-9]*"))
+    return any(re.search(r"/(session\d+|rport-[^/]+|nvme-fabrics)/", os.path.realpath(each)) for each in places)
 
 
 def _text(path: Path) -> str:

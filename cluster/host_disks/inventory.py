@@ -29,6 +29,7 @@ class Device:
     udev: Mapping[str, str] = field(default_factory=dict)
     holders: Sequence[str] = ()
     partitions: Sequence[Device] = ()
+    is_remote: bool = False  # attached by iSCSI, Fibre Channel or NVMe over Fabrics
 
     @property
     def path(self) -> str:

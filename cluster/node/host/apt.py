@@ -35,14 +35,22 @@ ENVIRONMENT = {
 REFRESH = 'apt-get "$@" -q --error-on=any update'  # `with_fallback` sets the arguments
 FALLING_BACK = "Continuing without the configured package sources."
 # dpkg's own failure is not final: the upgrade may bring the fixed package.
-UPGRADE = (
-    f"dpkg --force-confdef --force-confold --configure --pending; {REFRESH} && "
-    'apt-get "$@" -q -y --no-remove --fix-broken -o DPkg::Lock::Timeout=60 -o Dpkg::Use-Pty=0 '
-    "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold dist-upgrade"
+_REPAIR = "dpkg --force-confdef --force-confold --configure --pending"
+_CHANGE = (
+    'apt-get "$@" -q -y --no-remove -o DPkg::Lock::Timeout=60 -o Dpkg::Use-Pty=0 '
+    "-o Dpkg::Options::=--force-confdef -o Dpkg::Options::=--force-confold"
 )
+UPGRADE = f"{_REPAIR}; {REFRESH} && {_CHANGE} --fix-broken dist-upgrade"
 _FAILED_PACKAGE = re.compile(r"dpkg: error processing (?:package |archive \S*/(?:\d+-)?)([^\s_]+)")
 _BAD_SIGNATURE = ("W: GPG error", "W: OpenPGP signature", "W: An error occurred during the signature")
 _FLOCK = struct.Struct("hhqqi4x")
+
+
+def install_script(packages: Iterable[str]) -> str:
+    """An unreachable source is no failure, because another one may have the packages."""
+    install = f"{_CHANGE} --no-install-recommends install"
+    # After an interrupted installation, apt resolves no new dependencies until the old ones are repaired.
+    return f"{_REPAIR} || broken=1; apt-get -q update; [ ! $broken ] || {install} -f; {install} {shlex.join(packages)}"
 
 
 def with_fallback(script: str, source: Path) -> str:

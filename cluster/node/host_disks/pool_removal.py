@@ -16,6 +16,7 @@ from cluster.host_disks.inventory import Device, Facts
 from cluster.model import Node
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.guests.config.files import GuestFiles
+from cluster.node.host_disks.guard import disk_lock
 from cluster.node.host_disks.provisioning import DiskProvisioning
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.storage import definition, edits
@@ -42,7 +43,7 @@ class PoolRemoval:
 
     async def _destroy(self, request: DestroyPool, task: TaskContext) -> None:
         name, group = request.name, request.volume_group
-        async with self.disks.turn:
+        async with disk_lock():
             devices = await self._to_wipe(request)
             await self._check_unused(request)
             await self.disks.run(

@@ -11,12 +11,13 @@ from pathlib import Path
 
 from cluster.control import disk_requests as requests
 from cluster.errors import Conflict, TaskFailed, wrong_field
-from cluster.host_disks import commands, inventory, usage
+from cluster.host_disks import commands, inventory
 from cluster.host_disks.commands import Command
 from cluster.host_disks.facts import is_installed
 from cluster.host_disks.inventory import Device, Facts
 from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
+from cluster.node.host_disks import guard
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.process.base import SYSTEM_ENVIRONMENT, not_installed
 from cluster.process.pool import ProcessPool
@@ -41,7 +42,7 @@ class DiskProvisioning:
         self, node: str, facts: Callable[[], Awaitable[Facts]], directory: Directory, tasks: TaskRunner
     ) -> None:
         self._node, self._facts, self._directory, self._tasks = node, facts, directory, tasks
-        self.turn, self._processes = asyncio.Lock(), ProcessPool(2)
+        self._processes = ProcessPool(2)
 
     async def zfs_pool(self, request: requests.CreateZfsPool) -> str:
         def planned(disks: Sequence[Device]) -> list[Command]:
@@ -94,7 +95,7 @@ class DiskProvisioning:
         (disk,) = await self._unused(await self._facts(), [request.disk], "disk")
 
         async def work(task: TaskContext) -> None:
-            async with self.turn:
+            async with guard.disk_lock():
                 (now,) = _same([disk], await self._unused(await self._facts(), [disk.path], "disk"))
                 await self._wipe(task, now)
 
@@ -106,7 +107,7 @@ class DiskProvisioning:
         facts = await self._facts()
         present = {each.path: each for disk in facts.disks for each in (disk, *disk.partitions)}
         (now,) = _same([device], [present.get(device.path, Device(device.name, {}))])
-        if reason := await asyncio.to_thread(_obstacle, now, facts):
+        if reason := await guard.obstacle(now, facts):
             raise TaskFailed(f"The pool was destroyed, but not all of its disks were wiped. {reason}")
         await self._wipe(task, now)
 
@@ -126,7 +127,7 @@ class DiskProvisioning:
             draft.put(PATH, with_storage(draft.tree.read(PATH) or b"", storage, self._node))
 
         async def work(task: TaskContext) -> None:
-            async with self.turn:
+            async with guard.disk_lock():
                 _, now = await self._empty([each.path for each in disks], "device")
                 await create(task, _same(disks, now))
             if request.add_storage:
@@ -145,12 +146,7 @@ class DiskProvisioning:
         facts = await self._facts()
         disks = await self._unused(facts, paths, field)
         for disk in disks:
-            signatures = await self._output(
-                ("wipefs", "--no-act", "--noheadings", "--output", "TYPE", disk.path), PROBE_S
-            )
-            if used := inventory.use_of(disk, facts) or next(
-                iter(set(signatures.split()) - {"gpt", "PMBR", "dos"}), ""
-            ):
+            if used := guard.content(disk, facts, await self._output((*guard.PROBE, disk.path), PROBE_S)):
                 raise wrong_field(
                     field, Message("{device} holds data ({used}). Wipe it first", device=disk.path, used=used)
                 )
@@ -164,7 +160,7 @@ class DiskProvisioning:
                 raise wrong_field(
                     field, Message("{device} is not a whole disk of this node, or is listed twice", device=path)
                 )
-            if reason := await asyncio.to_thread(_obstacle, disk, facts):
+            if reason := await guard.obstacle(disk, facts):
                 raise Conflict(reason, fields={field: reason})
             disks.append(disk)
         return disks
@@ -201,13 +197,6 @@ def _same(before: Sequence[Device], now: Sequence[Device]) -> Sequence[Device]:
         if (old.files, old.udev.get("ID_SERIAL")) != (new.files, new.udev.get("ID_SERIAL")):
             raise TaskFailed(Message("{device} was replaced meanwhile.", device=old.path))
     return now
-
-
-def _obstacle(disk: Device, facts: Facts) -> str:
-    try:
-        return usage.obstacle(disk, facts)
-    except OSError as error:
-        return f"{disk.path}: {error.strerror}."
 
 
 def _has_entries(path: str) -> bool:

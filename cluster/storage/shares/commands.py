@@ -69,6 +69,7 @@ def _ceph_fuse(storage: Storage, options: list[str]) -> list[str]:
     """Under systemd it gets a scope of its own, so that it outlives the daemon. Its requests must not time out."""
     files, name = credentials.written(storage), storage.properties.get("fs-name")
     scope = ["systemd-run", "--quiet", "--scope", "--collect", "--property=Before=quire-node.service"]
+    scope.append("--property=After=remote-fs-pre.target")  # so that it stops before this host's Ceph daemons
     return [
         *(scope if SYSTEMD.is_dir() else ()),
         "ceph-fuse",

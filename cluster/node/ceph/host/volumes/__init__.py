@@ -1,0 +1,1 @@
+"""The disks and logical volumes of OSDs."""
