@@ -1,11 +1,15 @@
 """Hosts for Ceph: its packages, and disks that survive a power loss."""
 
+import contextlib
+import json
+
 from lab.debian_hosts import image
 from tests.hosts import package
 from tests.hosts.lab import in_parallel
 from tests.places import on_the_machines_network
 
-DISK_SIZE = 8 << 30
+DISK_SIZE = 12 << 30
+HANG = "echo $$ >/run/hung; exec sleep infinity"
 
 
 def add_repository(host):
@@ -36,3 +40,29 @@ def add_disk(host, serial):
     drive = f"file={host.folder}/{serial}.raw,format=raw,if=none,id={serial},cache=unsafe"
     host.devices += ["-drive", drive, "-device", f"virtio-blk-pci,drive={serial},serial={serial},id=disk-{serial}"]
     return path
+
+
+def pull_disk(host, serial):
+    host.qemu.execute("device_del", {"id": f"disk-{serial}"})
+    host.shell(f"while [ -e /dev/disk/by-id/virtio-{serial} ]; do sleep 0.5; done; udevadm settle")
+
+
+def command(host, *words):
+    return json.loads(host.run("ceph", "--format=json", *words))
+
+
+@contextlib.contextmanager
+def replaced(host, program, script):
+    """The host runs a shell script instead of the program."""
+    path = host.shell(f"command -v {program}").strip()
+    replace = 'mv "$0" "$0.real"; cat >"$0"; chmod 755 "$0"'
+    host.run("sh", "-ec", replace, path, stdin=f"#!/bin/sh\n{script}\n".encode())
+    try:
+        yield
+    finally:
+        host.run("mv", f"{path}.real", path)
+
+
+def wait_until_hung(host):
+    """Returns the PID of `HANG`."""
+    return host.shell("until [ -s /run/hung ]; do sleep 1; done; cat /run/hung; rm /run/hung").strip()
