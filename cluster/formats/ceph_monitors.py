@@ -8,6 +8,7 @@ import re
 MONITORS_MAX = 32
 # Ceph writes both protocols of one monitor in brackets: [v2:10.0.0.1:3300/0,v1:10.0.0.1:6789/0]
 _GROUP = re.compile(r"\[(v[12]:(?:\[[^\]]*\]|[^\]])*)\]")
+_ENTRY = re.compile(r"\[v[12]:(?:\[[^\[\]]*\]|[^\[\]])*\]|[^\s,;]+")
 _ADDRESS = re.compile(r"(?:v[12]:)?(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9][A-Za-z0-9.-]*))(?::([0-9]{1,5}))?(?:/0)?")
 
 
@@ -24,6 +25,23 @@ def mon_host(text: str) -> str:
     """The list as Ceph's tools take it. Raises ValueError."""
     hosts = ((f"[{host}]" if ":" in host else host, port) for host, port in monitors(text))
     return ",".join(f"{host}:{port}" if port else host for host, port in hosts)
+
+
+def with_host(text: str, address: str) -> str:
+    return text if address in map(host_of, _ENTRY.findall(text)) else f"{text} {address}".strip()
+
+
+def without_host(text: str, address: str) -> str:
+    """The other entries keep their spelling."""
+    return " ".join(each for each in _ENTRY.findall(text) if host_of(each) != address)
+
+
+def host_of(entry: str) -> str:
+    """One monitor's address without protocol and port. An invalid entry is returned unchanged."""
+    try:
+        return monitors(entry)[0][0]
+    except ValueError:
+        return entry
 
 
 def _monitor(word: str) -> tuple[str, int]:

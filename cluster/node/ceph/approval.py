@@ -1,0 +1,108 @@
+"""Decides whether daemons may stop or be destroyed. Ceph's answers can be seconds old, so one is never enough."""
+
+from __future__ import annotations
+
+import asyncio
+import errno
+from collections.abc import Awaitable, Callable, Collection
+
+from cluster.ceph import safety
+from cluster.ceph.maps import Daemon
+from cluster.errors import Unavailable
+from cluster.message import Message, clipped
+from cluster.node.ceph.client import CephClient, CephRefusal
+from cluster.node.ceph.lock import CephLock
+
+PAUSE_S = 6.0  # OSDs report their placement groups every five seconds
+REPORT_TRIES = 5
+
+
+class StopApproval:
+    """An `obstacle` is one answer, for dialogs and early refusals. Only `approve...` permits the change."""
+
+    def __init__(self, client: CephClient, lock: CephLock, pause_s: float) -> None:
+        self._client, self._lock, self._pause_s = client, lock, pause_s
+
+    async def obstacle(self, daemons: Collection[Daemon]) -> str:
+        """Why these daemons must not stop together now, if so. An unreachable Ceph is an obstacle too."""
+        if all(each.kind == "mgr" for each in daemons):
+            return ""
+        try:
+            maps = await self._client.maps()
+            if reason := safety.stop_obstacle(maps, daemons):
+                return reason
+            osds = [each.id for each in daemons if each.kind == "osd" and safety.is_up(maps, each)]
+            if osds and safety.data_pools(maps):
+                await self._client.command("osd ok-to-stop", ids=osds)
+        except (CephRefusal, Unavailable) as error:
+            return _unconfirmed(daemons, error.message)
+        return ""
+
+    async def approve(self, daemons: Collection[Daemon], owner: str) -> None:
+        """Raises Conflict with the reason. `owner` must hold the lock until the daemons are down, or up again."""
+        if any(each.kind != "mgr" for each in daemons):
+            await self._twice(lambda: self.obstacle(daemons), daemons, owner)
+
+    async def destroy_obstacle(self, daemon: Daemon) -> str:
+        """Raises Unavailable."""
+        maps = await self._client.maps()
+        if daemon.kind == "mon":
+            return safety.monitor_removal_obstacle(maps, daemon.id)
+        if daemon.kind != "osd":
+            return safety.service_removal_obstacle(maps, daemon)
+        is_drained = maps.has_manager and not maps.is_active and await self._is_drained(daemon)
+        return safety.osd_removal_obstacle(maps, int(daemon.id), is_drained=is_drained)
+
+    async def approve_destroy(self, daemon: Daemon, owner: str) -> None:
+        """Raises Conflict or Unavailable."""
+        if daemon.kind == "osd" and safety.data_pools(await self._client.maps()):
+            await self._await_reports(daemon)
+        await self._twice(lambda: self.destroy_obstacle(daemon), [daemon], owner)
+
+    async def _twice(self, obstacle: Callable[[], Awaitable[str]], daemons: Collection[Daemon], owner: str) -> None:
+        self._check_held(owner)
+        safety.refuse(await obstacle())
+        await asyncio.sleep(self._pause_s)
+        if any(each.kind == "mon" for each in daemons):
+            # A failed monitor stays in the quorum for a while, but a write needs every member or a new election.
+            try:
+                await self._client.command("config-key set", key="quire/quorum-check", val=owner)
+            except Unavailable as error:
+                safety.refuse(_unconfirmed(daemons, error.message))
+        safety.refuse(await obstacle())
+        self._check_held(owner)
+
+    def _check_held(self, owner: str) -> None:
+        self._lock.check(owner)
+        if self._lock.holder() is None:
+            safety.refuse(Message("The lock of this Ceph operation has expired. Try again."))
+
+    async def _is_drained(self, osd: Daemon) -> bool:
+        try:
+            report = await self._client.command("osd safe-to-destroy", ids=[osd.id])
+        except CephRefusal as error:
+            if error.errno not in (errno.EAGAIN, errno.EBUSY):
+                raise
+            return False
+        # With JSON output, the command succeeds even if the OSD is not safe.
+        return isinstance(report, dict) and int(osd.id) in report.get("safe_to_destroy", ())
+
+    async def _await_reports(self, osd: Daemon) -> None:
+        """A placement group that still lists a stopped OSD has not reported whether it is active without it."""
+        for _ in range(REPORT_TRIES):
+            report = await self._client.command("pg ls-by-osd", osd=int(osd.id))
+            if not report.get("pg_stats"):
+                return
+            await asyncio.sleep(self._pause_s)
+        safety.refuse(
+            await self.destroy_obstacle(osd)
+            or Message("Ceph has not confirmed that all data is available without {osd}. Try again.", osd=osd)
+        )
+
+
+def _unconfirmed(daemons: Collection[Daemon], reason: str) -> str:
+    return Message(
+        "Ceph has not confirmed that {daemons} can stop: {reason}",
+        daemons=safety.names(daemons),
+        reason=clipped(reason, 300),
+    )

@@ -1,0 +1,107 @@
+"""Removes all Ceph daemons of a node, or Ceph as a whole."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Callable
+
+from cluster.ceph import config, placement, safety
+from cluster.ceph.maps import RESTART_ORDER, Maps
+from cluster.message import Message
+from cluster.node.ceph.components.configuration import Configuration
+from cluster.node.ceph.components.context import Context
+from cluster.node.ceph.components.monitors import Monitors
+from cluster.node.ceph.components.osds import Osds
+from cluster.node.ceph.components.services import Services
+from cluster.node.ceph.host.interface import Log
+from cluster.storage import definition
+
+_IMAGE = re.compile(r"\b(?:vm|base)-([0-9]{1,9})-")
+
+
+class Removal:
+    def __init__(
+        self, context: Context, configuration: Configuration, monitors: Monitors, services: Services, osds: Osds
+    ) -> None:
+        self._ceph, self._configuration = context, configuration
+        self._monitors, self._services, self._osds = monitors, services, osds
+
+    async def check_remove_node(self, node: str, *, owner: str = "") -> None:
+        """All daemons of another node must be down; of this node, the OSDs."""
+        for daemon in self._ceph.daemons_on(node, await self._ceph.client.maps()):
+            await self._ceph.check_destroy(daemon, node, owner)
+
+    async def remove_node(self, node: str, log: Log, *, owner: str = "", cleanup: bool = False) -> None:
+        """Repeatable. If a dead node returns, it deletes its daemons' data, and with `cleanup` wipes their disks."""
+        ceph = self._ceph
+        async with ceph.lock.held(owner, Message("Remove {node} from Ceph", node=node)) as owner:
+            await self.check_remove_node(node, owner=owner)
+            if node != ceph.node:
+                await self._identify_incomplete_osds(node, log)
+            for daemon in reversed(ceph.daemons_on(node, await ceph.client.maps())):
+                if daemon.kind == "osd":
+                    await self._osds.destroy(int(daemon.id), log, cleanup=cleanup, owner=owner, node=node)
+                elif daemon.kind == "mon":
+                    await self._monitors.destroy(daemon.id, log, owner=owner, node=node)
+                else:
+                    await self._services.destroy(daemon, log, owner=owner, node=node)
+
+    async def check_purge(self, describe_guest: Callable[[int], str] = str, *, owner: str = "") -> None:
+        """Refuses while Ceph has a pool, an OSD or a storage. A refusal names the guests with `describe_guest`."""
+        ceph = self._ceph
+        safety.refuse(config.FOREIGN if config.is_foreign(ceph.store.tree) else "")
+        ceph.lock.check_step(owner)
+        if not config.is_established(ceph.store.tree):
+            return
+        maps = await ceph.client.maps()
+        safety.refuse(safety.purge_obstacle(maps, [describe_guest(each) for each in await self._guests(maps)]))
+        defined = definition.storages(ceph.store.tree.read(definition.PATH))
+        if used := [one.name for one in defined if one.kind in ("rbd", "cephfs") and not one.properties.get("monhost")]:
+            safety.refuse(
+                Message("These storages still use Ceph: {names}. Remove them first.", names=safety.names(used))
+            )
+        if self._has_other_monitors(maps):
+            await self.check_remove_node(ceph.node, owner=owner)
+
+    async def purge(self, log: Log, *, logs: bool = False, crashes: bool = False, owner: str = "") -> None:
+        """Deletes this node's daemons. With the last monitor, the configuration and keys are deleted on all nodes."""
+        ceph = self._ceph
+        async with ceph.lock.held(owner, Message("Purge Ceph")) as owner:
+            deployed, configured = config.deployment(ceph.store.tree), await self._configuration.configured_fsid()
+            await self.check_purge(owner=owner)
+            if deployed and deployed.is_established and self._has_other_monitors(await ceph.client.maps()):
+                await self.remove_node(ceph.node, log, owner=owner)
+                log("The configuration and keys are kept, because other nodes still have monitors")
+            elif deployed:
+                log("Deleting Ceph's configuration and keys")
+                await ceph.records.purge(deployed)
+            for kind in reversed(RESTART_ORDER):
+                async with ceph.changing(kind):
+                    for entry in placement.entries_of(ceph.store.tree, ceph.node):
+                        if (entry.kind, entry.state) == (kind, "removed"):
+                            await ceph.discard(ceph.node, entry, log)
+            if configured and await ceph.host.fsid() in ("", configured):
+                if left := safety.names(await ceph.host.daemons()):
+                    safety.refuse(Message("/var/lib/ceph still has data of {daemons}. Delete it first.", daemons=left))
+                await ceph.host.purge(logs=logs, crashes=crashes)
+            await self._configuration.sync()
+
+    def _has_other_monitors(self, maps: Maps) -> bool:
+        own = {each.id for each in self._ceph.daemons_on(self._ceph.node, maps) if each.kind == "mon"}
+        return any(each.name not in own for each in maps.monitors)
+
+    async def _guests(self, maps: Maps) -> list[int]:
+        """Listing the images would hang while data is unavailable."""
+        pools = [each.name for each in safety.data_pools(maps) if "rbd" in each.applications and maps.is_active]
+        images = [image for pool in pools for image in await self._ceph.client.images(pool)]
+        return sorted({int(found[1]) for each in images if (found := _IMAGE.search(each))})
+
+    async def _identify_incomplete_osds(self, node: str, log: Log) -> None:
+        """The node may have died while it was creating an OSD, which then has no host in Ceph's maps."""
+        ceph = self._ceph
+        ids = {each.uuid: str(each.id) for each in (await ceph.client.maps()).osds}
+        for entry in placement.entries_of(ceph.store.tree, node):
+            if not entry.id and entry.uuid in ids:
+                await ceph.records.put(node, placement.Entry("osd", ids[entry.uuid], uuid=entry.uuid))
+            elif not entry.id:
+                await ceph.discard(node, entry, log)
