@@ -26,6 +26,7 @@ KINDS = {
     "disk": Message("Disk failing or full"),
     "storage-full": Message("Storage filling up"),
     "storage-health": Message("Storage degraded"),
+    "ceph-health": Message("Ceph health warning"),
     "certificate": Message("Certificate expiring"),
     "clock": Message("Clock skew"),
     "witness-gone": Message("QDevice offline"),

@@ -25,7 +25,7 @@ class Service(Struct, frozen=True, kw_only=True, omit_defaults=True):
     host: str
     is_up: bool = True
     state: str = ""  # active, standby, up:active and so on
-    address: str = ""
+    address: str = ""  # an IP address
     version: str = ""  # of the running daemon, such as 18.2.7
 
 
@@ -113,6 +113,7 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
     nearfull_ratio: float = 0.85
     backfillfull_ratio: float = 0.9
     require_osd_release: str = ""
+    has_osd_usage: bool = True  # a storage's key may not be allowed to read it
 
     @property
     def has_manager(self) -> bool:
@@ -127,6 +128,11 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
     def is_clean(self) -> bool:
         """Whether all data also has all of its copies."""
         return self._all_pgs_are("active", "clean")
+
+    @property
+    def data_pools(self) -> list[Pool]:
+        """All except the manager's own."""
+        return [each for each in self.pools if each.name not in (".mgr", "device_health_metrics")]
 
     def osd(self, osd_id: int) -> Osd | None:
         return next((each for each in self.osds if each.id == osd_id), None)

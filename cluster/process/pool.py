@@ -90,7 +90,7 @@ class ProcessPool:
                 self._slots.release()
 
     def _wake(self, command: tuple[str, ...]) -> Process | None:
-        for process, (its_command, timer) in self._idle.items():
+        for process, (its_command, timer) in reversed(self._idle.items()):  # the latest, so that spare workers expire
             if its_command == command and process.returncode is None:
                 timer.cancel()
                 del self._idle[process]

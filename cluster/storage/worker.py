@@ -36,6 +36,10 @@ def _run(storage: Storage, name: str, given: dict[str, Any]) -> Any:
         from cluster.storage.ceph.reports import report
 
         return report(storage, **given)
+    if name == "ceph_admin":
+        from cluster.storage.ceph.admin import run
+
+        return run(storage, **given)
     check_mounted(storage)  # the daemon's last measurement may be two seconds old
     return act(volumes_of(storage), name, given)
 

@@ -117,7 +117,7 @@ groups:
         annotations:
           summary: "The nodes run {{ $value }} different versions of Quire. Finish the upgrade."
       - alert: QuireAlert  # conditions that only the node can evaluate
-        expr: quire_alerts{kind=~"disk|configuration|witness-gone"} > 0
+        expr: quire_alerts{kind=~"disk|configuration|witness-gone|storage-health|ceph-health"} > 0
         for: 1m
         labels: {severity: warning}
         annotations:

@@ -7,7 +7,7 @@ typed or a task's id, so that there are no more series than things.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 
 from prometheus_client.metrics_core import CounterMetricFamily, GaugeMetricFamily, Metric, StateSetMetricFamily
 
@@ -18,14 +18,27 @@ from datacenter.live.snapshot import Snapshot
 PHASES = (
     "offline", "collecting", "promising", "fetching", "installing", "installed", "active", "read-only", "failed",
 )  # fmt: skip
+CEPH = {
+    "up": "Whether this node can read Ceph's status; absent unless Quire has deployed Ceph.",
+    "health_status": "Health of Ceph: 0 is healthy, 1 a warning, 2 an error.",
+    "monitors": "Number of Ceph monitors.",
+    "monitors_up": "Number of Ceph monitors in the quorum.",
+    "osds": "Number of OSDs.",
+    "osds_up": "Number of running OSDs.",
+    "osds_in": "Number of OSDs that are meant to hold data.",
+    "stored_bytes": "Data in all Ceph pools, counting one copy.",
+    "available_bytes": "Free space in Ceph, counting one copy.",
+    "degraded_objects": "Number of missing object copies.",
+    "misplaced_objects": "Number of object copies that Ceph still has to move.",
+}
 Rows = Iterable[tuple[Sequence[str], float | None]]
 
 
 class Exposition:
-    """A collector of the library's: one picture of the cluster, and the answer of `NodeCounts`."""
+    """A collector of the library's: one picture of the cluster, and the answers of `NodeCounts` and `CephFigures`."""
 
-    def __init__(self, snapshot: Snapshot, counts: Counters) -> None:
-        self._picture, self._counts = snapshot, counts
+    def __init__(self, snapshot: Snapshot, counts: Counters, ceph: Mapping[str, float] | None = None) -> None:
+        self._picture, self._counts, self._ceph = snapshot, counts, ceph or {}
 
     def collect(self) -> Iterator[Metric]:
         cluster = self._picture.cluster
@@ -38,6 +51,7 @@ class Exposition:
             yield from _machines(own.machines)
         yield from _store(cluster, self._counts["store"])
         yield from _tasks(self._picture, self._counts["tasks"])
+        yield from (_one(f"quire_ceph_{name}", CEPH[name], self._ceph[name]) for name in CEPH if name in self._ceph)
         alerts = [each.kind for each in cluster.alerts if each.node == cluster.local_node and not each.silenced]
         yield _gauge(
             "quire_alerts", "Active alerts for this node, excluding silenced ones.", ["kind"],

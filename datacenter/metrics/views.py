@@ -11,6 +11,7 @@ from urllib.parse import urlsplit
 
 from django.http import HttpResponse
 
+from cluster.control.ceph_status_requests import CephFigures
 from cluster.control.node_requests import NodeCounts
 from cluster.errors import Forbidden, QuireError, Unauthenticated
 from datacenter import gateway
@@ -32,7 +33,8 @@ async def metrics(request: Any) -> HttpResponse:
         return HttpResponse(status=405, headers={"Allow": "GET"})
     try:
         await _let_in(request)
-        text = generate_latest(Exposition(await load_snapshot(), await gateway.call(NodeCounts())))
+        counts, ceph = await gateway.call(NodeCounts()), await gateway.call(CephFigures())
+        text = generate_latest(Exposition(await load_snapshot(), counts, ceph))
     except QuireError as error:
         return _refusal(error)
     return HttpResponse(text, content_type=CONTENT_TYPE_PLAIN_0_0_4)

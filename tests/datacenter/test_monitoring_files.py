@@ -13,6 +13,8 @@ from typing import Any
 import pytest
 import yaml
 
+from cluster.ceph.maps import Maps, Service
+from cluster.ceph.summary import figures
 from cluster.model import (
     AlertState,
     ClusterState,
@@ -50,8 +52,8 @@ def told() -> dict[str, tuple[str, str]]:
         "store": {"phase": "active", "bytes": 1, "bytes_max": 2, "entries": 1, "scrub": scrub},
         "tasks": {"ok": 0, "warnings": 0, "failed": 0},
     }
-    found = {}
-    for family in Exposition(Snapshot("life", 1, cluster), counts).collect():
+    found, ceph = {}, figures(Maps(fsid="", managers=(Service(name="alpha", host="alpha", state="active"),)))
+    for family in Exposition(Snapshot("life", 1, cluster), counts, ceph).collect():
         name = family.name + ("_total" if family.type == "counter" else "")
         labels = {label for sample in family.samples for label in sample.labels}
         found[name] = (", ".join(sorted(labels)), family.documentation)

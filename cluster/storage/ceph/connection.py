@@ -6,9 +6,10 @@ import contextlib
 import errno
 import importlib
 import json
+import re
 import sys
 from collections.abc import Iterator
-from functools import cache, lru_cache
+from functools import cache
 from typing import Any
 
 from cluster.errors import Conflict, Unavailable
@@ -21,6 +22,9 @@ from cluster.storage.secrets import KEYRING
 
 DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with ceph-common, and are not on PyPI
 POOL_FULL = Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
+_NOT_A_NUMBER = re.compile(r'(?<=":)\s*-?(?:inf|nan)\b')  # invalid JSON, such as Ceph 18's read balance scores
+
+_connection: dict[tuple[Credentials, str], Any] = {}  # at most one, by its files and key
 
 
 @cache
@@ -54,11 +58,19 @@ def translated_errors() -> Iterator[None]:
 
 def connected(storage: Storage) -> Any:
     """A `rados.Rados`. Call it within `translated_errors`."""
-    return _connected(credentials.written(storage), storage.properties.get(KEYRING, ""))
+    access = credentials.written(storage), storage.properties.get(KEYRING, "")
+    if access not in _connection:
+        disconnect()
+        _connection[access] = _connect(access[0])
+    return _connection[access]
 
 
-@lru_cache(maxsize=1)
-def _connected(files: Credentials, key: str) -> Any:
+def disconnect() -> None:
+    if _connection:
+        _connection.popitem()[1].shutdown()
+
+
+def _connect(files: Credentials) -> Any:
     cluster = binding("rados").Rados(rados_id=files.user, conffile=files.conf)
     try:
         cluster.connect()
@@ -75,4 +87,14 @@ def command(storage: Storage, prefix: str, **arguments: object) -> Any:
         status, output, text = connected(storage).mon_command(request, b"")
         if status:
             raise binding("rados").OSError(f"{prefix}: {text}", errno=-status)
-    return json.loads(output) if output.strip() else None
+    return decoded(output)
+
+
+def decoded(output: bytes) -> Any:
+    """A command's JSON or text, or None."""
+    text = output.decode(errors="replace")
+    with contextlib.suppress(ValueError):
+        return json.loads(text)
+    with contextlib.suppress(ValueError):
+        return json.loads(_NOT_A_NUMBER.sub("0", text))
+    return text if text.strip() else None

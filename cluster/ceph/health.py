@@ -1,0 +1,97 @@
+"""Explains Ceph's health checks, and adds the problems that Ceph reports late or not at all."""
+
+from __future__ import annotations
+
+import re
+from collections.abc import Iterator, Sequence
+from datetime import date
+
+from cluster.ceph import releases
+from cluster.ceph.health_texts import GROUPS, HOST_NOOUT, TEXTS
+from cluster.ceph.maps import Check, Maps
+from cluster.ceph.summary_types import Finding, Severity, State
+from cluster.message import Message, joined
+
+UNREACHABLE = "UNREACHABLE"
+_ORDER: tuple[Severity, ...] = ("error", "warning", "info")
+_BLOCKING = {"PG_AVAILABILITY", "OBJECT_UNFOUND", "POOL_FULL", "FS_WITH_FAILED_MDS"}  # only warnings to Ceph
+_INFORMATIONAL = {HOST_NOOUT, "OBJECT_MISPLACED"}
+_NOOUT = re.compile(r"host \S+ has flags noout")
+
+
+def findings(maps: Maps) -> list[Finding]:
+    """The most severe first, and muted ones last."""
+    found: dict[tuple[str, bool], Finding] = {}
+    explained = (_explained(each, maps) for each in (*maps.checks, *_unreported(maps)))
+    for each in sorted(explained, key=lambda each: (each["is_muted"], _ORDER.index(each["severity"]))):
+        if (first := found.setdefault((group_of(each), each["is_muted"]), each)) is not each:
+            first["details"] += [each["summary"], *each["details"]]
+    return list(found.values())
+
+
+def group_of(finding: Finding) -> str:
+    return GROUPS.get(finding["code"], finding["code"])
+
+
+def state_of(maps: Maps, found: Sequence[Finding]) -> State:
+    severities = {each["severity"] for each in found if not each["is_muted"]}
+    if maps.health == "HEALTH_ERR" or "error" in severities:
+        return "error"
+    return "ok" if maps.health == "HEALTH_OK" and maps.has_manager and not severities else "warning"
+
+
+def unreachable(reason: str) -> Finding:
+    fix = Message("Check that a majority of the monitors is running, and that this node can reach them.")
+    return _finding(UNREACHABLE, "error", (Message("Ceph status unknown"), reason, fix))
+
+
+def without_monitors() -> Finding:
+    cause, fix = Message("Ceph is initialized, but is not running yet."), Message("Create the first monitor.")
+    return _finding("NO_MONITORS", "info", (Message("No monitors"), cause, fix))
+
+
+def notices(maps: Maps, today: date, *, is_external: bool = False) -> list[Finding]:
+    found, versions = [], releases.running_versions(maps)
+    if len(versions) > 1 and all(each.code != "DAEMON_OLD_VERSION" for each in maps.checks):  # Ceph waits a week
+        found.append(_finding("MIXED_VERSIONS", "warning", TEXTS["DAEMON_OLD_VERSION"], joined(versions, ", ")))
+    if versions and (cause := releases.end_of_life(versions[0], today)):
+        fix = Message("Upgrade the external cluster.") if is_external else releases.upgrade_advice(versions[0])
+        found.append(_finding("END_OF_LIFE", "info", (Message("Ceph release past its end of life"), cause, fix)))
+    return found
+
+
+def _unreported(maps: Maps) -> Iterator[Check]:
+    states = {word for each in maps.pg_states for word in each.split("+")} if maps.has_manager else set()
+    lacks_copies = bool(states & {"down", "incomplete", "peered"})
+    # Ceph is healthy again once a failed OSD is out, so its disk would never be replaced.
+    down = tuple(f"osd.{each.id} ({each.host})" for each in maps.osds if not (each.is_up or each.is_destroyed))
+    for code, applies, details in (
+        ("MGR_DOWN", not maps.has_manager, ()),
+        ("OSD_DOWN", bool(down), down),
+        ("PG_AVAILABILITY", lacks_copies, ()),
+        ("PG_DEGRADED", bool(states & {"degraded", "undersized"}), ()),
+    ):
+        if applies and all(each.code != code for each in maps.checks):
+            yield Check(code=code, severity="HEALTH_WARN", summary="", details=details)
+
+
+def _explained(check: Check, maps: Maps) -> Finding:
+    is_maintenance = check.code == "OSD_FLAGS" and maps.noout_hosts and all(map(_NOOUT.fullmatch, check.details))
+    code = HOST_NOOUT if is_maintenance else check.code
+    is_error = check.severity == "HEALTH_ERR" or code in _BLOCKING or (code == "OSDMAP_FLAGS" and "pause" in maps.flags)
+    texts = TEXTS.get(code) or (
+        Message("Health check {code}", code=code),
+        f"{check.summary.rstrip('.')}." if check.summary else "",
+        Message("Look up {code} under Health checks in Ceph's documentation.", code=code),
+    )
+    severity: Severity = "error" if is_error else "info" if code in _INFORMATIONAL else "warning"
+    found = _finding(code, severity, texts, ", ".join(maps.noout_hosts) if is_maintenance else check.summary)
+    found["details"], found["is_muted"] = list(check.details), check.is_muted
+    return found
+
+
+def _finding(code: str, severity: Severity, texts: tuple[str, str, str], summary: str = "") -> Finding:
+    title, cause, fix = texts
+    return Finding(
+        code=code, severity=severity, title=title, cause=cause, fix=fix, summary=summary, details=[], is_muted=False
+    )

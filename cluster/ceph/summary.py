@@ -1,0 +1,141 @@
+"""Builds the summary for the Ceph page. Figures that come from the manager are omitted while none responds."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from datetime import date
+from typing import Any
+
+from msgspec import Struct, structs
+
+from cluster.ceph import capacity, health, releases
+from cluster.ceph.maps import Maps, Pool
+from cluster.ceph.summary_types import Capacity, Finding, Rates, Summary
+from cluster.message import Message
+from cluster.storage.usage import Usage
+
+FULL_RATIO = 0.95
+
+
+def without_maps(problem: Finding | None = None) -> Summary:
+    return Summary(
+        state="unknown" if problem else "none",
+        headline=problem["title"] if problem else "",
+        is_deployed=False,
+        storage="",
+        storages=[],
+        fsid="",
+        versions=[],
+        checks=[problem] if problem else [],
+        notices=[],
+        monitors=[],
+        managers=[],
+        metadata_servers=[],
+        osds=[],
+        pools=[],
+        file_systems=[],
+        flags=[],
+        noout_hosts=[],
+        pg_states={},
+        capacity=None,
+        rates=None,
+        history=[],
+        recovery=None,
+    )
+
+
+def summarize(maps: Maps, today: date, *, is_external: bool = False) -> Summary:
+    """Without the parts that need earlier readings."""
+    checks = health.findings(maps)
+    state, is_current = health.state_of(maps, checks), maps.has_manager
+    return {
+        **without_maps(),
+        "state": state,
+        "headline": Message("Healthy") if state == "ok" else checks[0]["title"] if checks else maps.health,
+        "fsid": maps.fsid,
+        "versions": releases.running_versions(maps),
+        "checks": checks,
+        "notices": health.notices(maps, today, is_external=is_external),
+        "monitors": _rows(maps.monitors),
+        "managers": _rows(each for each in maps.managers if each.name),
+        "metadata_servers": _rows(maps.metadata_servers),
+        "osds": [
+            _row(each, () if is_current and maps.has_osd_usage and each.is_up else ("used", "pgs"))
+            for each in maps.osds
+        ],
+        "pools": [_row(each, () if is_current else ("stored", "used", "available", "objects")) for each in maps.pools],
+        "file_systems": _rows(maps.file_systems),
+        "flags": list(maps.flags),
+        "noout_hosts": list(maps.noout_hosts),
+        "pg_states": maps.pg_states if is_current else {},
+        "capacity": _capacity(maps) if is_current and maps.osds else None,
+    }
+
+
+def rates(maps: Maps, now_s: float) -> Rates:
+    now = maps.activity
+    return Rates(
+        time=int(now_s),
+        read_bytes=now.read_bytes,
+        write_bytes=now.write_bytes,
+        read_ops=now.read_ops,
+        write_ops=now.write_ops,
+        recovery_bytes=now.recovery_bytes,
+    )
+
+
+def usage(maps: Maps) -> Usage:
+    """Of one copy. Pools share their free space, so the largest pool of each device class stands for the class."""
+    largest = {each.device_class: each for each in sorted(maps.data_pools or maps.pools, key=lambda each: each.stored)}
+    available = sum(_available(maps, each) for each in ([largest[""]] if "" in largest else largest.values()))
+    stored = sum(each.stored for each in maps.pools)
+    return Usage(stored + available, stored, available)
+
+
+def figures(maps: Maps | None) -> dict[str, float]:
+    """For Prometheus."""
+    if maps is None:
+        return {"up": 0}
+    found: dict[str, float] = {
+        "up": 1,
+        "health_status": ("ok", "warning", "error").index(health.state_of(maps, health.findings(maps))),
+        "monitors": len(maps.monitors),
+        "monitors_up": sum(each.is_up for each in maps.monitors),
+        "osds": len(maps.osds),
+        "osds_up": sum(each.is_up for each in maps.osds),
+        "osds_in": sum(each.is_in for each in maps.osds),
+    }
+    if maps.has_manager:
+        space = usage(maps)
+        found |= {"stored_bytes": space.used, "available_bytes": space.available}
+        found |= {"degraded_objects": maps.activity.degraded, "misplaced_objects": maps.activity.misplaced}
+    return found
+
+
+def _available(maps: Maps, pool: Pool) -> int:
+    """Ceph's estimate assumes that even the largest host can be filled."""
+    fitting = capacity.usable(capacity.host_sizes(maps.osds, pool.device_class).values(), pool.size)
+    if pool.is_erasure or pool.failure_domain == "osd" or not fitting:
+        return pool.available
+    return min(pool.available, max(int(fitting * FULL_RATIO) - pool.used // pool.size, 0))
+
+
+def _capacity(maps: Maps) -> Capacity:
+    space = usage(maps)
+    return Capacity(
+        raw_total=sum(capacity.host_sizes(maps.osds).values()),
+        raw_used=sum(each.used for each in maps.osds) or sum(each.used for each in maps.pools),
+        stored=space.used,
+        available=space.available,
+        full_in_days=None,
+        tolerance=capacity.tolerance(maps),
+    )
+
+
+def _rows(items: Iterable[Struct]) -> list[Any]:
+    return [_row(each) for each in items]
+
+
+def _row(item: Struct, unknown: Iterable[str] = ()) -> Any:
+    row = {key: list(value) if isinstance(value, tuple) else value for key, value in structs.asdict(item).items()}
+    return row | dict.fromkeys(unknown)

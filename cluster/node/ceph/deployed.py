@@ -1,0 +1,61 @@
+"""Monitors the Ceph cluster that Quire has deployed: its state, its alerts and the forecast of its usage."""
+
+from __future__ import annotations
+
+import time
+
+from cluster.alerts.ceph_conditions import CephConditions
+from cluster.alerts.condition import Condition
+from cluster.ceph import placement, summary
+from cluster.ceph.locating import located
+from cluster.ceph.maps import Maps
+from cluster.ceph.summary_types import Summary
+from cluster.health import releases
+from cluster.node.ceph.client import CephClient
+from cluster.node.ceph.lock import CephLock
+from cluster.node.ceph.observer import Observer
+from cluster.node.options import Options
+from cluster.node.status.publisher import Publisher
+from cluster.node.storage.history import UsageHistory
+from cluster.node.store.api_store import ApiStore
+from cluster.node.store.local_store import LocalStore
+
+KNOWS_CEPH_ALERTS = "0.4.0"
+
+
+class DeployedCluster:
+    def __init__(self, options: Options, store: LocalStore, client: CephClient, publisher: Publisher) -> None:
+        self._node, self._store, self._publisher = options.name, store, publisher
+        self.observer = Observer(client.command, lambda: publisher.publish("ceph", {}), self._located)
+        self.conditions: tuple[Condition, ...] = ()
+        self._alerts = CephConditions(options.name)
+        self._lock_holder = CephLock(options.name, ApiStore(store), time.time).holder
+        self._history = UsageHistory(options.state_dir / "ceph-history.json")
+        self._full_in_days: int | None = None
+
+    async def poll(self) -> None:
+        await self.observer.poll()
+        maps = self.observer.maps
+        self.conditions = self._conditions(maps)
+        if maps and maps.has_manager and maps.data_pools:
+            self._full_in_days = await self._history.days_until_full(maps.fsid, summary.usage(maps), time.time())
+
+    def summary(self) -> Summary:
+        return self.observer.summary(self._full_in_days)
+
+    def figures(self) -> dict[str, float]:
+        return summary.figures(self.observer.maps) if self.observer.has_result.is_set() else {}
+
+    def _located(self, maps: Maps) -> Maps:
+        return located(maps, placement.all_daemons(self._store.tree), with_stopped=True)
+
+    def _conditions(self, maps: Maps | None) -> tuple[Condition, ...]:
+        if maps is None and not placement.daemons_of(self._store.tree, self._node):
+            return ()  # it need not have Ceph's packages or network
+        return self._alerts.update(
+            maps,
+            self.observer.problem,
+            time.monotonic(),
+            is_busy=self._lock_holder() is not None,
+            has_older_nodes=bool(releases.upgrade_needed(self._publisher.current(), KNOWS_CEPH_ALERTS)),
+        )

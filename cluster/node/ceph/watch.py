@@ -1,0 +1,133 @@
+"""Ceph's cached state on this node, for pages, alerts and metrics. Changes are published under the topic `ceph`.
+
+Every node polls Ceph itself, so this works without Quire's quorum. A node without Ceph imports none of the polling.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+import time
+from typing import TYPE_CHECKING
+
+from cluster.alerts.condition import Condition
+from cluster.ceph import config
+from cluster.ceph.maps import Maps
+from cluster.ceph.summary_types import Summary
+from cluster.control.ceph_status_requests import CephFigures, CephSummary
+from cluster.deadline import wait_for_event
+from cluster.errors import NotFound
+from cluster.message import Message
+from cluster.node.access import require
+from cluster.node.access.rights import Rights
+from cluster.node.ceph.client import CephClient
+from cluster.node.dispatch import handles
+from cluster.node.lifecycle import NodeService
+from cluster.node.options import Options
+from cluster.node.status.publisher import Publisher
+from cluster.node.status.schedule import BEAT_S, until_beat_s
+from cluster.node.storage.watch import StorageWatch
+from cluster.node.store.local_store import LocalStore
+
+if TYPE_CHECKING:
+    from cluster.node.ceph.deployed import DeployedCluster
+    from cluster.node.ceph.external import ExternalClusters
+
+PAUSE_S = 0.1  # between two polls, however often a refresh is requested
+REFRESH_S = 2.0  # how long a summary waits for a requested refresh
+
+log = logging.getLogger(__name__)
+
+
+def _may_audit(rights: Rights, request: CephSummary) -> None:
+    rights.demand(request.user, "/", "Sys.Audit", "Datastore.Audit", one_is_enough=True)
+
+
+class CephWatch(NodeService):
+    def __init__(
+        self, options: Options, store: LocalStore, client: CephClient, storages: StorageWatch, publisher: Publisher
+    ) -> None:
+        self._options, self._store, self._client = options, store, client
+        self._storages, self._publisher = storages, publisher
+        self._deployment: config.Deployment | None = None
+        self._deployed: DeployedCluster | None = None
+        self._external: ExternalClusters | None = None
+        self._is_due, self._is_fresh = asyncio.Event(), asyncio.Event()
+        store.committed.connect(lambda _changes, _whole: self._follow_store())
+        store.phase_changed.connect(self._follow_store)
+
+    def latest(self) -> Maps | None:
+        """None without Ceph, and while it does not respond. Includes the stopped managers and metadata servers."""
+        return self._deployed.observer.maps if self._deployed else None
+
+    def refresh_soon(self) -> None:
+        self._is_fresh.clear()
+        self._is_due.set()
+
+    def conditions(self) -> tuple[Condition, ...]:
+        return self._deployed.conditions if self._deployed else ()
+
+    async def watch(self) -> None:
+        self._follow_store()
+        while True:
+            if self._deployed and self._is_due.is_set():
+                self._deployed.observer.cache.clear()
+            self._is_due.clear()
+            if self._deployed is None:
+                await self._is_due.wait()
+                continue
+            try:
+                await self._deployed.poll()
+            except Exception:  # it would stop the daemon on every node at once
+                log.exception("Cannot evaluate Ceph's status.")
+            if not self._is_due.is_set():
+                self._is_fresh.set()
+            await asyncio.sleep(PAUSE_S)
+            await wait_for_event(self._is_due, until_beat_s(BEAT_S, time.time()))
+
+    async def close(self) -> None:
+        if self._external:
+            await self._external.close()
+
+    @handles(CephSummary, _may_audit)
+    async def summary(self, request: CephSummary) -> Summary:
+        is_deployed, node = self._deployment is not None, self._options.name
+        here = {each.name: each for each in self._storages.enabled() if each.kind in ("rbd", "cephfs")}
+        others = [name for name, each in here.items() if each.properties.get("monhost") or not is_deployed]
+        if request.storage and request.storage not in here:
+            raise NotFound(Message("Node {node} has no such Ceph storage.", node=node))
+        name = request.storage if request.storage in others else others[0] if others and not is_deployed else ""
+        found = await (self._external_summary(name) if name else self._own_summary())
+        return {**found, "is_deployed": is_deployed, "storage": name, "storages": others}
+
+    @handles(CephFigures, require.no_user)
+    async def figures(self, request: CephFigures) -> dict[str, float]:
+        return self._deployed.figures() if self._deployed else {}
+
+    async def _own_summary(self) -> Summary:
+        from cluster.ceph import health, summary
+
+        if deployed := self._deployed:
+            await wait_for_event(self._is_fresh, REFRESH_S)
+            return deployed.summary()
+        return summary.without_maps(health.without_monitors() if self._deployment else None)
+
+    async def _external_summary(self, storage: str) -> Summary:
+        from cluster.node.ceph.external import ExternalClusters
+
+        self._external = self._external or ExternalClusters(self._options, self._storages, self._announce)
+        return await self._external.summary(storage)
+
+    def _follow_store(self) -> None:
+        if not self._store.is_open or (deployment := config.deployment(self._store.tree)) == self._deployment:
+            return
+        from cluster.node.ceph.deployed import DeployedCluster
+
+        self._deployment, self._deployed = deployment, None
+        if deployment and deployment.is_established:
+            self._deployed = DeployedCluster(self._options, self._store, self._client, self._publisher)
+        self.refresh_soon()
+        self._announce()
+
+    def _announce(self) -> None:
+        self._publisher.publish("ceph", {})

@@ -1,0 +1,101 @@
+"""The worker's side of `cluster/node/ceph/rados_client.py`. Blocking."""
+
+from __future__ import annotations
+
+import base64
+import errno
+import json
+import re
+import tempfile
+from collections.abc import Callable
+from typing import Any
+
+from cluster.errors import Unavailable
+from cluster.message import Message
+from cluster.process import blocking
+from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.storage.ceph.connection import binding, connected, decoded, disconnect, translated_errors
+from cluster.storage.definition import Storage
+
+COMMAND_S = 15  # outlasts an election of the monitors
+MANAGER_S = 5
+TEXT_MAX = 1000
+# The monitors forward these to the manager. Without one they queue them, and they would run at any later time.
+_MANAGER_READS = ("osd df", "osd perf", "osd ok-to-stop", "osd safe-to-destroy", "osd pool autoscale-status", "pg stat")
+_OF_MANAGER = (*_MANAGER_READS, "osd purge", "osd destroy", "osd scrub", "osd deep-scrub", "pg dump")
+_KEY = re.compile(r"[A-Za-z0-9+/]{38,}={1,2}|[A-Za-z0-9+/]{56,}")
+_NO_MANAGER = Message("No Ceph manager is responding. Start or create a manager.")
+
+
+class _Refused(Exception):
+    """Its arguments are Ceph's text and a positive errno."""
+
+
+def run(storage: Storage, call: str, given: dict[str, Any]) -> dict[str, Any]:
+    """Returns `result` or `refusal`. Raises Unavailable."""
+    try:
+        with translated_errors():
+            return {"result": _CALLS[call](connected(storage), **given)}
+    except _Refused as refusal:
+        return {"refusal": refusal.args}
+    except Unavailable:
+        disconnect()  # librados would stay with a silent monitor for 30 s, and then retry ever more slowly
+        raise
+
+
+def _send(cluster: Any, request: dict[str, Any], data: bytes = b"") -> bytes:
+    prefix = request["prefix"]
+    cluster.conf_set("rados_mon_op_timeout", str(MANAGER_S if prefix in _MANAGER_READS else COMMAND_S))
+    status, output, text = cluster.mon_command(json.dumps({"format": "json", **request}), data)
+    if status == -errno.ETIMEDOUT:
+        raise Unavailable(_NO_MANAGER) if prefix in _OF_MANAGER else binding("rados").OSError(prefix, errno=-status)
+    if status < 0:
+        raise _Refused(_KEY.sub("***", text).strip()[:TEXT_MAX], -status)
+    return bytes(output)
+
+
+def _command(cluster: Any, request: dict[str, Any], data: str) -> Any:
+    if request["prefix"] in _OF_MANAGER and not decoded(_send(cluster, {"prefix": "status"}))["mgrmap"]["available"]:
+        raise Unavailable(_NO_MANAGER)
+    return decoded(_send(cluster, request, base64.b64decode(data)))
+
+
+def _open(cluster: Any, pool: str) -> Any:
+    cluster.wait_for_latest_osdmap()  # a pool of this name may just have been deleted and created
+    try:
+        return cluster.open_ioctx(pool)
+    except binding("rados").ObjectNotFound:
+        raise _Refused(f"pool '{pool}' does not exist", errno.ENOENT) from None
+
+
+def _images(cluster: Any, pool: str) -> list[str]:
+    rbd = binding("rbd").RBD()
+    names: list[str] = []
+    with _open(cluster, pool) as context:
+        for namespace in ("", *rbd.namespace_list(context)):
+            context.set_namespace(namespace)
+            names += (*rbd.list(context), *(each["name"] for each in rbd.trash_list(context)))
+    return sorted(names)
+
+
+def _init_rbd_pool(cluster: Any, pool: str) -> None:
+    with _open(cluster, pool) as context:
+        binding("rbd").RBD().pool_init(context, False)
+        context.write_full("quire_write_test", b"")  # a repeated initialization writes nothing
+        context.remove_object("quire_write_test")
+
+
+def _crush_text(cluster: Any) -> str:
+    with tempfile.NamedTemporaryFile() as file:
+        file.write(_send(cluster, {"prefix": "osd getcrushmap"}))
+        file.flush()
+        ran = blocking.run("crushtool", "-d", file.name, timeout_s=COMMAND_S, environment=SYSTEM_ENVIRONMENT)
+    return ran.check("crushtool").text
+
+
+_CALLS: dict[str, Callable[..., Any]] = {
+    "command": _command,
+    "images": _images,
+    "init_rbd_pool": _init_rbd_pool,
+    "crush_text": _crush_text,
+}
