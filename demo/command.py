@@ -38,6 +38,7 @@ STANDALONE = (
 FAILOVER = "Kill a node: its HA guests restart on the other nodes in about 20 seconds."
 FAULTS = "After a minute, nodes and links begin to fail and recover, and HA guests fail over."
 NO_QEMU_IMG = "qemu-img is not installed (package qemu-utils): disks must be raw, and snapshots and backups fail."
+REAL_CEPH = "Ceph is real: form the cluster, then deploy it on the Ceph page with the network 10.77.1.0/24."
 SHARED_LIBVIRT = "All nodes share this machine's libvirt. Migration and HA need --engine corosync."
 
 
@@ -56,6 +57,14 @@ def arguments(program: str, words: Sequence[str]) -> argparse.Namespace:
     add("--seed", type=int, default=1, help="random seed for simulated load and failures")
     add("--state", type=Path, metavar="DIR", help="directory for the nodes' data (default: a temporary one)")
     add("--disk", type=int, default=0, metavar="MIB", help="with corosync: give each node a disk of this size")
+    add(
+        "--ceph-disks",
+        type=int,
+        default=0,
+        choices=range(1, 9),
+        metavar="1..8",
+        help="with corosync: use real Ceph, and give each node this many empty disks",
+    )
     add("--json", action="store_true", help="print one line of JSON when the demo is ready")
     add(
         "--first-address",
@@ -70,6 +79,10 @@ def arguments(program: str, words: Sequence[str]) -> argparse.Namespace:
         parser.error("--showcase and --guests need --hypervisor simulated")
     if chosen.no_faults and not chosen.simulated:
         parser.error("--no-faults needs --simulated")
+    if chosen.ceph_disks and (chosen.engine != "corosync" or chosen.simulated):
+        parser.error("--ceph-disks needs --engine corosync")
+    if chosen.ceph_disks and (chosen.showcase or chosen.guests or chosen.disk):
+        parser.error("--ceph-disks cannot be combined with --showcase, --guests or --disk")
     return chosen
 
 
@@ -130,7 +143,9 @@ def _places(chosen: argparse.Namespace, state: Path) -> Places:
     if chosen.simulated:
         return SimulatedPlace(state, chosen.first_address, chosen.simulated, chosen.seed)
     names = list(NAMES[: chosen.nodes])
-    return places_for(chosen.engine, state, names, chosen.first_address, chosen.disk, _hypervisor(chosen))
+    return places_for(
+        chosen.engine, state, names, chosen.first_address, chosen.disk, _hypervisor(chosen), chosen.ceph_disks
+    )
 
 
 def _start(demo: Demo, chosen: argparse.Namespace, watchdogs: contextlib.ExitStack) -> None:
@@ -169,6 +184,8 @@ def _introduction(demo: Demo, chosen: argparse.Namespace) -> tuple[str, list[str
         title = "One standalone node is running on this machine."
     if hypervisor == "libvirt" and chosen.engine != "corosync" and count > 1:
         hints.append(SHARED_LIBVIRT)
+    if chosen.ceph_disks:
+        hints.append(REAL_CEPH)
     if not chosen.simulated and not shutil.which("qemu-img"):
         hints.append(NO_QEMU_IMG)
     guests = {"simulated": "Guests are simulated.", "libvirt": "Guests run on libvirt and LXC."}.get(hypervisor, "")

@@ -183,7 +183,9 @@ class LabPlaces:
 
     description = "Each node is a network namespace with two links and its own corosync."
 
-    def __init__(self, state: Path, names: list[str], disk_mib: int = 0, with_libvirt: bool = False) -> None:
+    def __init__(
+        self, state: Path, names: list[str], disk_mib: int = 0, with_libvirt: bool = False, ceph_disks: int = 0
+    ) -> None:
         if os.geteuid() != 0:
             raise Trouble("--engine corosync needs root: it creates network namespaces")
         if missing := [program for program in ("corosync", "ip", "nsenter") if shutil.which(program) is None]:
@@ -194,6 +196,18 @@ class LabPlaces:
         self._power: Power | None = None
         # The name tells this demo's namespaces from another's, also after a crash.
         self._lab = Lab("demo" + hashlib.sha256(os.fsencode(state)).hexdigest()[:8], names, str(self._base))
+        self._ceph_folders: tuple[str, ...] = ()
+        self._ceph_options: tuple[str, ...] = ()
+        if ceph_disks:
+            self._add_ceph(ceph_disks)
+
+    def _add_ceph(self, disks: int) -> None:
+        from lab import ceph_nodes  # needs the packages that script/demo installs after it has read the options
+
+        if missing := [program for program in ceph_nodes.PROGRAMS if shutil.which(program) is None]:
+            raise Trouble(f"--ceph-disks needs {', '.join(missing)}: install the packages ceph and ceph-mds")
+        self._lab.ceph_disks = disks
+        self._ceph_folders, self._ceph_options = ceph_nodes.PRIVATE, ("--ceph-devices", ceph_nodes.DEVICES)
 
     def prepare(self) -> None:
         record = self._state / "management-network"
@@ -203,7 +217,7 @@ class LabPlaces:
         self._put_back_files()
         try:
             # A host whose corosync was never configured, whatever this machine's own folder holds.
-            own = ["/etc/corosync", *([OWN_STATE] if self._disk_mib else [])]
+            own = ["/etc/corosync", *([OWN_STATE] if self._disk_mib else []), *self._ceph_folders]
             own += (*libvirt.PRIVATE, *containers.PRIVATE) if self._with_libvirt else ()
             self._lab.up(links=2, management=True, private=own, disk_mib=self._disk_mib)
             record.write_text(f"{self._lab.management}\n")
@@ -224,7 +238,7 @@ class LabPlaces:
                 address=self._lab.management_address(name),
                 folder=self._state / name,
                 state=Path(OWN_STATE) if self._disk_mib else self._state / name,
-                options=("--engine", "corosync", "--mount", MOUNT, *self._watchdog(name)),
+                options=("--engine", "corosync", "--mount", MOUNT, *self._watchdog(name), *self._ceph_options),
                 mount=MOUNT,
                 enter=tuple(self._lab.enter(name)),
             )
@@ -301,13 +315,13 @@ class LabPlaces:
         return [
             (self._state / name / "host" / part, self._base / name / part)
             for name in self._lab.nodes
-            for part in ("etc", "varlib", "private", "disk.img")
+            for part in ("etc", "varlib", "private", "disk.img", "ceph-disks")
         ]
 
 
 def places_for(
-    engine: str, state: Path, names: list[str], first: str, disk_mib: int = 0, hypervisor: str = ""
+    engine: str, state: Path, names: list[str], first: str, disk_mib: int = 0, hypervisor: str = "", ceph_disks: int = 0
 ) -> Places:
     if engine == "corosync":
-        return LabPlaces(state, names, disk_mib, with_libvirt=hypervisor == "libvirt")
+        return LabPlaces(state, names, disk_mib, with_libvirt=hypervisor == "libvirt", ceph_disks=ceph_disks)
     return LoopbackPlaces(state, names, first)

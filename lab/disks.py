@@ -6,6 +6,7 @@ the kernel had not written yet is gone.
 
 from __future__ import annotations
 
+import errno
 import fcntl
 import os
 import struct
@@ -16,6 +17,9 @@ from lab.kernel import LabError, until
 
 EXT4_SHUTDOWN = 0x8004587D  # EXT4_IOC_SHUTDOWN
 WITHOUT_FLUSHING = 2
+LOOP_CTL_GET_FREE, LOOP_CONFIGURE, LO_FLAGS_AUTOCLEAR = 0x4C82, 0x4C0A, 4
+LOOP_CONFIG = struct.Struct("I56xI240x")  # the file descriptor and the flags in struct loop_config, loop(4)
+ATTACH_TRIES = 100
 
 
 def make(image: str, mib: int) -> None:
@@ -32,6 +36,21 @@ def make(image: str, mib: int) -> None:
 def mount(image: str, folder: str) -> None:
     """In the namespace of the caller."""
     subprocess.run(["mount", "-o", "loop", image, folder], check=True, timeout=30)
+
+
+def attach(image: Path) -> int:
+    """Returns a descriptor of a new loop device. The kernel detaches it at its last close, even after a crash."""
+    with open("/dev/loop-control", "rb") as control, open(image, "r+b") as file:
+        for _ in range(ATTACH_TRIES):
+            with open(f"/dev/loop{fcntl.ioctl(control, LOOP_CTL_GET_FREE)}", "r+b", buffering=0) as device:
+                try:
+                    fcntl.ioctl(device, LOOP_CONFIGURE, LOOP_CONFIG.pack(file.fileno(), LO_FLAGS_AUTOCLEAR))
+                except OSError as error:
+                    if error.errno != errno.EBUSY:  # another process took it first
+                        raise
+                else:
+                    return os.dup(device.fileno())
+    raise LabError(f"no loop device is free for {image}")
 
 
 def wait_free(image: str) -> None:

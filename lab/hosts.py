@@ -49,6 +49,7 @@ class Lab:
         self.management: int | None = None
         self.management_choices: Sequence[int] = range(1, 255)  # tried in this order
         self.disk_mib = 0
+        self.ceph_disks = 0  # of each node; see `ceph_nodes.py`
 
     @classmethod
     def at(cls, base: str) -> Lab:
@@ -59,7 +60,7 @@ class Lab:
             raise LabError(f"there is no lab at {base}; bring it up first") from None
         lab = cls(kept["name"], kept["nodes"], base)
         lab.links, lab.private, lab.management = kept["links"], tuple(kept["private"]), kept["management"]
-        lab.disk_mib = kept["disk_mib"]
+        lab.disk_mib, lab.ceph_disks = kept["disk_mib"], kept.get("ceph_disks", 0)
         return lab
 
     # --- facts --------------------------------------------------------------------------------------------------------
@@ -137,7 +138,8 @@ class Lab:
         os.makedirs(self.base, exist_ok=True)
         try:
             self._make_switch(management)
-            kept = {key: getattr(self, key) for key in ("name", "nodes", "links", "private", "management", "disk_mib")}
+            keys = ("name", "nodes", "links", "private", "management", "disk_mib", "ceph_disks")
+            kept = {key: getattr(self, key) for key in keys}
             Path(self.base, "lab.json").write_text(json.dumps(kept), encoding="utf-8")
             for node in self.nodes:
                 self._make_node(node)

@@ -69,6 +69,10 @@ def make_view(lab: Lab, node: str) -> None:
     mount("proc", "/proc", "proc", MS_NOSUID)
     mount("sysfs", "/sys", "sysfs", MS_NOSUID)
     socket.sethostname(node)
+    if lab.ceph_disks:
+        from lab import ceph_nodes  # other nodes start faster without it
+
+        ceph_nodes.boot(lab, node)
 
 
 def reap_until_killed() -> None:

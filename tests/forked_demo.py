@@ -46,11 +46,11 @@ class ForkedNode(Visited):
 
 @contextlib.contextmanager
 def forked_visit(
-    state: Path, nodes: int, engine: str, first_address: str, disk_mib: int, hypervisor: str
+    state: Path, nodes: int, engine: str, first_address: str, disk_mib: int, hypervisor: str, ceph_disks: int = 0
 ) -> Iterator[Visit]:
     """Like `demo.visitor.visit`."""
     state = state.resolve()
-    places = places_for(engine, state, list(NAMES[:nodes]), first_address, disk_mib, hypervisor)
+    places = places_for(engine, state, list(NAMES[:nodes]), first_address, disk_mib, hypervisor, ceph_disks)
     demo = ForkedDemo(state, places, keep=True, hypervisor=hypervisor)
     try:
         demo.start()

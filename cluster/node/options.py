@@ -40,11 +40,17 @@ class Options:
     watchdog: str = ""
     simulated_system: bool = False
     expects_emulation: bool = False
+    ceph_devices: Path | None = None
 
     @property
     def machines_by(self) -> str:
         """What runs machines: "libvirt", "simulated" or "none"."""
         return self.hypervisor or {"corosync": "libvirt", "simulated": "simulated"}.get(self.engine, "none")
+
+    @property
+    def simulates_ceph(self) -> bool:
+        is_demo = self.engine != "corosync" or self.simulated_system or self.simulated_hardware
+        return is_demo and self.ceph_devices is None
 
     @property
     def storage_runtime(self) -> Path:

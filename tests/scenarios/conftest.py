@@ -40,6 +40,7 @@ def demo_of(
     disk_mib: int = 0,
     hypervisor: str = "",
     program: Sequence[str] = (),
+    ceph_disks: int = 0,
 ) -> Iterator[Visit]:
     """A demo of stand-alone nodes. Its folder's path is short, because sockets live below it.
 
@@ -48,7 +49,8 @@ def demo_of(
     node_logs.demos.add(state)
     try:
         chosen = (state, nodes, engine, first_address, disk_mib, hypervisor)
-        with visit(*chosen, program) if program else forked_visit(*chosen) as visiting:
+        options = ("--ceph-disks", str(ceph_disks)) if ceph_disks else ()
+        with visit(*chosen, program, options) if program else forked_visit(*chosen, ceph_disks) as visiting:
             yield visiting
     finally:
         node_logs.demos.remove(state)

@@ -52,6 +52,7 @@ class Command(BaseCommand):
         opt.add_flag(parser, "simulated-stable", "disable simulated node and link failures")
         opt.add_flag(parser, "simulated-system", "simulate updates, reboots, time zone and DNS changes, for demos")
         opt.add_flag(parser, "simulated-hardware", "report simulated CPU, memory and storage sizes, for demos")
+        opt.add(parser, "ceph-devices", "directory of loop devices for real Ceph without systemd, for demos")
         opt.add(parser, "seed", "random seed for simulated load and failures", "1")
         opt.add(parser, "hypervisor", "libvirt, simulated or none (default: depends on the engine)")
         opt.add_flag(parser, "expect-emulation", "start VMs without a warning if KVM is not available")
@@ -87,6 +88,8 @@ def read_options(given: dict[str, Any]) -> Options:
     web_user = opt.web_user(given["web_user"])
     if given["simulated_hardware"] and given["hypervisor"] != "simulated":
         raise CommandError("--simulated-hardware requires --hypervisor simulated.")
+    if given["ceph_devices"] and not (engine == "corosync" and given["simulated_system"]):
+        raise CommandError("--ceph-devices requires --engine corosync and --simulated-system.")
     return Options(
         name=name,
         state_dir=state,
@@ -106,6 +109,7 @@ def read_options(given: dict[str, Any]) -> Options:
         simulated_hardware=given["simulated_hardware"],
         simulated_system=given["simulated_system"],
         expects_emulation=given["expect_emulation"] or given["simulated_system"],
+        ceph_devices=opt.path(given["ceph_devices"]),
         hypervisor=opt.choice("hypervisor", given["hypervisor"], ("", *HYPERVISORS)),
         watchdog="" if given["watchdog"] == "none" else str(opt.path(given["watchdog"]) or ""),
         seed=opt.whole("seed", given["seed"], 0, 2**31),
