@@ -105,8 +105,7 @@ class CephFiles:
             self._make_directory(self._lib / "crash/posted")
 
     def _take_over(self, present: str) -> None:
-        """A client's configuration often has monitors but no fsid."""
-        if _fsid_in(present) or ceph_conf.monitors_of(ceph_conf.parse(present), "admin"):
+        if _fsid_in(present):
             raise Conflict(
                 Message("{path} belongs to another Ceph cluster. Move it away if it is unused.", path=str(self.conf))
             )
@@ -157,7 +156,10 @@ def write(path: Path, text: str, mode: int = 0o644, owner: tuple[int, int] | Non
 
 
 def _fsid_in(conf: str) -> str:
-    return ceph_conf.parse(conf).get("global", {}).get("fsid", "").lower()
+    """A client's configuration often has monitors but no fsid."""
+    sections = ceph_conf.parse(conf)
+    fallback = "unknown" if ceph_conf.monitors_of(sections, "admin") else ""
+    return sections.get("global", {}).get("fsid", "").lower() or fallback
 
 
 def _endpoints(address: str) -> str:
