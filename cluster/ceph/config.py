@@ -28,7 +28,7 @@ KEYRINGS = {
 NOT_INITIALIZED = Message("pveceph configuration not initialized")  # clients match Proxmox VE's wording
 FOREIGN = Message(
     "/etc/pve has the configuration of a Ceph cluster that this cluster did not deploy. "
-    "Manage it with Ceph's own tools."
+    "Manage it with Ceph's own tools, or delete ceph.conf and its keyrings if they are unused."
 )
 DEFAULTS = {
     "auth_allow_insecure_global_id_reclaim": "false",

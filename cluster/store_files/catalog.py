@@ -9,6 +9,7 @@ from functools import lru_cache, partial
 
 from cluster.alerts import settings as alert_settings
 from cluster.backup import job_file
+from cluster.ceph import config as ceph
 from cluster.devices import mappings
 from cluster.network.sdn import files as sdn
 from cluster.snapshots import schedules
@@ -123,8 +124,15 @@ _STORAGE = (
         nodes=node_lists("storage", "nodes"),
     ),
     *(_private(each.format("*"), join=Join.WITH_STORAGE) for each in storage_secrets.ALL_FILES),
-    _copied("ceph.conf", secrets=_KEY),
     *(_shared(path, join=Join.MAPPINGS, nodes=node_references.MAP_ENTRIES) for path in mappings.PATHS.values()),
+)
+_CEPH = (
+    _copied("ceph.conf", secrets=_KEY),  # a node that leaves may still have storages that rely on it
+    *(_private(path, stays_with_cluster=True) for path in ceph.KEYRINGS.values()),
+    # Only the cluster that deployed Ceph manages it.
+    _generated(ceph.DEPLOYMENT),
+    _generated("nodes/{node}/ceph.json"),
+    _state("ceph/lock.json", rescue=Rescue.DROP, stays_with_cluster=True),
 )
 _JOBS = (
     _shared(schedules.PATH, without_guest=schedules.without_guest),
@@ -196,7 +204,7 @@ _PROXMOX_VE = (
 )
 FILES = (
     *_GUESTS, *_STORAGE, *_ACCESS, *_HA, *_JOBS, *_OPTIONS, *_NETWORKS, *_NODES, *_CERTIFICATES, *_MEMBERSHIP,
-    *_PROXMOX_VE,
+    *_CEPH, *_PROXMOX_VE,
 )  # fmt: skip
 
 # For the files of administrators and other programs. Any of them may be a copy or an editor's temporary file.

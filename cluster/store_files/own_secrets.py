@@ -15,6 +15,7 @@ _KINDS = {
     Message("Second factors and recovery keys"): ("priv/tfa.cfg",),
     Message("LDAP passwords"): ("priv/realm/*",),
     Message("Storage passwords and keys"): ("priv/storage/*", "priv/ceph/*"),
+    Message("Ceph keys"): ("priv/ceph.*.keyring", "ceph/*.keyring"),
     Message("Fence device passwords"): ("priv/fence.cfg", "ha/fence.cfg"),
     Message("Notification secrets"): ("priv/alerts.cfg",),
     Message("ACME accounts and DNS credentials"): ("priv/acme/*",),

@@ -62,6 +62,7 @@ def _status(node: Services) -> list[object]:
         TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
         MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
         node.metrics_export,
+        node.ceph.watch,
         PeerHandlers(node.forwarding, node.keys, store, node.timeline),
     ]
 

@@ -24,6 +24,7 @@ from cluster.node.alerts.watch import Alerting
 from cluster.node.availability.service import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.ceph.assembly import Ceph
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.containers.assembly import make_container_host
@@ -154,6 +155,7 @@ class Services:
             self.access,
             self.volumes,
             self.storages,
+            *self.ceph.in_start_order(),
             self.guest_networks,
             self.sdn,
             self.firewall,
@@ -355,6 +357,7 @@ class Services:
             busy=self.guests.busy,
             is_ready=self.quorum.is_present,
         )
+        self.ceph = Ceph(options, store, self.publisher, self.access, self.storages, self.guests.files)
         self.guest_ids = IdReservations(self.guests.ids, self.guests.files, self.board, store.node_id, self.sender.say)
 
     def _build_host_network(self) -> None:
@@ -527,6 +530,7 @@ class Services:
                 self.updates.driver.conditions,
                 self.acme.conditions,
                 self.raid.conditions,
+                self.ceph.conditions,
                 self.crashes.conditions,
                 self.snapshot_scheduler.conditions,
             ),

@@ -83,10 +83,10 @@ class Configuration:
             keyrings = {entity: config.text(tree, path) for entity, path in config.KEYRINGS.items() if entity != "mon."}
             safety.refuse(config.fault(conf, deployed))
             await self._check_unclaimed()
-            if marked != deployed.fsid:
-                await asyncio.to_thread(self._marker.write_text, deployed.fsid)
             intact = {name: text for name, text in keyrings.items() if ceph_conf.parse(text).get(name, {}).get("key")}
             await self._host.configure(config.for_host(conf, self._node), intact)
+            if marked != deployed.fsid:
+                await asyncio.to_thread(self._marker.write_text, deployed.fsid)
 
     async def configured_fsid(self) -> str:
         return await asyncio.to_thread(self._marker.read_text) if self._marker.exists() else ""
@@ -96,7 +96,7 @@ class Configuration:
         return deployed.fsid if deployed else ""
 
     async def _clear(self, marked: str) -> None:
-        if await self._host.fsid() in (marked, ""):
+        if await self._host.fsid() == marked:
             if await self._host.daemons():
                 return
             await self._host.purge(logs=False, crashes=False)

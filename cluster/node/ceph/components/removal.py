@@ -80,7 +80,7 @@ class Removal:
                     for entry in placement.entries_of(ceph.store.tree, ceph.node):
                         if (entry.kind, entry.state) == (kind, "removed"):
                             await ceph.discard(ceph.node, entry, log)
-            if configured and await ceph.host.fsid() in ("", configured):
+            if configured and await ceph.host.fsid() == configured:
                 if left := safety.names(await ceph.host.daemons()):
                     safety.refuse(Message("/var/lib/ceph still has data of {daemons}. Delete it first.", daemons=left))
                 await ceph.host.purge(logs=logs, crashes=crashes)
