@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from typing import TYPE_CHECKING
 
 from cluster.model import MachineState, Sample
 from cluster.node.engine.backend import Backend
@@ -20,6 +21,9 @@ from cluster.storage.measuring import Measured
 from cluster.storage.pools.measuring import MeasuredPool
 from cluster.storage.restic_repository import MeasuredRepository
 from cluster.storage.shares.mounting import Share
+
+if TYPE_CHECKING:
+    from cluster.node.ceph.simulated.storage import SimulatedCephStorage
 
 
 class Environment(NodeService):
@@ -40,8 +44,17 @@ class Environment(NodeService):
         if self.world:
             await self.world.end()
 
+    def simulated_ceph(self, storage: Storage) -> SimulatedCephStorage | None:
+        if storage.kind not in ("rbd", "cephfs") or not self._options.simulates_ceph:
+            return None
+        from cluster.node.ceph.simulated.storage import find
+
+        return find(self._options, storage)
+
     def storage_probe(self, storage: Storage) -> Looks:
         name, seed = self._options.name, self._options.seed
+        if ceph := self.simulated_ceph(storage):
+            return ceph
         if self.world:
             return SimulatedLook(storage, name, seed, time.time)
         if self.server:

@@ -8,9 +8,10 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Mapping
+from collections.abc import Callable, Mapping
+from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
-from typing import Any
+from typing import Any, Protocol
 
 from cluster.guests.foreign_data import deletion_notice
 from cluster.node.lifecycle import NodeService
@@ -28,6 +29,11 @@ LOOKS_AT_ONCE, WORKS_AT_ONCE = 2, 4
 log = logging.getLogger(__name__)
 
 
+class SharedSimulation(Protocol):
+    def volumes(self) -> AbstractContextManager[SimulatedVolumes]:
+        """Other nodes see the changes afterwards."""
+
+
 @dataclass
 class _Lanes:
     look: ProcessPool = field(default_factory=lambda: ProcessPool(LOOKS_AT_ONCE))
@@ -39,11 +45,18 @@ class NodeVolumes(NodeService):
 
     `simulates_pools` is for a node with simulated hardware, whose directories are real."""
 
-    def __init__(self, storages: StorageWatch, *, is_simulated: bool = False, simulates_pools: bool = False) -> None:
+    def __init__(
+        self,
+        storages: StorageWatch,
+        *,
+        is_simulated: bool = False,
+        simulates_pools: bool = False,
+        simulated_ceph: Callable[[Storage], SharedSimulation | None] = lambda _storage: None,
+    ) -> None:
         self._storages, self._is_simulated = storages, is_simulated
         self._lanes: dict[str, _Lanes] = {}
         self._simulated: dict[str, SimulatedVolumes] = {}
-        self._simulates_pools = simulates_pools
+        self._simulates_pools, self._simulated_ceph = simulates_pools, simulated_ceph
         self.freeing: AsyncSignal[[str]] = AsyncSignal()  # a volume ID; NFS and SMB cannot delete files that are open
         self.snapshots_deleted: Signal[[str]] = Signal()  # a log line; many deletions have no task
 
@@ -67,6 +80,9 @@ class NodeVolumes(NodeService):
 
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:
         """The volumes of a storage in a simulated cluster."""
+        if shared := self._simulated_ceph(storage):
+            with shared.volumes() as volumes:
+                return volumes
         is_simulated = self._is_simulated or (self._simulates_pools and storage.can.is_pool)
         return self._simulated.setdefault(storage.name, SimulatedVolumes(storage)) if is_simulated else None
 
@@ -76,6 +92,9 @@ class NodeVolumes(NodeService):
 
     async def _ask(self, storage: str, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
         found = self._storages.with_secrets(self._storages.here(storage))
+        if shared := self._simulated_ceph(found):
+            with shared.volumes() as volumes:
+                return act(volumes, name, given)
         if simulated := self.simulated(found):
             return act(simulated, name, given)
         lanes = self._lanes.setdefault(storage, _Lanes())
