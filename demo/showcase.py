@@ -1,4 +1,4 @@
-"""Turns a demo into a cluster in use (`--showcase`): storages, guests, snapshots, backups, replication, HA and users.
+"""Turns a demo into a cluster in use (`--showcase`): storages, guests, snapshots, backups, replication, Ceph and HA.
 
 Everything is set up through the REST API. Simulated peers have no API, so their guests have no snapshots or backups.
 """
@@ -20,6 +20,7 @@ SNAPSHOTS = {
 HA_GUESTS = (101, 102, 103, 105, 110, 112)
 REPLICATED = 106
 NOT_BACKED_UP = 100  # so that something needs attention
+CEPH_NETWORK, CEPH_DISKS = "10.20.0.0/24", ("/dev/sdc", "/dev/sdd")  # each node keeps a spare disk
 FIREWALL_RULES = (
     {"macro": "SSH", "source": "10.0.0.0/8", "comment": "Administration"},
     {"macro": "HTTPS", "comment": "Shop"},
@@ -42,6 +43,9 @@ def furnish(cluster: Visit, nodes: Sequence[str], report: Callable[[str], None])
         _add_snapshots(hosts)
         _back_up(cluster, hosts)
         _add_replication(cluster)
+    if len(cluster.nodes) >= 3:
+        report("Deploying Ceph")
+        _deploy_ceph(cluster.first, hosts)
     report("Enabling HA")
     _enable_ha(cluster.first, [guest for guest in SHOWCASE if guest.vmid in HA_GUESTS], len(nodes))
 
@@ -102,6 +106,14 @@ def _add_replication(cluster: Visit) -> None:
     targets = [name for name in nodes if name != source]
     if targets and ctypes.util.find_library("nbd"):
         cluster.first.post("/cluster/replication", id=f"{REPLICATED}-0", type="local", target=targets[0])
+
+
+def _deploy_ceph(first: Visited, hosts: dict[Guest, Visited]) -> None:
+    disks = (disk for node in first.get("/cluster/ceph/candidates")["nodes"] for disk in node["disks"])
+    chosen = ",".join(each["id"] for each in disks if each["path"] in CEPH_DISKS)
+    finish(first, first.post("/cluster/ceph/deploy", network=CEPH_NETWORK, disks=chosen))
+    guest, node = next(each for each in hosts.items() if each[0].vmid == NOT_BACKED_UP)
+    node.put(f"{guest.path(node.name)}/config", scsi1="ceph:2048,backup=0")  # a simulated image has no content
 
 
 def _enable_ha(node: Visited, guests: Sequence[Guest], node_count: int) -> None:

@@ -50,7 +50,7 @@ class HostDiskHandlers:
         rights: Rights,
         nodes: Callable[[], Sequence[Node]],
     ) -> None:
-        self._node, self._rights = options.name, rights
+        self._options, self._node, self._rights = options, options.name, rights
         self._is_real = options.engine == "corosync" and not options.simulated_hardware
         self._guest_files, self._collector = guest_files, Collector()
         self._provisioning = DiskProvisioning(options.name, self._facts, directory, tasks)
@@ -142,5 +142,5 @@ class HostDiskHandlers:
 
     async def _facts(self) -> Facts:
         if not self._is_real:
-            return simulated.FACTS
+            return simulated.facts(self._options)
         return await self._collector.facts(device_paths(self._guest_files, with_snapshots=True))

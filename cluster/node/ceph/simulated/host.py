@@ -20,6 +20,10 @@ NETWORK = "10.20.0."
 DISKS, DISK_BYTES = ("sdc", "sdd", "sde"), 2 * 10**12
 
 
+def serial_of(node: str, disk: str) -> str:
+    return f"DEMO-{node}-{disk}".upper()
+
+
 class SimulatedCephHost:
     def __init__(self, node: str, address: str, files: Files) -> None:
         self._node, self._address, self._files = node, address, files
@@ -142,7 +146,7 @@ class SimulatedCephHost:
         self._files.power_off()
 
     def _disk(self, name: str, osds: list[LocalOsd]) -> Disk:
-        path, serial = f"/dev/{name}", f"DEMO-{self._node}-{name}".upper()
+        path, serial = f"/dev/{name}", serial_of(self._node, name)
         users = tuple(osd.id for osd in osds if any(path in each.devices for each in osd.volumes))
         return Disk(
             path=path,
