@@ -14,9 +14,6 @@ from django.urls import reverse
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster.control.storage_requests import Storages
-from cluster.errors import QuireError
-from datacenter import gateway
 from datacenter.access import rights
 from datacenter.api.call import Call
 from datacenter.api.permission import SIGNED_IN, Permission, permitted
@@ -144,8 +141,6 @@ async def datacenter_menu(request: Any) -> SectionMenu:
     # Root has the same privileges everywhere, which saves listing them for every path.
     privs = Privileges(user, {"/": await rights.held(user, "/")}) if user == ROOT else await Privileges.of(request)
     urls = {page.view: reverse(page.view) for pages in DATACENTER.values() for page in pages if page.is_useful(privs)}
-    if "ceph" in urls and request.path != urls["ceph"] and not await _has_ceph(user):
-        del urls["ceph"]
     sections = [
         Section(
             page.label,
@@ -160,10 +155,3 @@ async def datacenter_menu(request: Any) -> SectionMenu:
         if page.view in urls
     ]
     return SectionMenu(gettext("Datacenter"), sections)
-
-
-async def _has_ceph(user: str) -> bool:
-    try:
-        return any(each["type"] in ("rbd", "cephfs") for each in await gateway.call(Storages(user)))
-    except QuireError:
-        return False

@@ -110,6 +110,7 @@ urlpatterns = [
     path("datacenter/firewall/reach", firewall.reach, name="firewall-reach"),
     *firewall.PAGE.urls(AUDIT, dialog=firewall.action),
     path("", include("datacenter.storage.urls")),
+    path("", include("datacenter.ceph.urls")),
     *alerts.PAGE.urls(AUDIT),
     path("datacenter/events", events.events_page, name="events"),
     path("datacenter/events/shown", events.shown, name="events-shown"),

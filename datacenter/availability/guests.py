@@ -14,6 +14,7 @@ from datacenter.api import internal_call
 from datacenter.api.availability.ha import PATH
 from datacenter.availability.common import change, notes, overview
 from datacenter.cells import guest_cell, status_cell
+from datacenter.ceph import tips
 from datacenter.firewall.places import guest_of
 from datacenter.guest_forms.config import PREVIEW_S
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog
@@ -172,6 +173,7 @@ GUESTS = TableView(
     _rows, EmptyState("shield", _("No HA guests"), _("Add a guest to restart it on another node when its node fails.")),
     actions=(replace(ADD, prepare=_with_guests),), row_actions=OF_ROW,
     notes=Notes(notes, _("Some settings are ignored:")),
+    tip=tips.AVAILABILITY,
 )  # fmt: skip
 OF_GUEST = TableView(
     "availability",

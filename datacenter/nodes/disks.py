@@ -10,6 +10,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.errors import InvalidInput
 from datacenter.api import internal_call
+from datacenter.ceph import tips
 from datacenter.nodes import tables
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import ADVANCED_INLINE, Choices, Field, Values
@@ -163,4 +164,5 @@ DISKS = TableView(
     ),
     choices=_choices,
     notes=Notes(tables.notes),
+    tip=tips.DISKS,
 )

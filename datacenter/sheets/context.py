@@ -13,7 +13,7 @@ from datacenter.sheets import forms
 from datacenter.sheets.actions import Action
 from datacenter.sheets.fields import Choices, Field, Values
 from datacenter.sheets.privileges import Privileges
-from datacenter.sheets.tables import TableView
+from datacenter.sheets.tables import TableView, Tip
 
 EMPTY: Values = {}
 ROW_BUTTONS_MAX = 2  # a row with more actions has one button and an overflow menu
@@ -43,6 +43,7 @@ class BoundTable:
     rows: list[BoundRow]
     notes: list[str]
     etag: str
+    tip: Tip | None = None
 
 
 @dataclass(slots=True)
@@ -75,7 +76,8 @@ async def bind_table(request: Any, table: TableView, privs: Privileges, url: str
     visible = (action for action in table.actions if action.applies(scope) and action.button.visible(rows))
     actions = [bind_action(action, privs, scope) for action in visible]
     bound_rows = [_bind_row(table, privs, row, id_) for row, id_ in zip(rows, _row_ids(table, rows), strict=True)]
-    return BoundTable(table, url, actions, bound_rows, notes, etag_of([rows, notes]))
+    tip = table.tip if table.tip and table.tip.applies(privs, rows) else None
+    return BoundTable(table, url, actions, bound_rows, notes, etag_of([rows, notes]), tip)
 
 
 def bind_action(action: Action, privs: Privileges, row: Values) -> BoundAction:

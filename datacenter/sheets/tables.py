@@ -60,6 +60,16 @@ class Notes:
 
 
 @dataclass(frozen=True, slots=True)
+class Tip:
+    """A sentence below the table, with a link to a related page. It is displayed if `applies(privs, rows)`."""
+
+    text: str
+    label: str
+    view: str  # URL name
+    applies: Callable[[Privileges, list[dict[str, Any]]], bool]
+
+
+@dataclass(frozen=True, slots=True)
 class TableView:
     name: str  # in URLs and element IDs; unique within the page
     title: str
@@ -72,6 +82,7 @@ class TableView:
     intro: str = ""  # a paragraph above the table
     links: tuple[Link, ...] = ()
     notes: Notes | None = None
+    tip: Tip | None = None
     sortable: bool = False
     compact: bool = False  # a list of settings: one button in each row, and no column labels on a phone
     template: str = ""  # renders the whole view in place of the table, such as TILES

@@ -12,6 +12,7 @@ from datacenter.acme import tables as acme
 from datacenter.alerts import tables as alerts
 from datacenter.availability import views as availability
 from datacenter.backups import views as backups
+from datacenter.ceph import tabs as ceph
 from datacenter.firewall import views as firewall
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import views as machines
@@ -43,6 +44,9 @@ def entries(menu: SectionMenu, privs: Privileges) -> Iterator[Entry]:
     for section in menu.sections:
         yield _page(section.label, gettext("Datacenter"), section.url)
         yield from _tabs(gettext(section.label), section.url, tabs.get(section.url, ()), privs, {})
+        if section.url == reverse("ceph"):
+            urls = {f"{section.url}/{name}": label for name, label in ceph.TABS.items()}
+            yield from (_page(label, "Ceph", url) for url, label in urls.items() if _synonyms(url))
     yield from _tabs(gettext("My account"), reverse("account"), ACCOUNT_TABLES.values(), privs, {"userid": privs.user})
     yield Entry(gettext("My permissions"), gettext("My account"), ("file",), reverse("rights"))
     if may_create(privs):

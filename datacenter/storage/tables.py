@@ -16,6 +16,7 @@ from cluster.storage.kinds import KINDS
 from datacenter import gateway
 from datacenter.api import internal_call
 from datacenter.backups.fields import KEEP, retention_fields, retention_values, with_retention
+from datacenter.ceph import tips
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import ADVANCED, Choices, Field, Values
 from datacenter.sheets.page import TablePage
@@ -195,5 +196,6 @@ STORAGES = TableView(
     actions=tuple(map(_add, TYPES)),
     row_actions=(*map(_edit, (*TYPES, LOCAL)), REMOVE),
     choices=_nodes,
+    tip=tips.STORAGE,
 )
 PAGE = TablePage("storage", _("Storage"), (STORAGES,), reload_on="@storages")

@@ -1,11 +1,11 @@
-"""The URLs of the Storage, Ceph and Images pages."""
+"""The URLs of the Storage and Images pages."""
 
 from __future__ import annotations
 
 from django.urls import path
 
 from datacenter.session.page import moved_to
-from datacenter.storage import ceph, library, probes, tables, views
+from datacenter.storage import library, probes, tables, views
 
 urlpatterns = [
     *library.PAGE.urls(),
@@ -13,7 +13,6 @@ urlpatterns = [
     path("datacenter/storage/scan/<str:kind>", probes.scan, name="storage-scan"),
     path("datacenter/storage/test/<str:kind>", probes.test, name="storage-test"),
     *tables.PAGE.urls(),
-    path("datacenter/ceph", ceph.ceph_page, name="ceph"),
     path("storage/<str:node>/<str:storage>", views.storage_page, name="node-storage"),
     path("storage/<str:node>/<str:storage>/remove", views.dialog, {"tab": "volumes", "action": "remove"}),
     path("storage/<str:node>/<str:storage>/delete-disk", views.dialog, {"tab": "volumes", "action": "delete-disk"}),

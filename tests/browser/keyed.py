@@ -32,6 +32,7 @@ DIALOGS: dict[str, dict[str, str]] = {
     "console": {"consoles/console.html": "console-typing-title"},
     "test_real_machine.py": {"storage/_upload.html": "act-title"},
     "test_networks.py": {"networks/_progress_dialog.html": "rollout-title"},
+    "test_ceph.py": {"ceph/_wizard.html": "act-title"},
     "test_add_node.py": {"membership/_answer_file.html": "answer-title"},
     "test_alerts_page.py": {"alerts/_tested.html": "tested-title"},
     "test_axe.py": {"backups/_view.html": "act-title"},

@@ -42,6 +42,7 @@ REFUSED_ONLY = {"/account/sessions/end-all", "/account/me/password"}  # they wou
 TURNS = {f"/datacenter/machines/removed/{name}" for name in ("restore", "purge")}
 # These would stop or migrate the guests: `test_real_machine.py` and tests/datacenter/test_node_pages.py send them.
 TURNS |= {f"/nodes/*/actions/{name}" for name in ACTIONS}
+TURNS |= {"/datacenter/ceph/cluster/deploy"}  # needs three nodes: `test_ceph.py` submits it
 OF_A_NODE = {"/datacenter/machines/foreign/adopt"}
 OF_A_NODE |= {f"/datacenter/machines/missing-disks/{name}" for name in ("replica", "restore")}  # need a replaced node
 # These take a file: `test_real_machine.py` and `test_release_upload.py` send one.

@@ -120,7 +120,7 @@ def test_the_tree_keeps_the_section_where_the_next_resource_has_it(page: Page, n
 
 def test_the_menu_lists_rare_pages_below_options(page: Page, node: Services) -> None:
     menu = go(page, node.url).locator("#sections")
-    expect(menu).not_to_contain_text(re.compile("Ceph|ACME|Mappings"))
+    expect(menu).not_to_contain_text(re.compile("ACME|Mappings"))
     for name in ("Options", "ACME", "Mappings"):
         menu.get_by_role("link", name=name).click()
         expect(page.get_by_role("heading", level=1)).to_have_text(name)

@@ -45,6 +45,8 @@ FIREWALL += ["/nodes/alpha/firewall"]
 STORAGE = [f"/storage/alpha/local{tab}" for tab in ("", "/backup")]
 NETWORKS = [f"/datacenter/networks/{tab}" for tab in ("interfaces", "vnets", "port-forwards", "addresses")]
 AVAILABILITY = [*(f"/datacenter/availability{tab}" for tab in ("", "/rules", "/nodes")), "/machines/105/availability"]
+# These need a deployed Ceph, so `test_ceph.py` walks them.
+CEPH = [f"/datacenter/ceph{tab}" for tab in ("", "/osds", "/services", "/pools", "/configuration", "/log")]
 NO_ENGLISH_IN = ("/datacenter/api",)  # its descriptions are the API's own
 ARRIVED = """path => location.pathname + location.search === path && !document.querySelector('#content.htmx-request')
   && !document.querySelector('#content .htmx-added')

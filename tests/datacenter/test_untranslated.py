@@ -28,7 +28,7 @@ pytestmark = [pytest.mark.slow]
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "permissions", "permissions/groups", "permissions/roles",
     "permissions/tokens", "permissions/two-factor", "permissions/realms", "permissions/rights?userid=root@pam", "tasks",
-    "snapshots", "snapshots/schedules",
+    "snapshots", "snapshots/schedules", "ceph",
     "log", "events", "alerts", "alerts/history", "alerts/rules", "alerts/targets", "alerts/silences", "config",
 )  # fmt: skip
 NODE = ("", "/checks", "/network", "/time", "/services", "/certificates", "/updates", "/tasks")

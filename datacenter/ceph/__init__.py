@@ -1,0 +1,1 @@
+"""The Ceph section: the deployment wizard, the state of the cluster, and its routine operations."""
