@@ -139,6 +139,7 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "auth get": lambda state, given: [state.keys[given["entity"]]],
     "auth ls": lambda state, _: {"auth_dump": list(state.keys.values())},
     "config dump": lambda state, _: state.settings,
+    "config show": lambda _state, given: {"osd_memory_target": 256 << 20}[given["key"]],
     "df": _usage,
     "fs dump": _file_systems,
     "health": lambda state, _: health(state),
