@@ -46,9 +46,17 @@ Environment=CEPH_VOLUME_SYSTEMD_TRIES=40
 Restart=on-failure
 RestartSec=10
 """
+_AFTER_MONITOR = """\
+# Written by Quire. Stop before this host's monitor, so that signing off does not wait for an election.
+[Unit]
+After=ceph-mon.target
+"""
 FILES: dict[Kind, dict[Path, str]] = {
     "mon": {UNITS / "ceph-mon@.service.d/quire.conf": _MONITOR},
     "mgr": {MANAGER_PATH / "bcrypt.py": BCRYPT, UNITS / "ceph-mgr@.service.d/quire.conf": _MANAGER},
-    "osd": {UNITS / "ceph-volume@.service.d/quire.conf": _VOLUME},
-    "mds": {},
+    "osd": {
+        UNITS / "ceph-volume@.service.d/quire.conf": _VOLUME,
+        UNITS / "ceph-osd@.service.d/quire.conf": _AFTER_MONITOR,
+    },
+    "mds": {UNITS / "ceph-mds@.service.d/quire.conf": _AFTER_MONITOR},
 }
