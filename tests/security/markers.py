@@ -122,6 +122,9 @@ async def _plant_in_services(site: Site) -> None:
         "storage/restic.pw": mark("resticpassword"),
         "storage/restic.key": mark("bucketkey"),
         "ceph/ceph.keyring": f"[client.admin]\n\tkey = {mark('cephkey')}\n",
+        "ceph.client.admin.keyring": f"[client.admin]\n\tkey = {mark('cephadmin')}\n",
+        "ceph.client.bootstrap-osd.keyring": f"[client.bootstrap-osd]\n\tkey = {mark('cephbootstrap')}\n",
+        "ceph.mon.keyring": f"[mon.]\n\tkey = {mark('cephmonitor')}\n",
         "fence.cfg": f"fence: alpha\n\tagent fence_dummy\n\tpassword {mark('fencepassword')}\n",
         "acme/plugins.cfg": f"dns: item\n\tapi hook\n\tdata {dns}\n",
         "acme/item": json.dumps({"directory": host, "location": host, "key": mark("acmekey"), "account": {}}),
@@ -129,6 +132,8 @@ async def _plant_in_services(site: Site) -> None:
     }
     for path, text in files.items():
         await site.node.write(f"priv/{path}", text)
+    await site.node.write("ceph/ceph.client.crash.keyring", f"[client.crash]\n\tkey = {mark('cephcrash')}\n")
+    await site.append("ceph.conf", f"[client.inline]\n\tkey = {mark('cephinline')}\n")
 
 
 async def _plant_in_accounts(site: Site) -> dict[str, str]:

@@ -110,10 +110,7 @@ class Recovery(NodeService):
         async with ceph.mutexes[entry.kind]:
             if entry not in self._entries():
                 return
-            if entry.state == "removed":
-                await ceph.discard(ceph.node, entry, log.info)
-            else:
-                await self._recover[entry.kind](entry, log.info)
+            await self._recover[entry.kind](entry, log.info)
         ceph.changed.emit()
 
     async def _adopt(self, daemon: Daemon) -> None:

@@ -5,7 +5,8 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import time
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
+from typing import Any, TypeVar
 
 from cluster.ceph import safety
 from cluster.ceph.maps import Daemon, Maps
@@ -14,6 +15,9 @@ from cluster.message import Message
 from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.host.interface import CephHost
 
+T = TypeVar("T")
+
+RETRIES = 5
 POLL_S, CHANGE_S, START_S = 0.5, 120.0, 600.0
 POLLS_PER_CHECK, FAILED_CHECKS = 10, 4  # systemd restarts a failed daemon after ten seconds
 
@@ -23,6 +27,17 @@ class Waiting:
 
     def __init__(self, host: CephHost, client: CephClient, poll_s: float) -> None:
         self._host, self._client, self._poll_s = host, client, poll_s
+
+    async def retrying(self, repeatable: Callable[[], Awaitable[T]]) -> T:
+        for _ in range(RETRIES):
+            with contextlib.suppress(Unavailable):
+                return await repeatable()
+            await asyncio.sleep(self._poll_s)
+        return await repeatable()
+
+    async def command(self, prefix: str, /, **arguments: object) -> Any:
+        """Only for a command that can be repeated."""
+        return await self.retrying(lambda: self._client.command(prefix, **arguments))
 
     async def until(self, holds: Callable[[Maps], bool], otherwise: str, timeout_s: float = CHANGE_S) -> Maps:
         """Raises TaskFailed with `otherwise`."""

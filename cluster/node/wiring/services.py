@@ -301,7 +301,10 @@ class Services:
         self.board.member_joined.connect(self.storages.tell)
         self.uploads = Uploads(options.state_dir / "uploads", options.web_user)
         self.volumes = NodeVolumes(
-            self.storages, is_simulated=options.engine == "simulated", simulates_pools=options.simulated_hardware
+            self.storages,
+            is_simulated=options.engine == "simulated",
+            simulates_pools=options.simulated_hardware,
+            simulated_ceph=self.environment.simulated_ceph,
         )
         self.volumes.snapshots_deleted.connect(self.cluster_log.write)
         self.proxy = ProxyOption(lambda path: store.tree.read(path))

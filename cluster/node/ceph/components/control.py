@@ -55,6 +55,7 @@ class DaemonControl:
     async def stop(self, daemons: Collection[Daemon], log: Log, *, owner: str = "", force: bool = False) -> None:
         """Keeps the lock until they are down in Ceph's maps, so that the next approval sees it."""
         async with self._approved(daemons, Message("Stop {daemons}", daemons=safety.names(daemons)), owner, force):
+            await asyncio.to_thread(self._forget_restart, daemons)
             await self._halt(daemons, log)
             for daemon in () if force else daemons:
                 await self._ceph.wait.down(daemon)
@@ -103,11 +104,12 @@ class DaemonControl:
                 await mark_down(self._ceph.client, daemon)
 
     async def _relaunch(self, daemons: Collection[Daemon], log: Log) -> None:
-        try:
-            await self._launch(daemons, log)
-        finally:
-            for daemon in daemons:
-                await asyncio.to_thread((self._restarts / str(daemon)).unlink, missing_ok=True)
+        await self._launch(daemons, log)
+        await asyncio.to_thread(self._forget_restart, daemons)
+
+    def _forget_restart(self, daemons: Collection[Daemon]) -> None:
+        for daemon in daemons:
+            (self._restarts / str(daemon)).unlink(missing_ok=True)
 
     async def _launch(self, daemons: Collection[Daemon], log: Log) -> None:
         """One failed disk must not keep the other daemons down."""

@@ -104,14 +104,15 @@ class Osds:
         ceph = self._ceph
         if entry.state == "creating":
             await self._keep_or_roll_back(entry, log)
-        elif entry.state == "destroying" and await self._registered(entry.uuid):  # the approval is outdated by now
-            await ceph.records.put(ceph.node, replace(entry, state="ready", wipe=False))
+        elif config.is_established(ceph.store.tree) and (found := await self._registered(entry.uuid)):
+            # The approval to destroy it is outdated by now.
+            await ceph.records.put(ceph.node, Entry("osd", str(found["osd"]), uuid=entry.uuid))
         else:
             await ceph.discard(ceph.node, entry, log)
 
     async def _build(self, spec: OsdSpec, log: Log) -> int:
         ceph = self._ceph
-        await self.check_create(spec)
+        await ceph.wait.retrying(lambda: self.check_create(spec))
         await self._configuration.sync()
         up_from = next((each["up_from"] for each in await self._dump() if each["osd"] == spec.reused_id), 0)
         reused = "" if spec.reused_id is None else str(spec.reused_id)
@@ -131,10 +132,10 @@ class Osds:
     async def _finish(self, entry: Entry, osd_id: int) -> None:
         ceph = self._ceph
         if entry.id:  # a replacement inherits the state and the weight of a disk that may have had another size
-            metadata = await ceph.client.command("osd metadata", id=osd_id)
+            metadata = await ceph.wait.command("osd metadata", id=osd_id)
             if size := int(metadata.get("bluestore_bdev_size", 0)):
-                await ceph.client.command("osd crush reweight", name=f"osd.{osd_id}", weight=round(size / 2**40, 4))
-            await ceph.client.command("osd in", ids=[entry.id])
+                await ceph.wait.command("osd crush reweight", name=f"osd.{osd_id}", weight=round(size / 2**40, 4))
+            await ceph.wait.command("osd in", ids=[entry.id])
         await ceph.records.put(ceph.node, Entry("osd", str(osd_id), uuid=entry.uuid))
 
     async def _keep_or_roll_back(self, entry: Entry, log: Log) -> None:
@@ -179,4 +180,4 @@ class Osds:
         return next((each for each in osds if each["uuid"] == uuid and "destroyed" not in each["state"]), None)
 
     async def _dump(self) -> list[dict[str, Any]]:
-        return list((await self._ceph.client.command("osd dump"))["osds"])
+        return list((await self._ceph.wait.command("osd dump"))["osds"])

@@ -55,7 +55,7 @@ class Removal:
             return
         maps = await ceph.client.maps()
         safety.refuse(safety.purge_obstacle(maps, [describe_guest(each) for each in await self._guests(maps)]))
-        defined = definition.storages(ceph.store.tree.read(definition.PATH))
+        defined = definition.storages(ceph.store.tree.read(definition.PATH) or b"")
         if used := [one.name for one in defined if one.kind in ("rbd", "cephfs") and not one.properties.get("monhost")]:
             safety.refuse(
                 Message("These storages still use Ceph: {names}. Remove them first.", names=safety.names(used))

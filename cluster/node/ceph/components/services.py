@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+
 from msgspec.structs import replace
 
 from cluster.ceph import config, keys, placement, safety
@@ -10,7 +12,7 @@ from cluster.ceph.placement import Entry
 from cluster.errors import Conflict, QuireError, wrong_field
 from cluster.formats import ceph_conf
 from cluster.message import Message
-from cluster.node.ceph.client import CephClient
+from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context, check_name, try_rollback
 from cluster.node.ceph.host.interface import Log
@@ -40,7 +42,7 @@ class Services:
         config.check_deployed(ceph.store.tree)
         async with ceph.changing(daemon.kind):
             maps = await ceph.wait.quorum()
-            await self.check_create(daemon)
+            await ceph.wait.retrying(lambda: self.check_create(daemon))
             entry = ceph.records.find(ceph.node, str(daemon))
             if entry and entry.state in ("destroying", "removed"):
                 await self._remove(ceph.node, entry, log)
@@ -52,7 +54,7 @@ class Services:
                 await ceph.records.edit_conf(lambda conf: config.with_settings(conf, str(daemon), settings))
             await self._build(entry, log)
             for each in maps.file_systems if hotstandby else ():  # Ceph itself ignores the option in ceph.conf
-                await ceph.client.command("fs set", fs_name=each.name, var="allow_standby_replay", val="true")
+                await ceph.wait.command("fs set", fs_name=each.name, var="allow_standby_replay", val="true")
 
     async def check_destroy(self, daemon: Daemon, *, owner: str = "", node: str = "") -> None:
         """`node` names another node, which is dead."""
@@ -70,8 +72,8 @@ class Services:
                 await self._remove(node, Entry(daemon.kind, daemon.id), log)
 
     async def recover(self, entry: Entry, log: Log) -> None:
-        await self._ceph.client.maps()  # an outage is no reason to roll back
         if entry.state == "creating":
+            await self._ceph.client.maps()  # an outage is no reason to roll back
             await self._build(entry, log)
         else:
             await self._remove(self._ceph.node, entry, log)
@@ -82,7 +84,7 @@ class Services:
             log(f"Creating {daemon}")
             await self._configuration.sync()
             caps = keys.SERVICE_CAPS[daemon.kind]
-            found = await ceph.client.command("auth get-or-create", entity=str(daemon), caps=caps)
+            found = await ceph.wait.command("auth get-or-create", entity=str(daemon), caps=caps)
             await ceph.host.create_service(daemon, keys.keyring(str(daemon), found[0]["key"], {}))
             await ceph.host.start(daemon)
             await ceph.wait.up(daemon, lambda: config.check_deployed(ceph.store.tree))
@@ -101,18 +103,17 @@ class Services:
             if node == ceph.node:
                 await ceph.host.remove(daemon)
             await mark_down(ceph.client, daemon)
-            await ceph.client.command("auth del", entity=str(daemon))
+            await ceph.wait.command("auth del", entity=str(daemon))
             await ceph.records.edit_conf(lambda conf: ceph_conf.without_keys(conf, str(daemon), "host", HOT_STANDBY))
         await ceph.discard(node, entry, log)
 
 
 async def mark_down(client: CephClient, daemon: Daemon) -> None:
     """For a daemon that has stopped. Otherwise the failover waits until the monitors miss its heartbeat."""
-    if daemon.kind == "mon" or not safety.is_up(await client.maps(), daemon):
-        return
-    if daemon.kind == "mgr":
-        await client.command("mgr fail", who=daemon.id)
-    elif daemon.kind == "mds":
-        await client.command("mds fail", role_or_gid=daemon.id)
-    else:
-        await client.command("osd down", ids=[daemon.id])
+    with contextlib.suppress(CephRefusal):  # it has signed off itself
+        if daemon.kind == "mgr":
+            await client.command("mgr fail", who=daemon.id)
+        elif daemon.kind == "mds":
+            await client.command("mds fail", role_or_gid=daemon.id)
+        elif daemon.kind == "osd":
+            await client.command("osd down", ids=[daemon.id])

@@ -1,0 +1,32 @@
+"""Running daemons follow Ceph's files in the store."""
+
+import pytest
+
+from cluster.ceph import config, placement
+from cluster.ceph.maps import Daemon
+from cluster.node.ceph.simulated.files import Files
+from tests.node.ceph.rig import NETWORK, cluster
+
+
+@pytest.mark.slow
+async def test_every_node_follows_the_configuration_until_the_purge(made_trio, tmp_path):
+    async with cluster(made_trio, tmp_path) as rig:
+        alpha, beta, tree = rig["alpha"].ceph, rig["beta"].ceph, rig["alpha"].local_store.tree
+
+        def fsids():
+            return {Files(each.options).host().fsid for each in rig.daemons.values()}
+
+        await alpha.configuration.init(NETWORK)
+        await rig.until(lambda: fsids() == {config.setting(tree, "fsid")})
+
+        await alpha.context.records.edit_conf(lambda conf: f"typo\n{conf}")
+        await rig.until(lambda: "Line 1 of /etc/pve/ceph.conf" in str(beta.conditions()))
+        await alpha.context.records.edit_conf(lambda conf: f"# {conf}")
+        await rig.until(lambda: not beta.conditions())
+
+        for each in (alpha, beta):
+            await each.host.install(print)
+        await alpha.monitors.create("alpha", print)
+        await beta.services.create(Daemon("mds", "beta"), print)
+        await alpha.removal.purge(print)
+        await rig.until(lambda: fsids() == {""} and not placement.entries_of(tree, "beta"))
