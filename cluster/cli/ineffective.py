@@ -8,6 +8,8 @@ _BY_COMMAND = {
     "qm migrate": "with-conntrack-state",
     "pct destroy": "skiplock",
     "pct migrate": "online",
+    "pveceph init": "pg_bits",
+    "pveceph install": "repository allow-experimental",
     "resume": "nocheck",
     "shutdown": "keepActive",
     "stop": "keepActive",

@@ -18,6 +18,7 @@ PROGRAMS = {
     "pvesh": "call the REST API",
     "pvesm": "manage storages and volumes",
     "pveum": "manage users and permissions",
+    "pveceph": "deploy and manage Ceph",
     "pveam": "manage container templates",
     "pveversion": "show the version",
     "vzdump": "back up guests",

@@ -1,4 +1,4 @@
-"""Requests that look for storages from the node that handles them, test one, or query a Ceph cluster."""
+"""Requests that look for storages from the node that handles them, or test one."""
 
 from __future__ import annotations
 
@@ -57,11 +57,3 @@ class StorageTest(Request[Access], tag="storage.test"):
     user: str
     type: str
     settings: dict[str, str] = {}
-
-
-class CephReport(Request[dict[str, object] | list[dict[str, object]]], tag="ceph.report"):
-    """Of the cluster behind `storage`; by default the node's first Ceph storage."""
-
-    user: str
-    report: Literal["status", "pool", "osd", "mon"]
-    storage: str = ""

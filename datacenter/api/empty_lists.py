@@ -31,7 +31,6 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/notifications/matchers": (NOTIFICATIONS, "NotificationMatcher", {"name": str}),
     "/cluster/sdn/controllers": (SIGNED_IN, "SdnController", {"controller": str}),
     "/cluster/sdn/dns": (SIGNED_IN, "SdnDns", {"dns": str}),
-    "/cluster/ceph/flags": (AUDIT, "CephFlag", {"name": str}),
 }
 NODE: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/nodes/{node}/netstat": (NODE_AUDIT, "GuestTraffic", {"vmid": int, "dev": str}),

@@ -12,7 +12,6 @@ DISKS = "Quire does not support this disk operation"
 PACKAGES = "Quire does not change repositories or show changelogs: use the host's package manager"
 HOST = "Quire does not manage this host setting: change it directly on the host"
 CONSOLE = "Quire provides the node shell only through termproxy"
-CEPH = "Quire uses an existing Ceph cluster, and does not deploy or change it"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
 NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
 METRICS = "Quire does not support external metric servers"
@@ -28,7 +27,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/scan": STORAGE,
     "/nodes/*/disks": DISKS,
     "/nodes/*/apt": PACKAGES,
-    "/nodes/*/ceph": CEPH,
     "/nodes/*/sdn": SDN,
     "/nodes/*/hosts": HOST,
     "/nodes/*/services": HOST,
@@ -38,7 +36,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/spiceshell": CONSOLE,
     "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
     "/cluster/bulk-action": GUESTS,
-    "/cluster/ceph": CEPH,
     "/cluster/jobs": "Quire does not support scheduled realm synchronization",
     "/cluster/metrics": METRICS,
     "/cluster/notifications": NOTIFICATIONS,

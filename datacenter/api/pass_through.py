@@ -19,7 +19,7 @@ SEPARATORS = re.compile(r"[,; ]+")
 OF_CALLER = ("user", "address", "origin", "in_browser")
 
 
-def asks(kind: type[Request], timeout_s: float | None = None) -> Handler:
+def asks(kind: type[Request], timeout_s: float | None = None, /, **fixed: str) -> Handler:
     fields = {field.name: field.type for field in msgspec.structs.fields(kind)}
     if "in_browser" in fields:
         timeout_s = gateway.PASSWORD_TIMEOUT_S  # a password check is delayed after failed attempts
@@ -32,7 +32,7 @@ def asks(kind: type[Request], timeout_s: float | None = None) -> Handler:
             if isinstance(value, str) and "list" in str(fields[name]):
                 given[name] = listed(value)
         caller = {name: getattr(call, name) for name in OF_CALLER if name in fields}
-        return await gateway.call(kind(**given, **caller), timeout_s)
+        return await gateway.call(kind(**given, **caller, **fixed), timeout_s)
 
     return handler
 

@@ -17,6 +17,7 @@ from datacenter.api.access import openid, realms, rights, second_factors, sessio
 from datacenter.api.availability import ha, ha_status, what_if
 from datacenter.api.backup import backup_jobs, missing_disks, replication, vzdump
 from datacenter.api.call import Call
+from datacenter.api.ceph import endpoints as ceph
 from datacenter.api.config import conflicts, mappings, options, store
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
 from datacenter.api.guests import (
@@ -78,7 +79,6 @@ from datacenter.api.network import (
 )
 from datacenter.api.permission import SIGNED_IN
 from datacenter.api.storage import (
-    ceph,
     downloads,
     host_disks,
     pools,
@@ -156,7 +156,6 @@ _ANSWERING = (
     *storages.ENDPOINTS,
     *storage_scan.ENDPOINTS,
     *host_disks.ENDPOINTS,
-    *ceph.ENDPOINTS,
     *pools.ENDPOINTS,
     *volumes.ENDPOINTS,
     *volume_copies.ENDPOINTS,
@@ -172,6 +171,7 @@ _ANSWERING = (
     *snapshot_schedules.ENDPOINTS,
     *ha.ENDPOINTS,
     *ha_status.ENDPOINTS,
+    *ceph.ENDPOINTS,
     *empty_lists.ENDPOINTS,
     *store.ENDPOINTS,
     *conflicts.ENDPOINTS,

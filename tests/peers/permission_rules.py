@@ -251,6 +251,17 @@ INDEXES = (
     "/cluster/backup-info", "/cluster/config", "/cluster/ha", "/cluster/sdn", f"{VNET}/firewall", f"{NODE}/ceph",
     f"{NODE}/sdn/zones/{{zone}}", f"{NODE}/services/{{service}}", STORAGE,
 )  # fmt: skip
+WITH_STORAGE = on("/storage", "Datastore.Allocate")
+CEPH = (
+    *(
+        Case(each)
+        for each in (f"POST {NODE}/ceph/pool", f"DELETE {NODE}/ceph/pool/{{name}}", f"POST {NODE}/ceph/fs/{{name}}")
+    ),
+    Case(f"POST {NODE}/ceph/pool", WITH_STORAGE, {"add_storages": "1"}),
+    Case(f"POST {NODE}/ceph/pool", WITH_STORAGE, {"erasure-coding": "k=2,m=1"}),
+    Case(f"DELETE {NODE}/ceph/pool/{{name}}", WITH_STORAGE, {"remove_storages": "1"}),
+    Case(f"POST {NODE}/ceph/fs/{{name}}", values={"add-storage": "1"}, quire=MODIFY & WITH_STORAGE),
+)
 WITHOUT_DATA = (
     *(Case(f"GET {each}", quire=ANYONE) for each in INDEXES),
     *(Case(f"GET /cluster/sdn/{each}") for each in ("controllers", "dns")),
@@ -259,4 +270,4 @@ WITHOUT_DATA = (
         for each in ("gotify", "sendmail", "smtp", "webhook")
     ),
 )
-CASES = (*GUESTS, *ACCESS, *NODES, *STORAGES, *BACKUPS, *NETWORKS, *WITHOUT_DATA)
+CASES = (*GUESTS, *ACCESS, *NODES, *STORAGES, *BACKUPS, *NETWORKS, *CEPH, *WITHOUT_DATA)

@@ -18,7 +18,7 @@ REFUSED = {
     r".*/(upload tmpfilename|vzdump stdout)": "internal to Proxmox VE's own programs",
     r".*/network\S* (ovs_\w+|regenerate-frr)": "no Open vSwitch and no FRR",
     r".*/network\S* comments6": "an interface has one comment",
-    r".*/disks/(zfs draid-config|zfs raidlevel=draid.?|list type=journal_disks)": "no dRAID and no OSD creation",
+    r".*/disks/(zfs draid-config|zfs raidlevel=draid.?|list type=journal_disks)": "no dRAID, no list of DB disks",
     r".*/termproxy (cmd-opts|cmd=ceph_install|cmd=upgrade)": "the shell is a login shell",
     r".*/tfa/\S+ type=(u2f|yubico)": "WebAuthn replaces both",
     r"POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
@@ -26,6 +26,7 @@ REFUSED = {
 }
 FIELDS = {
     r"GET /cluster/nextid |.*/interfaces ip-addresses.prefix|.*/{pos} pos": "strings in practice",
+    r".*/ceph/(osd |mon host|mon direxists|metadata (osd|\w+\.{\w+}))": "the schema is wrong",
     r".*/tfa types": "the schema misspells recovery",
     r"GET /access/tfa\S* (entries.)?enable": "a JSON boolean, as released",
     r".*/pending (value|pending)": "numeric settings are numbers in practice",
@@ -42,9 +43,7 @@ STORAGES = {
     "cephfs": "monhost 127.0.0.1\n\tpath /mnt/pve/cephfs",
 }
 # These need a cluster, a guest agent, real hardware, another server or a WebSocket.
-NOT_CALLED = (
-    r"/config/(join|totem)|/agent/|/ceph/|/scan/|/disks/(smart|zfs/)|/acme/(account/|meta|tos)|-metadata|socket"
-)
+NOT_CALLED = r"/config/(join|totem)|/agent/|/scan/|/disks/(smart|zfs/)|/acme/(account/|meta|tos)|-metadata|socket"
 
 
 def assert_only(known, found):
@@ -105,6 +104,7 @@ def test_every_other_method_is_reported_as_not_implemented():
 
 
 async def add_objects(site):
+    await site.deploy_ceph()
     for guest in FIREWALLS[1:]:
         await site.as_root("POST", f"{guest}/status/start", {})
     for owner in FIREWALLS:

@@ -11,11 +11,7 @@ from cluster.errors import InvalidInput
 from cluster.storage.settings import SETTINGS
 from tests.peers import CHECKOUT, peer_data
 
-COMMANDS = {
-    name: entry
-    for name, entry in json.loads(peer_data("api/commands.json").read_text()).items()
-    if not name.startswith("pveceph")
-}
+COMMANDS = json.loads(peer_data("api/commands.json").read_text())
 # These prefixes keep the meaning that they had in 0.3.0, as `pvecm api` does.
 RELEASED = {"s": "socket", "o": "output-format", "h": "help", "share": "share"}
 REFERENCE = (CHECKOUT / "docs/reference/command-line.md").read_text()

@@ -60,6 +60,15 @@ OBJECTS: tuple[tuple[str, dict[str, str]], ...] = (
     ("/cluster/mapping/usb", {"id": "item", "map": "node=alpha,id=046d:c52b"}),
     ("/cluster/mapping/dir", {"id": "item", "map": "node=alpha,path=/srv"}),
 )
+CEPH: tuple[tuple[str, dict[str, str]], ...] = (
+    ("install", {}),
+    ("init", {"network": "10.20.0.0/24", "size": "1"}),
+    ("mon/alpha", {}),
+    ("mds/alpha", {}),
+    ("osd", {"dev": "/dev/sdc"}),
+    ("pool", {"name": "item", "pg_num": "8", "target_size": "1G"}),
+    ("fs/cephfs", {"pg_num": "8"}),
+)
 # The values of required parameters; any other is "item".
 VALUES = {
     "node": "alpha", "vmid": "100", "storage": "local", "userid": OWNER, "groupid": "staff", "poolid": "lab",
@@ -93,6 +102,8 @@ VALUES_BY_ENDPOINT = {
     "/import-metadata": {"volume": "local:import/a.ova"},
     "/file-restore": {"filepath": "/scsi0/disk/letter"},
     "/file-restore/list": {"filepath": "/scsi0/disk"},
+    "/ceph": {"osdid": "0", "dev": "/dev/sdd", "flag": "noout", "value": "0", "config-keys": "global:fsid"},
+    "/cmd-safety": {"service": "osd", "id": "0", "action": "stop"},
     "/acl": {"path": "/vms/100", "roles": "item"},
 }
 
@@ -127,13 +138,19 @@ class Site(Office):
         form = "application/x-www-form-urlencoded"
         return await self._client.generic(method, url, body, form, headers=self._headers[user], secure=True)
 
-    async def as_root(self, method: str, path: str, values: Mapping[str, str]) -> Any:
+    async def as_root(self, method: str, path: str, values: Mapping[str, str], warnings: bool = False) -> Any:
         response = await self.call(ROOT, method, path, values)
         assert response.status_code == 200, (path, response.content)
         result = response.json()["data"]
         if str(result).startswith("UPID:"):
-            assert (await self.daemon.tasks.wait(result, 100)).status == "OK"
+            status = (await self.daemon.tasks.wait(result, 100)).status
+            assert status == "OK" or (warnings and status.startswith("WARNINGS")), (path, status)
         return result
+
+    async def deploy_ceph(self) -> None:
+        """The simulated one, with one OSD, and the pool `item`."""
+        for path, values in CEPH:
+            await self.as_root("POST", f"/nodes/alpha/ceph/{path}", values, warnings=True)
 
     def text(self, path: str) -> str:
         return (self.daemon.local_store.tree.read(path) or b"").decode()

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Mapping
 
+from cluster.access.pools import forget_storage
 from cluster.errors import wrong_field
 from cluster.message import Message
 from cluster.node.access.directory import Draft
@@ -48,6 +49,13 @@ def change(draft: Draft, storage: Storage, given: Settings, delete: Collection[s
         draft.put(files[key].format(name), None)
     for path, data in _secret_files(storage.kind, name, given, after).items():
         draft.put(path, data)
+
+
+def remove(draft: Draft, name: str) -> None:
+    draft.put(PATH, edits.removed(draft.tree.read(PATH) or b"", name))
+    forget_storage(draft.users, name)
+    for path in secrets.ALL_FILES:
+        draft.put(path.format(name), None)
 
 
 def _public(given: Settings, files: Settings) -> dict[str, str]:

@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 from dataclasses import dataclass
+from typing import Protocol
 
-from cluster.access.pools import forget_storage
 from cluster.control import storage_requests as requests
 from cluster.errors import wrong_field
 from cluster.formats.paths import normal_path
@@ -20,7 +20,7 @@ from cluster.node.storage import drafts
 from cluster.node.storage.listing import rows
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import digest_of
-from cluster.storage import definition, edits, restic_records, secrets
+from cluster.storage import definition, restic_records
 from cluster.storage.definition import PATH, REPOSITORY, Storage
 
 VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")  # either one lets a user see a storage
@@ -31,12 +31,21 @@ def may_view(rights: Rights, request: require.ForStorage) -> None:
     rights.demand(request.user, f"/storage/{request.storage}", *VIEW, one_is_enough=True)
 
 
+class CephKeys(Protocol):
+    """Provides the keys for storages on the Ceph cluster that Quire has deployed."""
+
+    async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]: ...
+
+    async def follow_change(self, name: str) -> None: ...
+
+
 @dataclass(frozen=True)
 class StorageHandlers:
     storages: StorageWatch
     publisher: Publisher
     directory: Directory
     rights: Rights
+    ceph_keys: CephKeys
 
     @handles(requests.Storages, require.active_user)
     async def list_storages(self, request: requests.Storages) -> list[requests.StorageConfig]:
@@ -62,9 +71,10 @@ class StorageHandlers:
             self.rights.demand_root(request.user)  # the repository is reached with root's keys
             if not request.settings.get("password"):
                 raise wrong_field("password", Message("is required with restic-repository"))
+        settings = await self.ceph_keys.with_key(request.type, request.storage, request.settings)
 
         def edit(draft: Draft) -> None:
-            drafts.add(draft, request.type, request.storage, request.settings)
+            drafts.add(draft, request.type, request.storage, settings)
             location = _location(request.settings)
             if location and all(_location(each.properties) != location for each in self.storages.all()):
                 _forget_repository(draft, location)
@@ -78,15 +88,15 @@ class StorageHandlers:
             drafts.change(draft, self.storages.one(request.storage), request.settings, request.delete)
 
         await self.directory.change(edit, user=request.user)
+        if request.settings.get("data-pool"):
+            await self.ceph_keys.follow_change(request.storage)
         return {"type": self.storages.one(request.storage).kind}
 
     @handles(requests.StorageRemove, _ALLOCATE)
     async def remove(self, request: requests.StorageRemove) -> None:
         def edit(draft: Draft) -> None:
-            draft.put(PATH, edits.removed(_read(draft, request.digest), request.storage))
-            forget_storage(draft.users, request.storage)
-            for path in secrets.ALL_FILES:
-                draft.put(path.format(request.storage), None)
+            _read(draft, request.digest)
+            drafts.remove(draft, request.storage)
 
         await self.directory.change(edit, user=request.user)
 

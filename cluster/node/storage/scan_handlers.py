@@ -11,11 +11,11 @@ from dataclasses import replace
 from pathlib import Path
 
 from cluster.control import scan_requests as requests
+from cluster.control.ceph_requests import CephReport
 from cluster.control.scan_requests import Rows
 from cluster.errors import Conflict, NotFound, Unavailable, wrong_field
 from cluster.message import Message
 from cluster.node.access import require
-from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.options import Options
 from cluster.node.storage import drafts
@@ -35,10 +35,6 @@ from cluster.storage.usage import Usage
 
 CEPH = ("rbd", "cephfs")
 _ALLOCATE = require.privilege("Datastore.Allocate", "/storage")
-
-
-def _may_audit(rights: Rights, request: requests.CephReport) -> None:
-    rights.demand(request.user, "/", "Sys.Audit", "Datastore.Audit", one_is_enough=True)
 
 
 class ScanHandlers:
@@ -97,8 +93,7 @@ class ScanHandlers:
                 raise wrong_field("type", Message("must be a network share or a pool"))
         return {"total": usage.total, "avail": usage.available}
 
-    @handles(requests.CephReport, _may_audit)
-    async def report(self, request: requests.CephReport) -> dict[str, object] | list[dict[str, object]]:
+    async def report(self, request: CephReport) -> dict[str, object] | list[dict[str, object]]:
         here = (each for each in self._storages.all() if each.is_for(self._options.name) and not each.disabled)
         name = next((each.name for each in here if each.kind in CEPH and request.storage in ("", each.name)), None)
         if name is None:

@@ -166,6 +166,16 @@ _GIVEN = {
     "POST .*/ha/groups ": "group=new nodes=alpha:1",
     "POST .*/ha/rules ": "rule=new type=node-affinity resources=vm:101 nodes=alpha:1 disable=1",
     "/ha/(nodes|fence-devices)/": "name=beta confirm=beta agent=fence_dummy",
+    "/ceph/": "osdid=0 dev=/dev/sdd monid=alpha id=alpha pg_num=8 network=10.20.0.0/24 config-keys=global:fsid",
+    "/ceph/(stop|restart) ": "service=osd.0 force=1",
+    "/ceph/cmd-safety": "id=0",
+    "/ceph/(add|retire)-node": "name=beta",
+    "/ceph/operation": "id=",
+    "/ceph/restart-bulk": "dry-run=1",
+    "POST .*/ceph/(pool |fs/|mds/)": "name=new",
+    "/ceph/pool erasure-coding$": "erasure-coding=k=2,m=1",
+    "/ceph/osd db_": "db_dev=/dev/sde",
+    "/ceph/osd wal_": "wal_dev=/dev/sde",
     "/quire/store/(file|diff|restore)": "path=old",
 }
 
@@ -216,6 +226,13 @@ SETUP = (
     "POST /cluster/ha/resources sid=vm:101",
     "POST /cluster/ha/rules rule=old",
     "POST /cluster/ha/groups group=old",
+)
+CEPH_SETUP = tuple(
+    f"POST {_NODE}/ceph/{rest}"
+    for rest in (
+        *("install", "init size=1", "mon/{monid}", "osd dev=/dev/sdc", "pool name=old"),
+        *("mds/{name} name=alpha", "mds/{name} name=old", "fs/{name} name=old"),
+    )
 )
 
 # These wait for a person or for a peer's daemon, so they are canceled once they have begun.

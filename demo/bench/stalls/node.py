@@ -65,6 +65,7 @@ class Node:
         assert volumes is not None
         for name in examples.FILES:
             volumes.kept[name] = Volume(name, name.partition("/")[0], "raw", 1 << 20, 0, 0, None)
+        self._ceph: dict[Path, bytes] = {}
         self.found: dict[str, str] = {}
         for step in examples.SETUP:
             try:
@@ -79,6 +80,14 @@ class Node:
         self.found["<revision>"] = ".".join(map(str, written["revision"]))
         self._volumes, self._saved_volumes = volumes, copy.deepcopy(volumes)
         self._saved, self._version = self._files(), self._daemon.local_store.tree.version
+
+    async def deploy_ceph(self) -> None:
+        """From then on, the simulated Ceph is restored too."""
+        if not self._ceph:
+            for step in examples.CEPH_SETUP:
+                await self.step(step)
+            files = (STATE / "simulated-ceph.json", *STATE.parent.glob("simulated-ceph/*.json"))
+            self._ceph, self._saved = {each: each.read_bytes() for each in files}, self._files()
 
     async def stop(self) -> None:
         await gateway.client().close()
@@ -132,6 +141,8 @@ class Node:
         for host in (daemon.hypervisor, daemon.guests.containers.host):
             for guest_id in await host.running():
                 await host.stop(guest_id)
+        for file, data in self._ceph.items():
+            file.write_bytes(data)
         saved = self._saved_volumes
         self._volumes.kept, self._volumes.texts = dict(saved.kept), dict(saved.texts)
         self._volumes.snapshots = copy.deepcopy(saved.snapshots)

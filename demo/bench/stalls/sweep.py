@@ -41,6 +41,11 @@ class Faults(logging.Handler):
             self.found.append(f"{type(error).__name__} at {' < '.join(own[:3])}: {str(error)[:100]}")
 
 
+def _needs_ceph(endpoint: Endpoint) -> bool:
+    """These come last, because Ceph's daemons would block changes to the node."""
+    return "/ceph/" in endpoint.path and "/ceph/deploy" not in endpoint.path
+
+
 class Sweep:
     def __init__(self, meter: Meter) -> None:
         self._meter, self._node, self._faults = meter, Node(), Faults()
@@ -48,8 +53,10 @@ class Sweep:
 
     async def run(self, seed: int, count: int, only: str) -> AsyncIterator[Outcome]:
         await self._node.start()
-        for endpoint in ENDPOINTS:
+        for endpoint in sorted(ENDPOINTS, key=_needs_ceph):
             if re.search(only, examples.label(endpoint)):
+                if _needs_ceph(endpoint):
+                    await self._node.deploy_ceph()
                 yield await self._send(endpoint, Case(EXAMPLE, {}))
                 for sequence in cases(endpoint, seed):
                     left = count

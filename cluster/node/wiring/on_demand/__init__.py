@@ -9,4 +9,5 @@ SUBSYSTEMS = {
     "guest_dialogs": ("preview", "deployment", "ssh_key"),
     "administration": ("host", "apt", "update", "acme", "what_if"),
     "accounts": ("access", "realm", "session"),
+    "ceph": ("ceph", "ceph_operation"),
 }

@@ -24,7 +24,7 @@ def build_handlers(node: Services) -> list[object]:
     storages, volumes, backups, tasks = node.storages, node.volumes, node.backups, node.tasks
     disks, registries = node.guests.disks, Registries(node.uploads, volumes, node.proxy)
     return [
-        StorageHandlers(storages, node.publisher, directory, rights),
+        StorageHandlers(storages, node.publisher, directory, rights, node.ceph.storages),
         ScanHandlers(node.options, storages, volumes, directory.read),
         HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes),
         PoolHandlers(directory, node.local_store, storages, rights),

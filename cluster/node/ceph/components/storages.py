@@ -1,0 +1,175 @@
+"""The storages on the deployed Ceph cluster. They have no `monhost`, and each has its own restricted key."""
+
+from __future__ import annotations
+
+import contextlib
+import errno
+import re
+from collections.abc import Iterable, Mapping, Sequence
+from dataclasses import dataclass
+
+from cluster.ceph import config
+from cluster.errors import Conflict
+from cluster.formats import ceph_monitors
+from cluster.guests import ownership
+from cluster.message import Message, listed
+from cluster.node.access.directory import Directory, Draft
+from cluster.node.access.rights import Rights
+from cluster.node.ceph.client import CephClient, CephRefusal
+from cluster.node.ceph.host.interface import Log
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.storage import drafts
+from cluster.node.tasks.guest_names import guest_name
+from cluster.replica.tree import Tree
+from cluster.storage import definition, edits, secrets
+from cluster.storage.definition import Storage
+
+KINDS = ("rbd", "cephfs")
+NAMED_MAX = 10
+_OWNER = re.compile(r"(?:^|/)(?:vm|base)-([0-9]{3,9})-")
+_LOCATION = ("pool", "data-pool", "fs-name")
+
+
+def user_of(storage: str) -> str:
+    return f"quire.{storage}"
+
+
+@dataclass(frozen=True)
+class CephStorages:
+    client: CephClient
+    directory: Directory
+    guests: GuestFiles
+    rights: Rights
+
+    @property
+    def tree(self) -> Tree:
+        return self.directory.draft().tree
+
+    def all(self) -> list[Storage]:
+        """Including those that name the cluster's monitors as if it were external."""
+        own = _hosts(config.mon_host(self.tree))
+        return [
+            each
+            for each in definition.storages(self._config())
+            if each.kind in KINDS and (not (hosts := each.properties.get("monhost")) or own & _hosts(hosts))
+        ]
+
+    def on_pool(self, pool: str) -> list[Storage]:
+        return [each for each in self.all() if each.kind == "rbd" and pool in _pools(each.properties)]
+
+    def on_file_system(self, name: str, default: str) -> list[Storage]:
+        return [
+            each for each in self.all() if each.kind == "cephfs" and each.properties.get("fs-name", default) == name
+        ]
+
+    def check_new(self, name: str) -> None:
+        """Raises InvalidInput, Conflict."""
+        edits.added(self._config(), "rbd", name, {})
+
+    async def add(self, kind: str, name: str, settings: Mapping[str, str], user: str) -> None:
+        """Does nothing if that storage exists. Raises Conflict if another one has the name."""
+        for each in self.all():
+            is_same = all(each.properties.get(key) == settings.get(key) for key in _LOCATION)
+            if (each.name, each.kind) == (name, kind) and is_same:
+                return
+        complete = await self.with_key(kind, name, settings)
+        await self.directory.change(lambda draft: drafts.add(draft, kind, name, complete), user=user)
+
+    async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]:
+        """The settings of a new storage. One on the deployed cluster gets a key, unless it has a user or a key."""
+        has_login = any(map(settings.get, ("monhost", secrets.KEYRING))) or secrets.ceph_user(settings) != "admin"
+        if kind not in KINDS or has_login or not config.is_deployed(self.tree):
+            return dict(settings)
+        settings = {key: value for key, value in settings.items() if value}
+        defined = definition.storages(edits.added(self._config(), kind, name, settings))
+        key = await self._authorize(next(each for each in defined if each.name == name))
+        return {**settings, "username": user_of(name), secrets.KEYRING: key}
+
+    async def follow_change(self, name: str) -> None:
+        """Lets the storage's key use its new data pool."""
+        for each in self.all() if config.is_deployed(self.tree) else ():
+            if (each.name, each.properties.get("username")) == (name, user_of(name)):
+                await self._authorize(each)
+
+    async def _authorize(self, storage: Storage) -> str:
+        """Returns the storage's key. An existing key also keeps its pools, because images may still use them."""
+        entity = f"client.{user_of(storage.name)}"
+        caps = _capabilities(storage)
+        try:
+            (entry,) = await self.client.command("auth get-or-create", entity=entity, caps=_flat(caps))
+        except CephRefusal as refusal:
+            if refusal.errno != errno.EINVAL:
+                raise
+            (entry,) = await self.client.command("auth get", entity=entity)
+            for service, grants in entry["caps"].items():
+                caps[service] = list(dict.fromkeys([*grants.split(", "), *caps.get(service, ())]))
+            await self.client.command("auth caps", entity=entity, caps=_flat(caps))
+        return str(entry["key"])
+
+    async def remove(self, storages: Iterable[Storage], user: str, log: Log) -> None:
+        for storage in storages:
+
+            def edit(draft: Draft, name: str = storage.name) -> None:
+                drafts.remove(draft, name)
+
+            await self.directory.change(edit, user=user)
+            log(f"removed storage {storage.name}")
+            if all(each.properties.get("username") != user_of(storage.name) for each in self.all()):
+                with contextlib.suppress(CephRefusal):  # it has none if the administrator supplied the key
+                    await self.client.command("auth rm", entity=f"client.{user_of(storage.name)}")
+
+    def check_no_guests(self, name: str, storages: Sequence[Storage], user: str, images: Sequence[str] = ()) -> None:
+        """Raises Conflict if a guest refers to one of the storages, or owns one of the images."""
+        ids = {int(found[1]) for each in images if (found := _OWNER.search(each))} & self.guests.ids().keys()
+        for prefix in (f"{each.name}:" for each in storages):
+            for vmid in self.guests.containing(prefix.lower(), own_only=False):
+                references = ownership.references(self.guests.find(vmid).config, vmid)
+                if any(each.volume.startswith(prefix) for each in references):
+                    ids.add(vmid)
+        if ids:
+            guests = self._named(sorted(ids), user)
+            raise Conflict(
+                Message("{name} has volumes of {guests}. Move or delete them first.", name=name, guests=guests)
+            )
+
+    def describe_guest(self, vmid: int) -> str:
+        return f"{name} ({vmid})" if (name := guest_name(self.tree, vmid)) else str(vmid)
+
+    def _named(self, ids: Sequence[int], user: str) -> str:
+        visible = [each for each in ids if self.rights.may(user, f"/vms/{each}", "VM.Audit")][:NAMED_MAX]
+        names = list(map(self.describe_guest, visible))
+        if not names:
+            return Message("one or more guests")
+        return listed(names + [""] * (len(ids) - len(names)), len(names))
+
+    def _config(self) -> bytes:
+        return self.directory.read(definition.PATH) or b""
+
+
+def has_storage(name: str, storages: Sequence[Storage]) -> Conflict:
+    names = listed([each.name for each in storages], NAMED_MAX)
+    return Conflict(Message("{name} is used by the storage {names}. Remove the storage first.", name=name, names=names))
+
+
+def _hosts(text: str) -> set[str]:
+    try:
+        return {host for host, _ in ceph_monitors.monitors(text)}
+    except ValueError:
+        return set()
+
+
+def _pools(settings: Mapping[str, str]) -> list[str]:
+    return [*filter(None, (settings.get("pool", "rbd"), settings.get("data-pool")))]
+
+
+def _capabilities(storage: Storage) -> dict[str, list[str]]:
+    if storage.kind == "rbd":
+        grants = [f"profile rbd pool={each}" for each in _pools(storage.properties)]
+        return {"mon": ["profile rbd"], "osd": grants, "mgr": grants}
+    name = storage.properties.get("fs-name")
+    only = f" fsname={name}" if name else ""
+    return {"mon": [f"allow r{only}"], "mds": [f"allow rw{only}"], "osd": [f"allow rw tag cephfs data={name or '*'}"]}
+
+
+def _flat(caps: Mapping[str, list[str]]) -> list[str]:
+    return [word for service, grants in caps.items() for word in (service, ", ".join(grants))]

@@ -1,0 +1,19 @@
+"""Constructs the handlers of Ceph's API."""
+
+from __future__ import annotations
+
+from cluster.node.ceph.handlers.daemon_handlers import DaemonHandlers
+from cluster.node.ceph.handlers.osd_handlers import OsdHandlers
+from cluster.node.ceph.handlers.pool_handlers import CephPoolHandlers
+from cluster.node.ceph.handlers.report_handlers import ReportHandlers
+from cluster.node.ceph.handlers.setup_handlers import SetupHandlers
+from cluster.node.storage.scan_handlers import ScanHandlers
+from cluster.node.wiring.services import Services
+
+
+def build_handlers(node: Services) -> list[object]:
+    scans = ScanHandlers(node.options, node.storages, node.volumes, node.access.directory.read)
+    return [
+        ReportHandlers(node.ceph, node.tasks, scans.report),
+        *(kind(node.ceph, node.tasks) for kind in (SetupHandlers, DaemonHandlers, OsdHandlers, CephPoolHandlers)),
+    ]

@@ -1,0 +1,1 @@
+"""/nodes/{node}/ceph and /cluster/ceph."""
