@@ -149,6 +149,7 @@ class ReplaceDisk(Struct, frozen=True, kw_only=True, tag="replace-disk"):
 class RetireNode(Struct, frozen=True, kw_only=True, tag="retire-node"):
     name: str
     dead: bool = False
+    degraded: bool = False
 
 
 Change = Deploy | AddDisks | AddNode | ReplaceDisk | RetireNode

@@ -16,6 +16,8 @@ from cluster.node.access.keys import Keys
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.ceph.operations.messages import CephCall
+from cluster.node.ceph.operations.service import CephOperations
 from cluster.node.dispatch import handles
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.messages import EvacuationCall
@@ -52,6 +54,7 @@ class PeerLineHandlers:
     updates: LocalUpdates
     evacuation: LocalEvacuation
     copies: CopyTarget
+    ceph: CephOperations = None
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -87,6 +90,8 @@ class PeerLineHandlers:
             return Answer(self.updates.release.respond(call))
         if isinstance(call, EvacuationCall):
             return Answer(self.evacuation.respond(call))
+        if isinstance(call, CephCall):
+            return Answer(self.ceph.respond(call))
         if isinstance(call, ReceiveVolume):
             return Answer(self.copies.receive(call))
         return self.replication.line_for(call) if isinstance(call, CopyCall) else self.migration.line_for(call)

@@ -15,6 +15,7 @@ from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
 from cluster.control.proof import NOT_PROVEN, proof
 from cluster.errors import InvalidInput, Unauthenticated
+from cluster.node.ceph.operations.messages import CephCall
 from cluster.node.evacuation.messages import EvacuationCall
 from cluster.node.forwarding import CONNECT_S, Forwarding
 from cluster.node.migration.messages import Message
@@ -53,7 +54,7 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
-Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | UpdateCall | EvacuationCall | ReceiveVolume
+Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | UpdateCall | EvacuationCall | ReceiveVolume | CephCall
 Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 

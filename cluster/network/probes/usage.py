@@ -64,7 +64,7 @@ class Usage:
 
     def attachments(self) -> dict[str, Attachment]:
         """The hosts' own networks. Without a configured network, migration is not tested separately."""
-        found = {f"link{link}": self._attachment(address) for link, address in self.links.items()}
+        found = {f"link{link}": self.attachment(address) for link, address in self.links.items()}
         migration, replication = self.transports.migration, self.transports.replication
         if migration.network or migration.problem:
             found["migration"] = self._in_network(migration)
@@ -72,17 +72,24 @@ class Usage:
             found["replication"] = self._in_network(replication)
         return found
 
+    def beside_only_link(self) -> list[str]:
+        """The addresses whose NICs carry all of corosync's links."""
+        owners = self._owners()
+        links = [self._nics(owners.get(each, each)) for each in self.links.values()]
+        addresses = dict.fromkeys([*owners, *self.links.values()]) if links else ()
+        return [each for each in addresses if all(nics & self._nics(owners.get(each, each)) for nics in links)]
+
     def _in_network(self, transport: Transport) -> Attachment:
         if transport.problem:
             return Attachment(problem=transport.problem)
         addresses = self._addresses(transport)
         if len(addresses) == 1:
-            return self._attachment(addresses[0])
+            return self.attachment(addresses[0])
         if addresses:
             return Attachment(problem=Message("It has several addresses in {network}.", network=transport.network))
         return Attachment(problem=Message("It has no address in {network}.", network=transport.network))
 
-    def _attachment(self, address: str) -> Attachment:
+    def attachment(self, address: str) -> Attachment:
         interface = self.layout.get(self._owners().get(address, ""))
         return Attachment((interface.mtu or DEFAULT_MTU) if interface else 0, address)
 

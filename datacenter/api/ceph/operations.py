@@ -74,10 +74,13 @@ class CephReplaceDiskParameters(Parameters, kw_only=True):
 
 
 class CephRetireNodeParameters(Parameters, kw_only=True):
-    """`dead` confirms that an offline node will never return."""
+    """`dead` confirms that an offline node will never return.
+
+    `degraded` then accepts that the other nodes cannot restore its replicas, for example before it is reinstalled."""
 
     name: NodeName
     dead: bool = False
+    degraded: bool = False
 
 
 class CephOperationParameters(Parameters, kw_only=True):
