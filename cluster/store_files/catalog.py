@@ -132,7 +132,10 @@ _CEPH = (
     # Only the cluster that deployed Ceph manages it.
     _generated(ceph.DEPLOYMENT),
     _generated("nodes/{node}/ceph.json"),
+    _state("priv/ceph-operation.json", readers=Readers.ROOT, rescue=Rescue.DROP, stays_with_cluster=True),
+    _state("priv/ceph-operation-status.json", readers=Readers.ROOT, rescue=Rescue.DROP, stays_with_cluster=True),
     _state("ceph/lock.json", rescue=Rescue.DROP, stays_with_cluster=True),
+    _generated("ceph/downtime.json"),  # kept by a rescue, so that its noout flags are cleared
 )
 _JOBS = (
     _shared(schedules.PATH, without_guest=schedules.without_guest),

@@ -25,6 +25,8 @@ from cluster.node.availability.service import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.ceph.assembly import Ceph
+from cluster.node.ceph.operations.environment import OperationEnvironment
+from cluster.node.ceph.operations.service import CephOperations
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.containers.assembly import make_container_host
@@ -132,6 +134,7 @@ class Services:
         self._build_guests()
         self._build_host_network()
         self._build_protection()
+        self._build_ceph_operations()
         self._build_snapshots()
         self._build_membership()
         self._build_administration()
@@ -190,6 +193,7 @@ class Services:
             self.acme,
             self.shells,
             self.updates.local,  # drains before the tasks, so that it can tell an exit from a failure
+            self.ceph_operations,  # likewise
             self.updates.driver,
             self.shutdown,  # the first to drain: it stops the guests when the host shuts down
         ]
@@ -422,6 +426,21 @@ class Services:
         self.guest_starting.connect(self.firewall.loading.guard)
         self.guest_starting.connect(self.availability.driver.admit)
 
+    def _build_ceph_operations(self) -> None:
+        self.ceph_operations = CephOperations(
+            OperationEnvironment(
+                options=self.options,
+                store=self.local_store,
+                publisher=self.publisher,
+                tasks=self.tasks,
+                ceph=self.ceph,
+                storages=self.storages,
+                open_line=self.peer_lines.open,
+                network_usage=self.network_test.usage,
+                is_shutting_down=self.shutdown.has_begun,
+            )
+        )
+
     def _build_snapshots(self) -> None:
         guests = self.guests
         self.snapshot_selection = Selection(guests.files, self.access.rights)
@@ -534,6 +553,7 @@ class Services:
                 self.acme.conditions,
                 self.raid.conditions,
                 self.ceph.conditions,
+                self.ceph_operations.conditions,
                 self.crashes.conditions,
                 self.snapshot_scheduler.conditions,
             ),
