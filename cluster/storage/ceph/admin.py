@@ -22,7 +22,9 @@ MANAGER_S = 5
 TEXT_MAX = 1000
 # The monitors forward these to the manager. Without one they queue them, and they would run at any later time.
 _MANAGER_READS = ("osd df", "osd perf", "osd ok-to-stop", "osd safe-to-destroy", "osd pool autoscale-status", "pg stat")
-_OF_MANAGER = (*_MANAGER_READS, "osd purge", "osd destroy", "osd scrub", "osd deep-scrub", "pg dump")
+_OF_MANAGER = (*_MANAGER_READS, "osd scrub", "osd deep-scrub", "pg dump", "pg ls-by-osd")
+# The monitors fail to forward these. When they are confirmed, the manager would only send the `-actual` command back.
+_REMOVALS = ("osd purge", "osd destroy")
 _KEY = re.compile(r"[A-Za-z0-9+/]{38,}={1,2}|[A-Za-z0-9+/]{56,}")
 _NO_MANAGER = Message("No Ceph manager is responding. Start or create a manager.")
 
@@ -55,6 +57,8 @@ def _send(cluster: Any, request: dict[str, Any], data: bytes = b"") -> bytes:
 
 
 def _command(cluster: Any, request: dict[str, Any], data: str) -> Any:
+    if request["prefix"] in _REMOVALS:
+        request = {**request, "prefix": f"{request['prefix']}-actual"}
     if request["prefix"] in _OF_MANAGER and not decoded(_send(cluster, {"prefix": "status"}))["mgrmap"]["available"]:
         raise Unavailable(_NO_MANAGER)
     return decoded(_send(cluster, request, base64.b64decode(data)))
