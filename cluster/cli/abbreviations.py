@@ -17,6 +17,7 @@ _ESTABLISHED = {
     "pct move-volume": "d[elete] s[ocket] t[arget-digest]",
     "pct start": "s[ocket]",
     "pct stop": "o[utput-format]",
+    "pveceph": "o[sd]",
     "pvecm": "ap[iver] c[reate] e[xpected] m[tunnel] s[tatus] u[pdatecerts]",
     "pvecm qdevice": "s[etup]",
     "pvesm add": "max[-protected-backups] se[rver]",

@@ -55,10 +55,10 @@ class ReadCeph(Request[Object | list[Object] | str], tag="ceph.read"):
 
 
 class ReadCephValues(Request[dict[str, dict[str, str]]], tag="ceph.values"):
-    """Each key is `section:name`."""
+    """Each is `section:name`."""
 
     user: str
-    config_keys: list[str]
+    names: list[str]
 
 
 class ReadCephLog(Request[list[str]], tag="ceph.log"):

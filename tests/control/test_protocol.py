@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.control import membership_requests, node_requests, protocol, session_requests, store_requests
+from cluster.control.ceph_operation_requests import AddDisks, Change
 from cluster.control.framing import HEADER
 from cluster.control.membership_requests import Plan
 from cluster.control.request import SECRET_FIELDS, Request
@@ -35,7 +36,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
         str: "x", bytes: b"\x00\xff", int: 7, list[str]: ["x"], dict[str, str]: {"a": "b"}, dict[int, str]: {7: "b"},
         msgspec.structs.fields(Plan)[0].type: membership_requests.JoinCluster("alpha", "AB", Secret(SECRET)),
         list[NodeChange]: [NodeChange("alpha", "apply")], list[Secret]: [Secret("x")],
-        dict[str, str] | None: {"a": "b"},
+        dict[str, str] | None: {"a": "b"}, Change: AddDisks(disks=("x",)),
         list[int]: [7], list[tuple[int, str]]: [(7, "x")], list[tuple[int, str, int | None]]: [(7, "x", None)],
     }
     # fmt: on

@@ -66,7 +66,7 @@ class CephPurgeParameters(OfCephNode, kw_only=True):
 
 
 class CephValueParameters(OfCephNode, kw_only=True):
-    config_keys: ConfigKeys = msgspec.field(name="config-keys")
+    names: ConfigKeys = msgspec.field(name="config-keys")
 
 
 class CephLogParameters(OfCephNode, kw_only=True):

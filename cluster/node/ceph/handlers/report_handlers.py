@@ -70,7 +70,7 @@ class ReportHandlers(CephHandlers):
         settings += [
             (section, *pair) for section, pairs in config.sections(self.tree).items() for pair in pairs.items()
         ]
-        wanted, found = set(map(_dashed, request.config_keys)), dict[str, dict[str, str]]()
+        wanted, found = set(map(_dashed, request.names)), dict[str, dict[str, str]]()
         for section, name, value in settings:
             if _dashed(f"{section}:{name}") in wanted:
                 found.setdefault(_dashed(section), {})[_dashed(name)] = redaction.in_setting(name, value)

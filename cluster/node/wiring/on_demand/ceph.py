@@ -7,6 +7,7 @@ from cluster.node.ceph.handlers.osd_handlers import OsdHandlers
 from cluster.node.ceph.handlers.pool_handlers import CephPoolHandlers
 from cluster.node.ceph.handlers.report_handlers import ReportHandlers
 from cluster.node.ceph.handlers.setup_handlers import SetupHandlers
+from cluster.node.ceph.operations.handlers import CephOperationHandlers
 from cluster.node.storage.scan_handlers import ScanHandlers
 from cluster.node.wiring.services import Services
 
@@ -14,6 +15,7 @@ from cluster.node.wiring.services import Services
 def build_handlers(node: Services) -> list[object]:
     scans = ScanHandlers(node.options, node.storages, node.volumes, node.access.directory.read)
     return [
+        CephOperationHandlers(node.ceph_operations, node.access.rights),
         ReportHandlers(node.ceph, node.tasks, scans.report),
         *(kind(node.ceph, node.tasks) for kind in (SetupHandlers, DaemonHandlers, OsdHandlers, CephPoolHandlers)),
     ]

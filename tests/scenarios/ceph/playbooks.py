@@ -1,0 +1,58 @@
+"""Ansible's Ceph modules, unmodified. Each task runs twice, and only the first run may change something."""
+
+from demo.ceph import SOON_S
+from demo.visitor import eventually
+from tests.scenarios import ansible
+
+
+def twice(hosts, module, node, **given):
+    """Most modules do not wait for the task that they start."""
+
+    def tasks():
+        return {each["upid"] for each in hosts[node].get(f"/nodes/{node}/tasks", source="all")}
+
+    before, run = tasks(), ansible.Ansible(hosts).run
+    for changed in (True, False):
+        result = run(f"proxmox_ceph_{module}", node=node, api_timeout=50, **given)
+        assert not result.get("failed") and result["changed"] == changed, (module, given, result.get("msg"))
+        for upid in tasks() - before:
+            assert hosts[node].task_end(upid, SOON_S) == "OK", hosts[node].task_log(upid)
+
+
+def await_safe(node, service, name, action):
+    def is_safe():
+        return node.get(f"/nodes/{node.name}/ceph/cmd-safety", service=service, id=name, action=action)["safe"]
+
+    eventually(f"it is safe to {action} {service}.{name}", is_safe, SOON_S, pause_s=1)
+
+
+def check_services(hosts, node):
+    """The node has a monitor and a manager before and afterwards."""
+    for module, states in (("mds", "present absent"), ("mgr", "absent present"), ("mon", "absent present")):
+        for state in states.split():
+            twice(hosts, module, node, state=state)
+
+
+def check_osd(hosts, node, device):
+    """`device` is empty before and afterwards."""
+
+    def disk():
+        return next(each for each in hosts[node].get(f"/nodes/{node}/disks/list") if each["devpath"] == device)
+
+    twice(hosts, "osd", node, state="present", dev=device)
+    osd = disk()["osdid"]
+    twice(hosts, "osd", node, state="out", osdid=osd)
+    await_safe(hosts[node], "osd", osd, "stop")
+    twice(hosts, "osd", node, state="stop", osdid=osd)
+    await_safe(hosts[node], "osd", osd, "destroy")
+    twice(hosts, "osd", node, state="absent", osdid=osd, cleanup=True)
+    assert "used" not in disk()
+
+
+def check_pool(hosts, node):
+    """The module is new in version 2.0 of the collection. Nothing is checked with an older one."""
+    if any(ansible.COLLECTIONS.glob("*/*/*/plugins/modules/proxmox_ceph_pool.py")):
+        pool = {"name": "played", "timeout": 50, "size": 3, "min_size": 2, "pg_autoscale_mode": "off"}
+        twice(hosts, "pool", node, state="present", pg_num=2, crush_rule="replicated_rule", **pool)
+        twice(hosts, "pool", node, state="present", pg_num=4, pg_num_min=4, target_size="1G", **pool)
+        twice(hosts, "pool", node, state="absent", **pool)

@@ -1,0 +1,102 @@
+"""Pools, file systems, their keys and Ceph's reports, on a real cluster that a playbook deploys."""
+
+import re
+
+import pytest
+
+from demo.ceph import NETWORK, SOON_S
+from demo.machines import lab_of
+from demo.visitor import Refused, eventually
+from lab.ceph_nodes import DEVICES
+from lab.ceph_tools import CephTools
+from lab.kernel import LabError
+from tests.scenarios.ceph import playbooks
+from tests.scenarios.ceph.cluster import ceph_hosts
+
+pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.exhaustive, pytest.mark.timeout(1800)]
+CEPH, SMALL = "/nodes/alpha/ceph", {"pg_num": 2, "pg_autoscale_mode": "off"}
+
+
+@pytest.fixture(scope="module")
+def hosts():
+    with ceph_hosts() as hosts:
+        hosts.first.post(f"{CEPH}/init", network=NETWORK)
+        for module, given in (("mon", {}), ("osd", {"dev": f"{DEVICES}/sdb"})):
+            for node in hosts.nodes:
+                playbooks.twice(hosts, module, node, state="present", **given)
+        yield hosts
+
+
+def finish(hosts, upid, status="OK"):
+    assert hosts.first.task_end(upid, SOON_S) == status, hosts.first.task_log(upid)
+
+
+def tools(hosts):
+    return CephTools(lab_of(hosts), "beta")
+
+
+def write_with_key_of(hosts, storage, pool):
+    key = tools(hosts).ceph("auth", "get-key", f"client.quire.{storage}")["key"]
+    tools(hosts).run("rados", "--id", f"quire.{storage}", "--key", key, "-p", pool, "put", "object", "-", given=b"x")
+
+
+def allocate(hosts, storage):
+    path = f"/nodes/alpha/storage/{storage}"
+    eventually("the storage is active", lambda: hosts.first.get(f"{path}/status")["active"], SOON_S)
+    hosts.first.post(f"{path}/content", vmid=900, filename="vm-900-disk-0", size="4M")
+
+
+def test_a_storages_key_opens_only_its_pools_and_images_block_the_deletion(hosts):
+    alpha = hosts.first
+    finish(hosts, alpha.post(f"{CEPH}/pool", name="vms", add_storages=1, **SMALL))
+    finish(hosts, alpha.post(f"{CEPH}/pool", name="ec", **{"erasure-coding": "k=2,m=1"}, **SMALL))
+    allocate(hosts, "ec")
+    with pytest.raises(LabError, match="not permitted"):
+        write_with_key_of(hosts, "vms", "ec-data")
+    alpha.put("/storage/vms", **{"data-pool": "ec-data"})
+    write_with_key_of(hosts, "vms", "ec-data")
+    alpha.put("/storage/vms", delete="data-pool")
+    for pool in ("ec-data", "ec-metadata"):
+        with pytest.raises(Refused, match="disk images"):
+            alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1")
+        finish(hosts, alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1&force=1"))
+    assert tools(hosts).ceph("osd", "erasure-code-profile", "ls") == ["default"]
+    assert alpha.get(f"{CEPH}/rules") == [{"name": "replicated_rule"}]
+    assert "quire.ec" not in str(tools(hosts).ceph("auth", "ls"))
+
+
+def test_risky_sizes_are_applied_with_a_warning(hosts):
+    alpha = hosts.first
+    finish(hosts, alpha.post(f"{CEPH}/pool", name="risky", size=4, **SMALL), "WARNINGS: 1")
+    finish(hosts, alpha.put(f"{CEPH}/pool/risky", size=1, target_size_ratio=0.5), "WARNINGS: 1")
+    status = alpha.get(f"{CEPH}/pool/risky/status", verbose=1)
+    assert (status["size"], status["min_size"], status["target_size_ratio"]) == (1, 1, 0.5)
+    finish(hosts, alpha.delete(f"{CEPH}/pool/risky"))
+
+
+def test_a_file_system_with_data_is_deleted_only_by_force(hosts):
+    alpha = hosts.first
+    finish(hosts, alpha.post(f"{CEPH}/mds/alpha", hotstandby=1))
+    finish(hosts, alpha.post(f"{CEPH}/fs/files", pg_num=8))
+    alpha.post("/storage", type="cephfs", storage="files", disable=1, **{"fs-name": "files"})
+    assert [(each["state"], each["fs_name"]) for each in alpha.get(f"{CEPH}/mds")] == [("up:active", "files")]
+    write_with_key_of(hosts, "files", alpha.get(f"{CEPH}/fs")[0]["data_pool"])
+    status = f"{CEPH}/pool/files_data/status"
+    eventually("the object counts", lambda: alpha.get(status, verbose=1)["statistics"].get("objects"), SOON_S, 1)
+    with pytest.raises(Refused, match="contains data"):
+        alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1")
+    finish(hosts, alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1&force=1"))
+    assert "files" not in str(tools(hosts).ceph("osd", "pool", "ls"))
+
+
+def test_every_report_works_and_has_no_key(hosts):
+    alpha = hosts.first
+    tools(hosts).ceph("config", "set", "client", "rgw_keystone_admin_password", "hunter2")
+    paths = "status pool osd mon mgr crush releases cfg/raw cfg/db log?limit=0 osd/0/metadata osd/0/lv-info"
+    for path in ("/cluster/ceph/metadata", *(f"{CEPH}/{each}" for each in paths.split())):
+        assert (report := alpha.get(path)) and not re.search(r"hunter2|AQ\S{36}==", str(report)), path
+    alpha.post(f"{CEPH}/osd/0/scrub", deep=1)
+    for value in (1, 0):
+        alpha.put("/cluster/ceph/flags/pause", value=value)
+        assert alpha.get("/cluster/ceph/flags/pause") == value
+    assert "osd: 3 osds: 3 up, 3 in" in alpha.tool("pveceph", "status")
