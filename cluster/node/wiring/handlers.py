@@ -19,6 +19,7 @@ from cluster.node.checks.runner import Checks
 from cluster.node.checks.surveyor import NodeSurveyor
 from cluster.node.checks.surveys import Surveys
 from cluster.node.checks.verification import Verification
+from cluster.node.evacuation.ceph import CephRetirement
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.service import Evacuation
 from cluster.node.events.handlers import EventHandlers
@@ -129,6 +130,7 @@ def _membership(node: Services) -> list[object]:
             node.served,
             node.collector.configuration_fault,
             evacuation(node),
+            CephRetirement(node.ceph_operations, node.tasks),
         ),
         joins,
         AnswerFileHandlers(store, host, workflows, joins, node.host_recorder),

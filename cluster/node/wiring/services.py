@@ -25,6 +25,7 @@ from cluster.node.availability.service import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
 from cluster.node.ceph.assembly import Ceph
+from cluster.node.ceph.integration import CephIntegration
 from cluster.node.ceph.operations.environment import OperationEnvironment
 from cluster.node.ceph.operations.service import CephOperations
 from cluster.node.certificates.own_files import OwnFiles
@@ -117,6 +118,7 @@ from cluster.node.tasks.counts import TaskCounts
 from cluster.node.tasks.guest_names import guest_name
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.node.updates.assembly import Updates
+from cluster.node.updates.ceph import CephUpdate
 from cluster.storage import restic_records
 from cluster.storage.definition import PATH as STORAGE_CFG
 from cluster.storage.secrets import with_secrets
@@ -187,6 +189,8 @@ class Services:
             self.host_recorder,
             self.reinstall_guard,
             self.mounts,
+            self.ceph_integration.downtime,
+            self.ceph_integration.memory,
             self.task_board,
             self.tasks,
             self.snapshot_scheduler,  # drains before the tasks, so that it starts no more
@@ -493,8 +497,12 @@ class Services:
         options, store, rights = self.options, self.local_store, self.access.rights
         is_real = options.engine == "corosync" and not options.simulated_system
         self.system: System = RealSystem(options.state_dir) if is_real else SimulatedSystem(options.state_dir)
+        self.ceph_integration = CephIntegration(
+            options, store, self.publisher.current, self.ceph, self.guests, self.ha_files, self.shutdown, self.system
+        )
         self.updates = Updates(
             options=options,
+            ceph=CephUpdate(self.ceph_integration.downtime, self.system, self.ceph_operations.finish_upgrade),
             system=self.system,
             store=store,
             state=self.publisher.current,
@@ -519,7 +527,7 @@ class Services:
             self.sender.send,
             lambda: self.timeline.recorder.newest,
             self.environment.sampler(self.guests.watcher.states),
-            self.security_updates.values,
+            lambda: self.security_updates.values() | self.ceph_integration.memory.values(),
         )
         self.metrics_export = MetricsExport(self.publisher.current, self.guests.files)
         self.board.sampled.connect(self.metrics_export.on_sample)
