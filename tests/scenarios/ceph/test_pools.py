@@ -63,6 +63,7 @@ def test_a_storages_key_opens_only_its_pools_and_images_block_the_deletion(hosts
     assert tools(hosts).ceph("osd", "erasure-code-profile", "ls") == ["default"]
     assert alpha.get(f"{CEPH}/rules") == [{"name": "replicated_rule"}]
     assert "quire.ec" not in str(tools(hosts).ceph("auth", "ls"))
+    finish(hosts, alpha.delete(f"{CEPH}/pool/vms?remove_storages=1"))
 
 
 def test_risky_sizes_are_applied_with_a_warning(hosts):
@@ -87,15 +88,17 @@ def test_a_file_system_with_data_is_deleted_only_by_force(hosts):
         alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1")
     finish(hosts, alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1&force=1"))
     assert "files" not in str(tools(hosts).ceph("osd", "pool", "ls"))
+    finish(hosts, alpha.delete(f"{CEPH}/mds/alpha"))
 
 
 def test_every_report_works_and_has_no_key(hosts):
     alpha = hosts.first
     tools(hosts).ceph("config", "set", "client", "rgw_keystone_admin_password", "hunter2")
-    paths = "status pool osd mon mgr crush releases cfg/raw cfg/db log?limit=0 osd/0/metadata osd/0/lv-info"
+    osd = f"osd/{tools(hosts).ceph('osd', 'ls-tree', 'alpha')[0]}"
+    paths = f"status pool osd mon mgr crush releases cfg/raw cfg/db log?limit=0 {osd}/metadata {osd}/lv-info"
     for path in ("/cluster/ceph/metadata", *(f"{CEPH}/{each}" for each in paths.split())):
         assert (report := alpha.get(path)) and not re.search(r"hunter2|AQ\S{36}==", str(report)), path
-    alpha.post(f"{CEPH}/osd/0/scrub", deep=1)
+    alpha.post(f"{CEPH}/{osd}/scrub", deep=1)
     for value in (1, 0):
         alpha.put("/cluster/ceph/flags/pause", value=value)
         assert alpha.get("/cluster/ceph/flags/pause") == value

@@ -12,6 +12,7 @@ from cluster.node.shell.handlers import ShellHandlers
 from cluster.node.store.api_store import ApiStore
 from cluster.node.updates.handlers import UpdateHandlers
 from cluster.node.updates.releases.handlers import ReleaseHandlers
+from cluster.node.what_if.ceph import CephSimulator
 from cluster.node.what_if.handlers import WhatIfHandlers
 from cluster.node.wiring.services import Services
 
@@ -19,14 +20,18 @@ from cluster.node.wiring.services import Services
 def build_handlers(node: Services) -> list[object]:
     name, rights, store = node.options.name, node.access.rights, ApiStore(node.local_store)
     state, open_line = node.publisher.current, node.peer_lines.open
+    ceph = node.ceph_integration
+    simulator = CephSimulator(store, node.ceph.watch.latest, ceph.storage, state, rights)
     return [
         HostHandlers(name, rights, node.system, store, node.forwarding),
-        HostPowerHandlers(name, node.system, state, node.guests, node.ha_files, node.cluster_log, rights),
+        HostPowerHandlers(
+            name, node.system, state, node.guests, node.ha_files, node.cluster_log, rights, ceph.downtime
+        ),
         UpdateHandlers(name, node.updates, state, open_line, node.cluster_log, rights),
         ReleaseHandlers(name, node.updates, state, open_line, node.uploads, node.tasks, node.cluster_log),
         ShellHandlers(node.shells, Offers(node.tasks, "vncshell"), node.forwarding, open_line, node.keys),
         AcmeHandlers(name, node.acme, rights),
         AccountHandlers(store, node.acme.authority, node.tasks, rights),
         PluginHandlers(store, rights),
-        WhatIfHandlers(node.local_store.document),
+        WhatIfHandlers(node.local_store.document, simulator),
     ]
