@@ -54,6 +54,8 @@ nav:
       - Storage and network:
           - tasks/storage.md
           - tasks/storage-pools.md
+          - tasks/ceph.md
+          - tasks/ceph-maintenance.md
           - tasks/host-network.md
           - tasks/networks.md
           - tasks/firewall.md

@@ -159,14 +159,15 @@ REPLACE_DISK = Action(
 
 
 def retire_node(state: State) -> Action:
-    offline = sorted(set(state.members) - set(state.online))
+    """A lost node runs no daemon, but may be online again after a reinstallation."""
+    stopped = sorted(set(state.members) - state.hosts(running=True))
     return Action(
         "retire-node",
         _("Retire node"),
         ApiCall("POST", api.RETIRE_NODE),
         (
             _NODE,
-            Field("dead", _("This node will never return"), "check", when=("name", *offline)),
+            Field("dead", _("This node will never return"), "check", when=("name", *stopped)),
             Field(
                 "degraded",
                 _("Accept missing replicas"),

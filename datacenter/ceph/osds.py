@@ -34,7 +34,8 @@ def tree(state: State) -> list[Row]:
 
 def _branch(name: str, osds: list[Row]) -> Row:
     measured = [each for each in osds if each["share"] is not None]
-    share = sum(each["used"] for each in measured) / sum(each["size"] for each in measured) if measured else None
+    used = sum(each["share"] * each["size"] for each in measured)
+    share = used / sum(each["size"] for each in measured) if measured else None
     up = sum(each["is_up"] for each in osds)
     level = "good" if all(each["level"] == "good" for each in osds) else "warning" if up else "bad"
     size = sum(each["size"] for each in osds)
@@ -42,10 +43,11 @@ def _branch(name: str, osds: list[Row]) -> Row:
 
 
 def _row(osd: OsdRow) -> Row:
+    """The usage is rounded as it is displayed, so that not every write causes a live update."""
     level, status = _status(osd)
-    share = osd["used"] / osd["size"] if osd["is_up"] and osd["size"] and osd["used"] is not None else None
+    share = round(osd["used"] / osd["size"], 2) if osd["is_up"] and osd["size"] and osd["used"] is not None else None
     keys = {"osdid": str(osd["id"]), "node": osd["host"], "service": f"osd.{osd['id']}"}
-    return {**osd, **keys, "label": keys["service"], "level": level, "status": status, "share": share}
+    return {**osd, **keys, "label": keys["service"], "level": level, "status": status, "share": share, "used": None}
 
 
 def _status(osd: OsdRow) -> tuple[str, str]:

@@ -46,7 +46,7 @@ def _table(state: State, kind: str, found: list[ServiceRow], title: str, creatin
     create = Action(
         "create",
         creating,
-        ApiCall("POST", path, convert=lambda params: params | {key: params["node"]}),
+        ApiCall("POST", path, convert=lambda params: params | {key: _name(kind, params["node"])}),
         (daemons.node_field(each for each in state.online if each not in hosts),),
         guard=MODIFY_CLUSTER,
         button=Button("plus"),
@@ -63,6 +63,11 @@ def _table(state: State, kind: str, found: list[ServiceRow], title: str, creatin
     )
     rows = loaded(_row(kind, each) for each in found)
     return TableView(kind, title, _COLUMNS, rows, actions=(create,), row_actions=(*daemons.controls(state), delete))
+
+
+def _name(kind: str, node: str) -> str:
+    """A metadata server's name must not start with a digit."""
+    return f"m{node}" if kind == "mds" and node[:1].isdigit() else node
 
 
 def _row(kind: str, found: ServiceRow) -> Row:

@@ -11,7 +11,7 @@ from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 
 from cluster import codec
-from cluster.ceph.summary_types import Summary
+from cluster.ceph.summary_types import OsdRow, ServiceRow, Summary
 from cluster.control.ceph_operation_requests import OperationProgress
 from cluster.errors import InvalidInput, NotFound
 from cluster.model import ClusterState
@@ -60,8 +60,7 @@ class State:
 
     @property
     def members(self) -> list[str]:
-        services = (*self.summary["monitors"], *self.summary["managers"], *self.summary["metadata_servers"])
-        return sorted(({each["host"] for each in services} | {each["host"] for each in self.summary["osds"]}) - {""})
+        return sorted(self.hosts(running=True) | self.hosts(running=False))
 
     @property
     def via(self) -> dict[str, str]:
@@ -69,6 +68,17 @@ class State:
         local, online = self.cluster.local_node, self.online
         hosts = [each["host"] for each in self.summary["monitors"] if each["is_up"] and each["host"] in online]
         return {"node": hosts[0] if hosts and local not in hosts else local}
+
+    def hosts(self, *, running: bool) -> set[str]:
+        """The hosts that have a running daemon, or a stopped one."""
+        found = self.summary
+        daemons: list[ServiceRow | OsdRow] = [
+            *found["monitors"],
+            *found["managers"],
+            *found["metadata_servers"],
+            *found["osds"],
+        ]
+        return {each["host"] for each in daemons if each["host"] and each["is_up"] == running}
 
     def url(self, tab: str = "overview", **query: str) -> str:
         return tab_url(tab, storage=self.summary["storage"], **query)
