@@ -20,6 +20,7 @@ from cluster.message import Message
 TIMED_S = 60  # `enable` may be a time, and holds that long after it
 ADMIN_PORTS, TRANSFER_PORTS, WITNESS_PORTS = "22,3128,5900:5999", "60000:60050", "5402:5403"
 QEMU_PORTS = "49152:49215"  # libvirt's range for migrations
+CEPH_PORTS = "3300,6789,6800:7568"  # in Ceph 16, the range ends at 7300
 CLUSTER_PORTS = Message("Cluster ports are always allowed.")
 ALWAYS = Message("Essential network control traffic is allowed.")
 _NEIGHBOURS, _NO_SENDERS = service("icmpv6", "130:136,143"), written("224.0.0.0/4,255.255.255.255,ff00::/8")
@@ -54,7 +55,7 @@ class VnetTraffic:
 class Network:
     """`local` is the network of a node's address, `nodes` the addresses of all nodes, `corosync` its UDP ports and
     `links` the nodes' addresses on corosync's links. On its `nat_bridges` it serves DHCP and DNS to guests.
-    `transfer` are the networks for migration and replication."""
+    `transfer` are the networks for migration and replication, and `ceph` those of the deployed Ceph cluster."""
 
     local: str
     nodes: tuple[str, ...]
@@ -65,6 +66,7 @@ class Network:
     nat_bridges: tuple[str, ...] = ()
     transfer: tuple[str, ...] = ()
     vnets: VnetTraffic = VnetTraffic()
+    ceph: tuple[str, ...] = ()
 
 
 def is_on(cluster: FirewallFile, now_s: float) -> bool:
@@ -97,6 +99,7 @@ class Filters:
         if way != "forward":
             first += [Step(_NEIGHBOURS, "ACCEPT", ALWAYS)] * (self.options["ndp"] == "1")
             first += [*(self._bad_sources() if way == "in" else ()), Step(service("igmp"), "ACCEPT", ALWAYS)]
+            first += self._ceph(way)
         return [
             *first,
             *self._rules(self._own.rules, way, "node", self._context),
@@ -151,6 +154,12 @@ class Filters:
         if network.has_witness and way == "out":
             yield Step(service("tcp", WITNESS_PORTS), "ACCEPT", CLUSTER_PORTS)
 
+    def _ceph(self, way: str) -> Iterator[Step]:
+        """Before the rules: a final DROP rule would pass its trial, and block all disks at Ceph's next reconnection."""
+        if networks := self._network.ceph:
+            match = _of_others(service("tcp", CEPH_PORTS), written(",".join(networks)), way)
+            yield Step(match, "ACCEPT", Message("Ceph's ports are open on Ceph's networks."))
+
     def _connections(self, but_port: int = 0) -> Iterator[Step]:
         yield Step(Match(state="known", not_to_port=but_port), "ACCEPT", "")
         if self.options["nf_conntrack_allow_invalid"] != "1":
@@ -181,6 +190,9 @@ class Filters:
         for match in (service("tcp", f"{network.port},{QEMU_PORTS},{TRANSFER_PORTS}"), *_PINGS):
             why = Message("Migration, replication and ping are allowed between the nodes.")
             yield Step(_of_others(match, others, way), "ACCEPT", why)
+        for match in _PINGS if network.ceph else ():
+            why = Message("Ping is allowed on Ceph's networks.")
+            yield Step(_of_others(match, written(",".join(network.ceph)), way), "ACCEPT", why)
         for port, peers in network.vnets.tunnels:
             match = _of_others(service("udp", str(port)), written(",".join(peers)), way)
             yield Step(match, "ACCEPT", Message("VXLAN is allowed between the zone's peers."))

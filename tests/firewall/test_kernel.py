@@ -7,6 +7,7 @@ from dataclasses import replace
 
 import pytest
 
+from cluster.ceph.config import DEPLOYMENT
 from cluster.firewall.file import parse
 from cluster.firewall.filters import VnetTraffic
 from cluster.firewall.nftables import NOTHING
@@ -15,6 +16,7 @@ from cluster.firewall.options import ACTIONS
 from cluster.firewall.protocols import ICMP, ICMP6, MACROS, MESSAGES, TCP, UDP
 from cluster.firewall.verdicts import Packet
 from cluster.guests.keys import Kind
+from cluster.node.firewall.environment import network_of
 from lab.wires import HOST, Namespace
 from tests.firewall.world import MANAGED_AT, NETWORK, ON, OWN, OWN6, World, wired
 
@@ -107,6 +109,20 @@ def test_migration_ping_and_vxlan_are_open_only_between_nodes(wires) -> None:
                 wires.send(HOST, "outside", OWN, other, *service),
             }
             assert verdicts == {"ACCEPT" if service in allowed else "DROP"}, (other, service)
+
+
+def test_ceph_ports_are_open_on_ceph_networks_whatever_the_rules(wires) -> None:
+    files = {"ceph.conf": b"[global]\npublic network = 10.20.0.1/24\ncluster_network = fd00:21::/64\n"}
+    assert network_of("alpha", None, OWN, 8006, files.get, {}).ceph == ()  # not deployed by Quire
+    network = network_of("alpha", None, OWN, 8006, (files | {DEPLOYMENT: b"{}"}).get, {})
+    (world := World({"cluster.fw": f"{ON}[RULES]\nIN DROP\nOUT DROP\n"}, network)).load(wires)
+    ports = (3300, 6789, 6800, 7568)
+    for own, other, allowed in ((OWN, "10.20.0.3", ports), (OWN6, "fd00:21::3", ports), (OWN, "172.16.1.99", ())):
+        for port in (*ports, 7569):
+            for *ends, source, dest in (("outside", HOST, other, own), (HOST, "outside", own, other)):
+                packet = (source, dest, TCP, port)
+                verdicts = {wires.send(*ends, *packet), world.verdict(*ends, Packet(*packet))}
+                assert verdicts == {"ACCEPT" if port in allowed else "DROP"}, packet
 
 
 @pytest.mark.parametrize("source", ["198.51.100.7", "203.0.113.7", "172.16.1.99", MANAGED_AT])

@@ -7,6 +7,7 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
+from cluster.formats.networks import is_in_network
 from cluster.message import Message, listed
 from cluster.network.host import validation
 from cluster.network.host.model import Change, Interface, Layout, Links
@@ -29,7 +30,9 @@ class GuestNic:
 
 @dataclass(frozen=True, slots=True)
 class Usage:
-    """Of one node. `corosync` has the address of each link, by its number."""
+    """Of one node. `corosync` has the address of each link, by its number.
+
+    `ceph` has the networks and monitor addresses of the deployed Ceph cluster."""
 
     links: Links = field(default_factory=dict)
     corosync: Mapping[int, str] = field(default_factory=dict)
@@ -38,6 +41,8 @@ class Usage:
     nics: list[GuestNic] = field(default_factory=list)
     zones: list[Zone] = field(default_factory=list)
     vnets: list[Vnet] = field(default_factory=list)
+    ceph: tuple[str, ...] = ()
+    runs_ceph: bool = False
 
 
 def problems(change: Change, usage: Usage) -> list[Problem]:
@@ -64,6 +69,8 @@ def warnings(change: Change, usage: Usage) -> Iterator[str]:
         yield Message(
             "The node will forward packets between all its networks. Restrict that with forward rules in the firewall."
         )
+    if _ceph_addresses(before, usage) and not _ceph_addresses(after, usage):
+        yield Message("The node will have no address in Ceph's network, so its guests may lose their Ceph disks.")
     for destination in sorted(_routes(before) - _routes(after)):
         yield Message("The route to {destination} will be removed.", destination=destination)
     for name in change.names:
@@ -168,16 +175,22 @@ def _diverted_vlans(layout: Layout, bridge: str) -> dict[int, str]:
     return {each.vlan_id: each.name for each in layout.values() if each.type == "vlan" and each.vlan_parent in ports}
 
 
-def _needed_addresses(usage: Usage) -> Iterator[tuple[str, str]]:
+def _ceph_addresses(layout: Layout, usage: Usage) -> list[str]:
+    return [each for each in holders(layout) if any(is_in_network(each, network) for network in usage.ceph)]
+
+
+def _needed_addresses(layout: Layout, usage: Usage) -> Iterator[tuple[str, str]]:
     for number, address in sorted(usage.corosync.items()):
         yield address, Message("Corosync uses it for link {number}. Change that link first.", number=number)
+    for address in _ceph_addresses(layout, usage) if usage.runs_ceph else ():
+        yield address, Message("The node's Ceph daemons use it. Retire the node from Ceph first.")
     yield usage.node_address, Message("It is the address at which this node serves the API to other nodes.")
     yield usage.caller_address, Message("Your connection uses it. Connect through another address of the node first.")
 
 
 def _lost_addresses(change: Change, usage: Usage) -> Iterator[Problem]:
     before, after = holders(change.before), holders(change.after)
-    for address, why in _needed_addresses(usage):
+    for address, why in _needed_addresses(change.before, usage):
         if address not in before:
             continue
         old, new = change.before[before[address]], change.after.get(after.get(address, ""))

@@ -10,6 +10,8 @@ from collections.abc import Mapping
 from functools import cache
 from pathlib import Path
 
+from cluster.ceph import addresses as ceph_addresses
+from cluster.ceph.config import DEPLOYMENT
 from cluster.firewall.filters import Network, VnetTraffic
 from cluster.formats.transport import read_transports
 from cluster.health.survey import UDP_PORT, UDP_PORTS
@@ -39,6 +41,10 @@ def network_of(
     ]
     has_witness = bool(re.search(rb"(?m)^\s*device\s*{", corosync_conf))
     transports = read_transports(read("datacenter.cfg") or b"")
+    ceph = set[str]()
+    if read(DEPLOYMENT):  # without a public network, Ceph uses the nodes' own addresses
+        monitors = (each for node in nodes for each in ceph_addresses.of_monitors(read, node.name))
+        ceph.update(ceph_addresses.subnets(read) or every, filter(is_address, monitors))
     return Network(
         attached(address)[1],
         tuple(every),
@@ -49,6 +55,7 @@ def network_of(
         nat_bridges(),
         tuple(sorted({transports.migration.network, transports.replication.network} - {""})),
         _vnet_traffic(name, applied(read), node_addresses),
+        tuple(sorted(ceph)),
     )
 
 

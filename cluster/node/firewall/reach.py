@@ -7,6 +7,7 @@ import time
 from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
+from cluster.ceph.addresses import of_monitors
 from cluster.control.firewall_requests import FilterResult, Reachability
 from cluster.errors import wrong_field
 from cluster.firewall.file import rule_text
@@ -88,6 +89,7 @@ class Reach:
     def _known(self) -> Iterator[End]:
         for node in self._nodes():
             yield from (End(each, node.name) for each in (node.address, *(link.address for link in node.links)))
+            yield from (End(each, node.name) for each in of_monitors(self._files.store.tree.read, node.name))
         for guest_id, (name, _) in self._files.guests.ids().items():
             for nic in self._files.nics(guest_id):
                 yield from (End(each, name, guest_id, nic) for each in nic.addresses or ("",))

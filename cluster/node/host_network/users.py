@@ -1,4 +1,4 @@
-"""Collects what depends on this host's network: corosync, guests and SDN zones."""
+"""Collects what depends on this host's network: corosync, Ceph, guests and SDN zones."""
 
 from __future__ import annotations
 
@@ -8,6 +8,8 @@ import socket
 from collections.abc import Awaitable, Callable, Iterator
 from ipaddress import ip_address
 
+from cluster.ceph import addresses as ceph_addresses
+from cluster.ceph import placement
 from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
 from cluster.errors import InvalidInput
@@ -41,6 +43,7 @@ class NetworkUsers:
         return [each for each in applied(self._store.tree.read).vnets.values() if each.zone.is_on(self._options.name)]
 
     async def usage(self, caller_address: str) -> Usage:
+        tree, name = self._store.tree, self._options.name
         return Usage(
             links=await self.links(),
             corosync=await self._corosync_addresses(),
@@ -49,6 +52,8 @@ class NetworkUsers:
             nics=self._nics(),
             zones=[each for each in applied(self._store.tree.read).zones.values() if each.is_on(self._options.name)],
             vnets=self.vnets(),
+            ceph=(*ceph_addresses.subnets(tree.read), *ceph_addresses.of_monitors(tree.read, name)),
+            runs_ceph=name in placement.nodes(tree),
         )
 
     def _scan_nics(self) -> Iterator[GuestNic]:

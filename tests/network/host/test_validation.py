@@ -25,6 +25,12 @@ def found(layout, *calls, **usage):
     return [(each.field, each.reason) for each in problems(edited(layout, *calls), dataclasses.replace(USED, **usage))]
 
 
+def test_the_address_of_ceph_daemons_can_move_but_not_change():
+    ceph = {"corosync": {}, "caller_address": "", "ceph": ("192.0.2.0/24",)}
+    assert "Ceph daemons use it" in found(host(), "update eno2 cidr=192.0.2.9/24", **ceph, runs_ceph=True)[0][1]
+    assert found(host(), BRIDGE, **ceph, runs_ceph=True) == found(host(), "update eno2 cidr=192.0.2.9/24", **ceph) == []
+
+
 @pytest.mark.parametrize(
     ("calls", "field", "reason"),
     [
