@@ -25,23 +25,29 @@ NODE = argument("node", "Node name")
     NODE,
     flag("gone-for-good", "Declare the node and its disk permanently lost, so that half of the votes suffice"),
     EVACUATE,
+    flag("retire-ceph", "Move the node's Ceph data and destroy its daemons first; an offline node counts as lost"),
     DRY_RUN,
 )
 def delnode(values: Values, daemon: BlockingClient) -> int:
     node, gone = values["node"], bool(values.get("gone-for-good"))
+    first = {"evacuate": bool(values.get("evacuate")), "retire_ceph": bool(values.get("retire-ceph"))}
     if values.get("dry-run"):
         plan = daemon.call({"method": "cluster.removal-plan", "node": node}, REQUEST_S)
         if gone and plan["declarable"]:
             plan["obstacle"] = ""
-        if values.get("evacuate"):
-            moves = plan["evacuation"] = daemon.call({"method": "cluster.evacuation-plan", "node": node}, REQUEST_S)
+        if not first["retire_ceph"]:
+            plan["obstacle"] = plan["obstacle"] or plan.get("ceph", "")
+        if any(first.values()):
+            moves = plan["evacuation"] = daemon.call(
+                {"method": "cluster.evacuation-plan", "node": node, **first}, REQUEST_S
+            )
             plan["obstacle"] = plan["obstacle"] or moves["obstacle"]
             plan["warnings"] = [*plan["warnings"], *moves["warnings"]]
         present(plan, values, _plan_lines(plan), [plan["obstacle"], *plan["warnings"]])
         return 1 if plan["obstacle"] else 0
     request = {"method": "cluster.remove-node", "node": node, "gone": gone}
-    if values.get("evacuate"):
-        started = daemon.call({**request, "task": True, "evacuate": True}, REQUEST_S)
+    if any(first.values()):
+        started = daemon.call({**request, "task": True, **first}, REQUEST_S)
         return follow(values, daemon, started["upid"], EVACUATION_S)
     result: RemovalResult = daemon.call(request, REQUEST_S)
     advice = f"If someone else gets the disks of {node}, run 'pvecm rotate-keys'."

@@ -165,7 +165,7 @@ class Reference:
 @dataclass(frozen=True, slots=True)
 class RemovalPreview:
     """A node removal plan. If `declarable` is true, declaring the node permanently lost clears `obstacle`. `order`
-    lists the recommended steps."""
+    lists the recommended steps. `ceph` is the reason why the node must be retired from Ceph first."""
 
     node: str
     node_id: int
@@ -177,6 +177,7 @@ class RemovalPreview:
     references: tuple[Reference, ...] = ()
     order: tuple[str, ...] = ()
     declarable: bool = False
+    ceph: str = ""
 
 
 class RemovalPlan(Request[RemovalPreview], tag="cluster.removal-plan"):
@@ -196,6 +197,7 @@ class RemoveNode(Request[RemovalResult], tag="cluster.remove-node"):
     gone: bool = False
     user: str = "root@pam"
     evacuate: bool = False  # requires `task`
+    retire_ceph: bool = False  # too
 
 
 class LocalData(TypedDict):
@@ -229,6 +231,7 @@ class PlanEvacuation(Request[EvacuationPlan], tag="cluster.evacuation-plan"):
     node: str
     evacuate: bool = True
     user: str = "root@pam"
+    retire_ceph: bool = False
 
 
 class RemovedNode(TypedDict):

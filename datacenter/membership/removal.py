@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import contextlib
+from dataclasses import replace
 from typing import Any
 
 from django.http import HttpResponse
@@ -38,6 +40,12 @@ FORCE = Field(
     hint=_("Use this only if the other nodes are permanently lost, or remove this node from them as well."),
 )
 EVACUATE = Field("evacuate", _("Migrate guests and replication jobs to other nodes first"), "check")
+RETIRE_CEPH = Field(
+    "retire-ceph",
+    _("Retire the node from Ceph first"),
+    "check",
+    hint=_("Its OSDs are destroyed, which cannot be undone. An offline node counts as permanently lost."),
+)
 EVEN_IF_ALIVE = Field("even-if-alive", _("Leave even if another node is alive"), "check")
 
 
@@ -48,7 +56,9 @@ async def remove(request: Any, name: str) -> HttpResponse:
     if request.method == "GET":
         plan = await gateway.call(RemovalPlan(node=name))
         blocked = bool(plan.obstacle) and not plan.declarable
-        action = _removal_form(name, *(_lost_fields(name) if plan.declarable else [EVACUATE]), blocked=blocked)
+        options = [*_lost_fields(name)] if plan.declarable else [EVACUATE]
+        options += [replace(RETIRE_CEPH, value=plan.online)] if plan.ceph else []
+        action = _removal_form(name, *options, blocked=blocked)
         return await dialogs.show_form(request, action, plan=plan, blocked=blocked, evacuate=plan.online)
 
     async def removal(values: Values) -> RemoveNode:
@@ -57,10 +67,15 @@ async def remove(request: Any, name: str) -> HttpResponse:
         if values["declarable"] == "1" and not gone:
             raise dialogs.invalid("gone", gettext("Confirm that the node is permanently lost, or start it instead."))
         return RemoveNode(
-            node=name, task=True, gone=gone, evacuate=values["evacuate"] == "1", user=request.quire_user.username
+            node=name,
+            task=True,
+            gone=gone,
+            evacuate=values["evacuate"] == "1",
+            retire_ceph=values["retire-ceph"] == "1",
+            user=request.quire_user.username,
         )
 
-    return await dialogs.start_task(request, _removal_form(name, *_lost_fields(name), EVACUATE), removal)
+    return await dialogs.start_task(request, _removal_form(name, *_lost_fields(name), EVACUATE, RETIRE_CEPH), removal)
 
 
 def _lost_fields(name: str) -> tuple[Field, ...]:
@@ -83,6 +98,8 @@ async def leave(request: Any) -> HttpResponse:
     local, user = (await load_snapshot()).cluster.local_node, request.quire_user.username
     if request.method == "GET":
         plan, separation = await _leave_plans(local, user)
+        if plan and plan.ceph:
+            return await _refusal(request, _("Leave cluster"), _("Leave"), plan.ceph)
         options = [FORCE] if separation else [EVACUATE] if plan else []
         options += [EVEN_IF_ALIVE] if separation and separation.obstacle else []
         action = _leave_form(local, *options)
@@ -98,6 +115,11 @@ async def leave(request: Any) -> HttpResponse:
         )
 
     return await dialogs.start_task(request, _leave_form(local, FORCE, EVEN_IF_ALIVE, EVACUATE), leaving)
+
+
+async def _refusal(request: Any, title: str, submit: str, reason: str) -> HttpResponse:
+    action = dialogs.form("membership/_refusal.html", title, submit, dangerous=True)
+    return await dialogs.show_form(request, action, reason=reason, blocked=True)
 
 
 def _leave_form(name: str, *options: Field) -> Action:
@@ -122,9 +144,9 @@ async def _leave_plans(local: str, user: str) -> tuple[RemovalPreview | None, Pr
 @needs(ROOT)
 async def evacuation(request: Any, name: str) -> HttpResponse:
     """The part of the plan that comes from the node itself, and so loads separately."""
-    evacuate = "evacuate" in request.GET
+    wanted = PlanEvacuation(name, "evacuate" in request.GET, request.quire_user.username, "retire-ceph" in request.GET)
     try:
-        plan = await gateway.call(PlanEvacuation(name, evacuate, request.quire_user.username), timeout_s=TIMEOUT_S)
+        plan = await gateway.call(wanted, timeout_s=TIMEOUT_S)
     except QuireError as error:
         return fragment(request, "nodes/_maintenance_plan.html", problem=error.message)
     return fragment(request, "membership/_evacuation.html", plan=plan, node=name)
@@ -149,6 +171,9 @@ async def undo_join(request: Any) -> HttpResponse:
     local = (await load_snapshot()).cluster.local_node
     if request.method == "GET":
         joined = (await gateway.call(FormerStores()))["joined"]
+        with contextlib.suppress(QuireError):  # the node was removed
+            if joined and (reason := (await gateway.call(RemovalPlan(node=local))).ceph):
+                return await _refusal(request, _("Undo join"), _("Undo join"), reason)
         action = _undo_join_form(*((FORCE, dialogs.confirmation(local)) if joined else ()))
         return await dialogs.show_form(request, action, name=local, joined=joined, blocked=not joined)
 

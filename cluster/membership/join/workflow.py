@@ -15,7 +15,7 @@ from msgspec.structs import replace
 from cluster.control.membership_requests import Preview
 from cluster.errors import Conflict, PeerError, PeerRefused
 from cluster.health import preflight as checks
-from cluster.membership import create, roles, waiting
+from cluster.membership import ceph, create, roles, waiting
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.join import guests as join_guests
@@ -204,6 +204,8 @@ class _Joining:
                 Message("The cluster runs an older version that this node cannot join. Update the cluster first.")
             )
         self._cluster = peer_response.read_join_information(await self._join_information(), self._plan.fingerprint)
+        if self._plan.force and (self._plan.witness or not await self._is_rejoining()):
+            await ceph.check_unused(self._host, self._host.name)
         if not self._links:
             self._links = await chosen_links(self._host, self._cluster.links)
             preflight.settle_findings(await preflight.inspect_links(self._host, self._links), run, self._plan.force)
@@ -225,6 +227,9 @@ class _Joining:
             )
         count = len(self._cluster.nodes)
         return f"OK, cluster {self._cluster.name} of {count} {'node' if count == 1 else 'nodes'}"
+
+    async def _is_rejoining(self) -> bool:
+        return self._host.name in self._cluster.nodes and await self._host.configured_cluster() == self._cluster.name
 
     def _check_clocks(self) -> None:
         """Members reject requests from a node whose clock is far off, so its store would never synchronize."""

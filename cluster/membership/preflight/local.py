@@ -11,6 +11,7 @@ from typing import Literal
 from cluster.corosync import conf
 from cluster.errors import Conflict
 from cluster.health.findings import Finding, Fix
+from cluster.membership import ceph
 from cluster.membership.host import Host
 from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.references import guests_in
@@ -154,6 +155,8 @@ async def _old_configuration(host: Host) -> list[Finding]:
 
 
 async def _content(host: Host) -> list[Finding]:
+    if await ceph.is_deployed(host) and not await host.configured_cluster():
+        return [Finding("ceph-present", "error", ceph.OWN_CLUSTER, firm=True)]
     guests = sorted(guests_in(await host.store_paths()))
     if guests:
         some = ", ".join(map(str, guests[:5])) + (" …" if len(guests) > 5 else "")

@@ -11,7 +11,7 @@ from collections.abc import Mapping
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
-from cluster.membership import create, waiting
+from cluster.membership import ceph, create, waiting
 from cluster.membership.configuration import read_configuration
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
@@ -116,6 +116,7 @@ class _Leaving:
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             return f"OK, {self._cluster_name} has already removed this node"
+        await ceph.check_unused(self._host, self._host.name)
         try:
             await self._check_quorum()
         except NoQuorum as error:

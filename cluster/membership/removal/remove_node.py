@@ -14,7 +14,7 @@ from cluster.availability import resources, status
 from cluster.control.membership_requests import RemovalPreview
 from cluster.corosync import conf, names
 from cluster.errors import Conflict, NoQuorum, NotFound, Unavailable
-from cluster.membership import references, waiting
+from cluster.membership import ceph, references, waiting
 from cluster.membership.configuration import NO_QUORUM, finish_earlier, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
@@ -45,6 +45,10 @@ async def read_plan(host: Host, node: str) -> RemovalPreview:
     found = references.references(await referring_files(host), await host.store_paths(), name)
     rests = witness_rule.rests(await witness_rule.read_witness(host), plan.after.nodes)
     plan = replace(plan, references=found, declarable=declarable, warnings=plan.warnings + ((rests,) if rests else ()))
+    if declarable and not writable and (warning := await ceph.left_behind(host, name)):
+        plan = replace(plan, warnings=(*plan.warnings, warning))
+    else:
+        plan = replace(plan, ceph=await ceph.obstacle(host, name))
     return replace(plan, order=order_of(plan))
 
 
@@ -71,6 +75,9 @@ async def remove_node(
         await check_still_there(host, document, name)
         entry = next(one for one in document.nodes() if one.name == name)
         state = await waiting.settled(host, clock)
+        if state.writable:  # otherwise the node cannot be retired from Ceph first
+            await ceph.check_unused(host, name)
+        left_behind = await ceph.left_behind(host, name)
         if gone and not state.writable:
             await declare_gone(host, document, entry, user)
             log(f"Drop the vote of {name}, which is permanently lost: OK")
@@ -89,7 +96,7 @@ async def remove_node(
         log("Reload the configuration on all nodes: OK")
         additions.forget(name)
         await host.cluster_log(f"deleting node {name} from cluster, by {user}")
-        return warnings
+        return (*warnings, left_behind) if left_behind else warnings
 
 
 async def _read_only_message(host: Host, node: Node, reason: str) -> str:

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf, names
 from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound, OutcomeUnknown
-from cluster.membership import waiting
+from cluster.membership import ceph, waiting
 from cluster.membership.configuration import NO_QUORUM, read_configuration
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
@@ -108,6 +108,7 @@ class _Renaming:
                 Message("The node is already named {name}.", name=name),
                 fields={"name": Message("This is the current name.")},
             )
+        await ceph.check_unused(self._host, node)
         names.check_distinct(name, (one.name for one in self._document.nodes() if one.name != node), "name")
         conf.rename_node(self._document, node, name)
         stored = await self._host.store_read(tombstone.stone_path(name))

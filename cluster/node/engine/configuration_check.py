@@ -10,6 +10,7 @@ from dataclasses import dataclass
 
 from cluster.corosync import conf
 from cluster.errors import Forbidden, InvalidInput, QuireError
+from cluster.membership import ceph
 from cluster.message import Message, joined
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.configuration import parse_cluster
@@ -45,6 +46,9 @@ class ConfigurationCheck:
                 "config_version must be greater than the active one, {version}.", version=active.config_version
             )
             return Findings((problem,))
+        for node in active.nodes() if active is not None else ():
+            if document.node(node.name) is None and (obstacle := ceph.obstacle_in(self._local_store.tree, node.name)):
+                return Findings((obstacle,))
         verified = conf.verify(document)
         refusal = "" if verified.errors else await self._backend.check(data)
         if refusal:

@@ -15,6 +15,7 @@ from cluster.first_boot import answer_file, custom, identity, record
 from cluster.first_boot.answer_network import located
 from cluster.first_boot.record import HostRecord
 from cluster.health.releases import BINDS_TOKENS
+from cluster.membership import ceph
 from cluster.membership.host import Host
 from cluster.membership.join import invitation
 from cluster.membership.join.tokens import HOURS_MAX
@@ -78,6 +79,9 @@ class AnswerFileHandlers:
         draft = answer_file.draft(request, await self.recorder.current(), former, taken)
         if request.reinstall:
             draft = _with_custom(draft, custom.decode(self._recorded(custom.path_of(name))))
+            ceph.check_erasable(self.store.tree, name, await self.host.online_nodes())
+            if warning := await ceph.left_behind(self.host, name):
+                draft = replace(draft, warnings=[*draft.warnings, warning])
         if request.dry_run:
             await self._ensure_quorum(request)
             return {"content": "", "token": name, "expires_s": 0, "warnings": draft.warnings}

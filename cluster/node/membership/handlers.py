@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
+from cluster.ceph.safety import refuse
 from cluster.control import membership_requests as requests
 from cluster.control.membership_requests import Preview
 from cluster.control.responses import TaskStarted
@@ -28,6 +29,7 @@ from cluster.node.access.rotation import Rotation
 from cluster.node.certificates import first_start
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
+from cluster.node.evacuation.ceph import CephRetirement
 from cluster.node.evacuation.service import Evacuation
 from cluster.node.guests.tasks import Task
 from cluster.node.membership.preconditions import check_clustered, check_standalone, cluster_document
@@ -46,6 +48,7 @@ class MembershipHandlers:
     served: ServedCertificate
     configuration_fault: Callable[[], str]
     evacuation: Evacuation
+    ceph: CephRetirement
 
     @handles(requests.ClusterConfig, require.no_user)
     async def configuration(self, request: requests.ClusterConfig) -> requests.ClusterConfiguration:
@@ -136,18 +139,36 @@ class MembershipHandlers:
     @handles(requests.RemoveNode, require.root)
     async def remove_node(self, request: requests.RemoveNode) -> requests.RemovalResult:
         check_clustered(self.store)
-        if request.evacuate and (not request.task or request.node == self.host.name):
-            raise wrong_field("evacuate", "requires a task on another node")
-        prepare = partial(self._evacuate, request.node) if request.evacuate else None
+        option = "evacuate" if request.evacuate else "retire-ceph" if request.retire_ceph else ""
+        if option and (not request.task or request.node == self.host.name):
+            raise wrong_field(option, "requires a task on another node")
+        if request.task and not request.retire_ceph:
+            refuse((await read_plan(self.host, request.node)).ceph)
+        prepare = partial(self._vacate, request) if option else None
         return await self.workflows.remove_node(request, self.rotation.after_removal, prepare)
 
     @handles(requests.PlanEvacuation, require.root)
     async def preview_evacuation(self, request: requests.PlanEvacuation) -> requests.EvacuationPlan:
         check_clustered(self.store)
-        return await self.evacuation.plan(request.node, evacuate=request.evacuate)
+        plan = await self.evacuation.plan(request.node, evacuate=request.evacuate)
+        if request.retire_ceph and (removal := await read_plan(self.host, request.node)).ceph:
+            obstacle, notes = await self.ceph.review(removal)
+            plan["obstacle"], plan["warnings"] = plan["obstacle"] or obstacle, [*plan["warnings"], *notes]
+        return plan
+
+    async def _vacate(self, request: requests.RemoveNode, task: Task) -> None:
+        """Ceph is checked first and changed last, because destroying OSDs cannot be undone."""
+        check_plan(plan := await read_plan(self.host, request.node))
+        if plan.ceph:
+            refuse((await self.ceph.review(plan))[0] if request.retire_ceph else plan.ceph)
+        if request.evacuate:
+            await self.evacuation.run(request.node, task)
+        if plan.ceph:
+            await self.ceph.run(plan, task)
 
     async def _evacuate(self, node: str, task: Task) -> None:
-        check_plan(await read_plan(self.host, node))
+        check_plan(plan := await read_plan(self.host, node))
+        refuse(plan.ceph)
         await self.evacuation.run(node, task)
 
     @handles(requests.RemovedNodes, require.no_user)

@@ -6,7 +6,7 @@ from dataclasses import dataclass
 
 from cluster.control.membership_requests import SetRole
 from cluster.errors import Conflict, NotFound
-from cluster.membership import roles
+from cluster.membership import ceph, roles
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.dispatch import handles
@@ -36,6 +36,8 @@ class RoleHandlers:
 
     def _check_unused(self, name: str) -> None:
         tree = self.store.tree
+        if obstacle := ceph.obstacle_in(tree, name):
+            raise Conflict(obstacle)
         if any(guest.node == name for guest in tree.guests.values()) or tree.listing(trash.folder_of(name)):
             raise Conflict(Message("{name} has guests. Migrate them, and empty its trash.", name=name))
         if job := next((each for each in records.all_jobs(tree) if each.target == name), None):

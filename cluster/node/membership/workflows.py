@@ -32,6 +32,7 @@ from cluster.control.peer import Peer
 from cluster.control.token_requests import TokenAdd
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum, NotInCluster, QuireError
+from cluster.membership import ceph
 from cluster.membership.configuration import read_configuration
 from cluster.membership.create import CreatePlan, create, plan_create, preview_create
 from cluster.membership.host import Host
@@ -118,6 +119,8 @@ class Workflows(NodeService):
         return self._begin("clusterjoin", self._host.name if plan.replaces else "", request.user, work)
 
     async def _finish_replacement(self, context: TaskContext, _clock: Clock) -> None:
+        if warning := await ceph.left_behind(self._host, self._host.name):
+            context.warn(warning)
         try:
             for step in self.after_replacement:
                 await step(context)
@@ -189,6 +192,7 @@ class Workflows(NodeService):
 
     async def undo_join(self, request: UndoJoin) -> str:
         joined = await self._memory.to_undo(self._host, self._clock.unix_s())
+        await ceph.check_unused(self._host, self._host.name)
         work = partial(undo_join, self._host, joined, self._memory, request.force, self._journal)
         return self._begin("clusterundojoin", joined.cluster, request.user, work)
 

@@ -46,15 +46,18 @@ class RemovalParameters(NodeParameters, kw_only=True, rename="kebab"):
 
 
 class RemovalTaskParameters(RemovalParameters, kw_only=True):
-    """`evacuate` first migrates the node's guests and replication jobs to other nodes."""
+    """`evacuate` first migrates the node's guests and replication jobs to other nodes. `retire-ceph` then destroys its
+    Ceph daemons, after moving their data. An offline node counts as permanently lost for that."""
 
     evacuate: bool = False
+    retire_ceph: bool = False
 
 
-class EvacuationParameters(NodeParameters, kw_only=True):
-    """With `evacuate=0`, the guests' disks are listed as data that stays."""
+class EvacuationParameters(NodeParameters, kw_only=True, rename="kebab"):
+    """With `evacuate=0`, the guests' disks are listed as data that stays. `retire-ceph` includes Ceph's review."""
 
     evacuate: bool = True
+    retire_ceph: bool = False
 
 
 async def leave(call: Call, params: SeparateParameters) -> str:
@@ -86,7 +89,12 @@ async def remove_node(call: Call, params: RemovalParameters) -> None:
 
 async def begin_removal(call: Call, params: RemovalTaskParameters) -> str:
     request = RemoveNode(
-        node=params.node, task=True, gone=params.gone_for_good, evacuate=params.evacuate, user=call.user
+        node=params.node,
+        task=True,
+        gone=params.gone_for_good,
+        evacuate=params.evacuate,
+        retire_ceph=params.retire_ceph,
+        user=call.user,
     )
     return (await gateway.call(request))["upid"]
 
