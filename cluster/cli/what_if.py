@@ -45,4 +45,8 @@ def _lines(simulation: Simulation) -> Iterator[str]:
         yield from (f"  {sentence}" for sentence in side["sentences"])
     if simulation["off"]:
         yield f"{', '.join(simulation['off'])}: off"
+    if ceph := simulation.get("ceph"):
+        yield from ("", ceph["sentence"], *(f"  {sentence}" for sentence in ceph["details"]))
+        if ceph["guests"]:
+            yield f"  Guests that would hang: {', '.join(str(each['vmid']) for each in ceph['guests'])}"
     yield from ("", *simulation["consequences"], f"Next: {simulation['step']}")

@@ -27,7 +27,31 @@ class Partition(TypedDict):
     sentences: list[str]
 
 
-class Simulation(TypedDict):
+class BlockedGuest(TypedDict):
+    vmid: int
+    name: str
+    node: str
+
+
+class CephOutcome(TypedDict):
+    """The effect on Ceph, together with the daemons that are down now. `quorate` and `fits` are null while Ceph does
+    not respond. `fits` indicates that all copies could be restored. `guests` run now, and would lose access to a disk;
+    only those that the user may view are listed."""
+
+    level: str
+    sentence: str
+    details: list[str]
+    quorate: bool | None
+    fits: bool | None
+    inactive_pools: list[str]
+    guests: list[BlockedGuest]
+
+
+class _WithCeph(TypedDict, total=False):
+    ceph: CephOutcome
+
+
+class Simulation(_WithCeph):
     level: str
     sentence: str
     step: str
@@ -44,3 +68,4 @@ class WhatIf(Request[Simulation], tag="cluster.what-if"):
     links: str = ""  # 1,alpha:0
     witness: bool = True  # the QDevice is reachable
     anew: bool = False  # all nodes have just started
+    user: str = "root@pam"

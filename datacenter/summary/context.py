@@ -33,7 +33,7 @@ async def load_preview(request: Any, cluster: ClusterState, name: str) -> Previe
     if not cluster.in_cluster or cluster.node(name) is None:
         return None
     off = [node.name for node in cluster.nodes if node.name == name or node.online is False]
-    quorum = await gateway.call(WhatIf(off=",".join(off)))
+    quorum = await gateway.call(WhatIf(off=",".join(off), user=request.quire_user.username))
     return Preview(name, quorum, await failover.fates(request, cluster, quorum))
 
 

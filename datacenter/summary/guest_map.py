@@ -140,4 +140,5 @@ def _state(node: NodeState, failed: Failure | None) -> str:
 
 
 def _memory(node: NodeState) -> int:
-    return int(node.sample.values.get("memtotal", 0)) if node.sample else 0
+    values = node.sample.values if node.sample else {}
+    return max(int(values.get("memtotal", 0) - values.get("cephmem", 0)), 0)

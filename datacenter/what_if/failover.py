@@ -6,6 +6,7 @@ from typing import Any
 
 from cluster import codec
 from cluster.control.what_if_requests import Simulation
+from cluster.message import Message
 from cluster.model import ClusterState
 from datacenter.api import internal_call
 
@@ -16,4 +17,10 @@ async def fates(request: Any, cluster: ClusterState, result: Simulation) -> list
     if cluster.availability is None or not lost:
         return []
     rows = await internal_call.ask(request, "GET", "/cluster/ha/what-if", {"off": ",".join(lost)})
-    return list(codec.to_builtins(rows))
+    ceph = result.get("ceph")
+    blocked = {str(each["vmid"]) for each in ceph["guests"]} if ceph and ceph["level"] == "bad" else set()
+    stuck = {"target": "", "copy_s": 0, "reason": Message("The guest's Ceph storage would be unavailable.")}
+    return [
+        each | stuck if each["target"] and each["sid"].partition(":")[2] in blocked else each
+        for each in codec.to_builtins(rows)
+    ]

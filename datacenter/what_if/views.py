@@ -7,6 +7,7 @@ from typing import Any
 from django.http import HttpResponse
 from django.urls import reverse
 from django.views.decorators.http import require_GET
+from msgspec.structs import replace
 
 from cluster.errors import InvalidInput
 from cluster.model import NodeState
@@ -46,7 +47,7 @@ async def _result(request: Any, snapshot: Snapshot, scenario: Scenario) -> dict[
     if not snapshot.cluster.in_cluster:
         return {}
     try:
-        result = await gateway.call(scenario.request())
+        result = await gateway.call(replace(scenario.request(), user=request.quire_user.username))
     except InvalidInput as error:
         reasons = (f"{name}: {translate(reason)}." for name, reason in error.fields.items())
         return {"problem": " ".join(reasons) or translate(error.message)}

@@ -18,8 +18,8 @@ class WhatIfParameters(Parameters, kw_only=True):
     anew: bool = False
 
 
-async def what_if(_call: Call, params: WhatIfParameters) -> Simulation:
-    return await gateway.call(WhatIf(params.off, params.split, params.links, params.witness, params.anew))
+async def what_if(call: Call, params: WhatIfParameters) -> Simulation:
+    return await gateway.call(WhatIf(params.off, params.split, params.links, params.witness, params.anew, call.user))
 
 
 ENDPOINTS = (

@@ -1,0 +1,89 @@
+"""Which guests depend on the deployed Ceph cluster, and whether it can serve them."""
+
+from __future__ import annotations
+
+import time
+from collections.abc import Callable, Collection
+
+from cluster.ceph import capacity, config, downtime, placement
+from cluster.ceph.maps import Maps
+from cluster.guests.config import GuestConfig
+from cluster.guests.requirements import requirements
+from cluster.message import Message
+from cluster.model import ClusterState, NodeState
+from cluster.node.ceph.assembly import Ceph
+from cluster.node.guests.config.files import GuestFiles
+from cluster.storage.definition import Storage
+
+PEERING_S = 120.0  # after that, an inactive placement group may belong to another pool, or never recover
+
+
+class GuestStorage:
+    def __init__(self, ceph: Ceph, files: GuestFiles, state: Callable[[], ClusterState | None]) -> None:
+        self._ceph, self._store, self._files, self._state = ceph, ceph.context.store, files, state
+        self._unavailable_s = time.monotonic()
+
+    def is_deployed(self) -> bool:
+        return config.is_established(self._store.tree)
+
+    def storages(self) -> set[str]:
+        return {each.name for each in self._ceph.storages.all() if not each.disabled} if self.is_deployed() else set()
+
+    def blocked(self, maps: Maps, failed: Collection[str]) -> set[str]:
+        """The storages whose I/O would stop without these nodes."""
+        pools = set(capacity.impact(maps, failed).blocked)
+        has_mds = any(each.is_up and each.host not in failed for each in maps.metadata_servers)
+        return {
+            each.name
+            for each in self._ceph.storages.all()
+            if pools & _pools(each, maps) or (each.kind == "cephfs" and not has_mds)
+        }
+
+    def running_on(self, node: NodeState, storages: set[str]) -> list[int]:
+        """The node's running guests that use one of the storages."""
+        running = (each.guest_id for each in node.machines if storages and self._files.kind(each.guest_id))
+        return [each for each in running if _used(GuestConfig(main=self._files.settings(each)), storages)]
+
+    def outage(self, guest: GuestConfig) -> str:
+        """Why Ceph cannot serve the guest on any node, if so."""
+        if not (used := _used(guest, self.storages())):
+            return ""
+        if (maps := self._ceph.watch.latest()) is None:
+            if any(all((its := node.storage(each)) and its.active for each in used) for node in self._others()):
+                return ""  # only this node is cut off, so HA should try another one
+            self._unavailable_s = time.monotonic()
+            return Message("Waiting for Ceph's monitors.")
+        if maps.is_active:
+            return ""
+        if used & self.blocked(maps, ()):
+            self._unavailable_s = time.monotonic()
+            return Message("Waiting for more of Ceph's daemons to start.")
+        is_peering = any("active" not in each.split("+") or "stale" in each for each in maps.pg_states)
+        if is_peering and time.monotonic() < self._unavailable_s + PEERING_S:
+            return Message("Waiting for Ceph's placement groups to become active.")
+        return ""
+
+    def is_server(self) -> bool:
+        return bool(placement.daemons_of(self._store.tree, self._files.node))
+
+    def dependents(self) -> list[str]:
+        """The other nodes whose guests would hang if this host went down, together with those that are going."""
+        if not self.is_server() or (maps := self._ceph.watch.latest()) is None:
+            return []
+        blocked = self.blocked(maps, {self._files.node, *downtime.read(self._store.tree).absences})
+        return [each.name for each in self._others() if self.running_on(each, blocked)]
+
+    def _others(self) -> list[NodeState]:
+        return [each for each in state.nodes if each.online and not each.local] if (state := self._state()) else []
+
+
+def _used(guest: GuestConfig, storages: set[str]) -> set[str]:
+    return storages and storages.intersection(requirements(guest).storages)
+
+
+def _pools(storage: Storage, maps: Maps) -> set[str]:
+    settings = storage.properties
+    if storage.kind == "rbd":
+        return {settings.get("pool", "rbd"), settings.get("data-pool", "")}
+    named = (each for each in maps.file_systems if settings.get("fs-name") in (None, each.name))
+    return {pool for each in named for pool in (each.metadata_pool, *each.data_pools)}
