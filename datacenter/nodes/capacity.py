@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Iterable, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -21,28 +21,29 @@ ACTIVE = ("running", "paused", "suspended", "io-error")  # these hold their memo
 
 @dataclass(frozen=True, slots=True)
 class Allocation:
-    """`configured` includes stopped guests. `physical` is 0 while no node reports it."""
+    """`configured` includes stopped guests. `physical` is 0 while no node reports it, and excludes `ceph`."""
 
     running: int
     configured: int
     physical: int
+    ceph: int = 0
 
     @property
     def share(self) -> float | None:
         return self.running / self.physical if self.physical else None
 
 
-def allocations(nodes: Iterable[NodeState], guests: Iterable[Guest]) -> dict[str, Allocation]:
+def allocations(nodes: Sequence[NodeState], guests: Iterable[Guest]) -> dict[str, Allocation]:
     """By "cpu" and "memory". Offline nodes and witnesses offer nothing, and templates take nothing."""
     physical, counted = readings.totals(nodes), [each for each in guests if not each.template]
     active = [each for each in counted if each.status in ACTIVE]
+    ceph = int(sum(readings.of(each, "cephmem") or 0 for each in nodes))
+    memory = max(int(physical.memory_whole or 0) - ceph, 0)
     return {
         "cpu": Allocation(
             sum(each.cpus for each in active), sum(each.cpus for each in counted), int(physical.cores or 0)
         ),
-        "memory": Allocation(
-            sum(each.maxmem for each in active), sum(each.maxmem for each in counted), int(physical.memory_whole or 0)
-        ),
+        "memory": Allocation(sum(each.maxmem for each in active), sum(each.maxmem for each in counted), memory, ceph),
     }
 
 

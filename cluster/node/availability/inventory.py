@@ -76,11 +76,19 @@ def _host(node: NodeState, is_online: bool, tree: Tree) -> Host:
     values = node.sample.values if node.sample else {}
     cores, free = values.get("maxcpu", 0.0), values.get("memavailable")
     is_closed = node.is_witness or tree.find(f"nodes/{node.name}/maintenance") is not None
+    # The host's figures already include the part of its reservation that Ceph uses.
+    ceph, unused = values.get("cephmem", 0), values.get("cephmemunused", 0)
     return Host(
-        is_online, is_closed, cores, int(values.get("memtotal", 0)),
-        round(values.get("cpu", 0.0) * cores, 3), int(values.get("memused", 0)), None if free is None else int(free),
-        node.is_witness, node.emulates,
-    )  # fmt: skip
+        online=is_online,
+        closed=is_closed,
+        cores=cores,
+        memory=max(int(values.get("memtotal", 0) - ceph), 0),
+        cores_used=round(values.get("cpu", 0.0) * cores, 3),
+        memory_used=max(int(values.get("memused", 0) - (ceph - unused)), 0),
+        memory_free=None if free is None else max(int(free - unused), 0),
+        witness=node.is_witness,
+        emulates=node.emulates,
+    )
 
 
 def _guest(tree: Tree, sid: str, node: str, state: MachineState | None, nodes: Mapping[str, NodeState]) -> Guest:

@@ -105,9 +105,15 @@ class Surveyor:
         memory_used: Callable[[int], int],
     ) -> None:
         self._files, self._volumes, self._host, self._memory_used = files, volumes, host, memory_used
+        self._reserved = 0
+
+    def reserve_memory(self, size: int) -> None:
+        """Memory that is free now, but that Ceph is going to use."""
+        self._reserved = size
 
     async def host(self) -> Host:
-        return replace(await self._host(), mappings=available_on(self._files.read, self._files.node))
+        host, mappings = await self._host(), available_on(self._files.read, self._files.node)
+        return replace(host, memory_free=host.memory_free - self._reserved, mappings=mappings)
 
     async def as_target(self, request: Survey) -> Host:
         host = await self.host()
