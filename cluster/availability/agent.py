@@ -13,8 +13,10 @@ from cluster.availability.inputs import LAST
 from cluster.availability.lease import Lease
 from cluster.availability.status import ALREADY_RUNNING, FAILED, IDLE, MOVING, OK, AgentStatus, Result, Service
 from cluster.availability.timing import DEPENDENCY_TIMEOUT_S, RESTART_S
+from cluster.message import Message
 
 ERROR_MAX = 300
+STORAGE_OUTAGE = Message("The guest's storage is unavailable on all nodes. HA keeps trying to start the guest.")
 
 
 @dataclass(frozen=True, slots=True)
@@ -78,6 +80,8 @@ class Agent:
         if error and action.kind == "start":
             if action.sid in self._to_guard(observed) and not self.lease.is_valid(observed.clock_s):
                 return None  # a missing lease does not count against `max_restart`
+            if error == STORAGE_OUTAGE:
+                return None
             if service.source and self._waits_for_locks(service, error, observed):
                 return None
             self._failures[action.uid] += 1

@@ -126,6 +126,7 @@ class PlanHostPower(Request[PowerPlan], tag="host.power-plan"):
 class HostPower(Request[None], tag="host.power"):
     command: Literal["reboot", "shutdown"]
     user: str = "root@pam"
+    force: bool | None = None  # even if Ceph cannot spare the host; by default only for a shutdown
 
 
 class WakeNode(Request[str], tag="node.wake"):

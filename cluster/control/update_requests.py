@@ -40,7 +40,7 @@ class Turn(msgspec.Struct, frozen=True):
     """A node's progress. `stays` are the guests that the plan named as unable to migrate, and `stopped` those that the
     reboot shuts down. `storages` and `ceph` were working before the update. `tasks` has a UPID for some steps.
     `warning` is set if the package sources failed, so that only an uploaded release was considered, or if the
-    node lacks that release."""
+    node lacks that release. `ceph_outdated` is set if the node gets new Ceph packages, until it reboots."""
 
     node: str
     step: Step = "waiting"
@@ -52,6 +52,7 @@ class Turn(msgspec.Struct, frozen=True):
     boot_id: str = ""
     tasks: dict[str, str] = {}
     warning: str = ""
+    ceph_outdated: bool = False
 
 
 class RollingUpdate(msgspec.Struct, frozen=True):

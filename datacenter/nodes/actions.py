@@ -17,7 +17,7 @@ from datacenter.api import internal_call
 from datacenter.api.guests.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
 from datacenter.machines import bulk_migration
-from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE
+from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE, for_node
 from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
@@ -229,7 +229,7 @@ async def dialog(request: Any, name: str, action: str) -> HttpResponse:
     found = ACTIONS.get(action)
     if found is None:
         raise NotFound(gettext("This action does not exist."))
-    find_node((await load_snapshot()).cluster, name)
+    found = for_node(found, find_node((await load_snapshot()).cluster, name))
     if request.method == "GET":
         titled = replace(found, title=f"{gettext(found.title)}: {name}").with_dialog(template="nodes/_dialog.html")
         return await views.standalone(request, titled, values={"node": name})

@@ -10,8 +10,9 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from cluster.errors import QuireError
+from cluster.model import NodeState
 from datacenter.api import internal_call
-from datacenter.nodes import tables
+from datacenter.nodes import readings, tables
 from datacenter.pages import fragment
 from datacenter.session.page import page
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
@@ -43,6 +44,13 @@ WAKE = Action(
     button=Button("power"),
     guard=REBOOT.guard,
 )
+FORCE = Field("force", _("Continue even if Ceph cannot spare the node"), "check")
+
+
+def for_node(action: Action, node: NodeState) -> Action:
+    """Only a node with Ceph daemons reports their memory."""
+    has_ceph = readings.of(node, "cephmem") is not None
+    return replace(action, fields=(*action.fields, FORCE)) if has_ceph and action in (REBOOT, SHUT_DOWN) else action
 
 
 @require_GET

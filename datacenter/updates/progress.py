@@ -33,6 +33,7 @@ STEPS = {
     "reboot": _("Reboot"),
     "health": _("Health check"),
     "return": _("Migrate the guests back"),
+    "ceph": _("Restart Ceph daemons"),
     "done": _("Updated"),
     "skipped": _("Up to date"),
 }
@@ -61,10 +62,11 @@ def _warnings(run: RollingUpdate) -> list[tuple[str, list[str]]]:
 
 
 def _row(turn: Turn, level: str) -> dict[str, Any]:
+    step = "ceph" if turn.step == "return" and "ceph" in turn.tasks else turn.step
     finished = "warning" if turn.warning else "good"
     return {
         "node": turn.node,
         "level": {"waiting": "plain", "done": finished, "skipped": finished}.get(turn.step, level),
-        "label": _("Skipped") if turn.warning and turn.step == "skipped" else STEPS[turn.step],
+        "label": _("Skipped") if turn.warning and turn.step == "skipped" else STEPS[step],
         "tasks": [(label, turn.tasks[step]) for step, label in STEPS.items() if step in turn.tasks],
     }

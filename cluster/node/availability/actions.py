@@ -4,9 +4,10 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 
 from cluster.access.names import ROOT
+from cluster.availability.agent import STORAGE_OUTAGE
 from cluster.availability.effects import GuestAction
 from cluster.availability.reservations import Purpose
 from cluster.availability.resources import guest_of, kind_of
@@ -58,9 +59,10 @@ class Actions:
     ) -> None:
         async def logged(task: Task) -> None:
             task.log(_reason(action))
-            if action.recovered:
-                await self._prepare_recovered(task, action.sid)
-            await run(task, action)
+            async with self._with_storage(task, guest_of(action.sid)) if verb == "start" else contextlib.nullcontext():
+                if action.recovered:
+                    await self._prepare_recovered(task, action.sid)
+                await run(task, action)
 
         type_ = ("qm" if kind_of(action.sid) is Kind.MACHINE else "vz") + verb
         with because(_reason(action)):
@@ -68,6 +70,20 @@ class Actions:
         result = await self._runner.wait(upid, TASK_TIMEOUT_S)
         if result.status != "OK" and not result.status.startswith("WARNINGS"):
             raise TaskFailed(result.status or "The task timed out.")
+
+    @contextlib.asynccontextmanager
+    async def _with_storage(self, task: Task, guest_id: int) -> AsyncIterator[None]:
+        """The agent does not count STORAGE_OUTAGE as a failed start."""
+        boot = self._guests.boot
+        if not await boot.wait_for_storage(task, guest_id):
+            raise TaskFailed(STORAGE_OUTAGE)
+        try:
+            yield
+        except QuireError as error:
+            if not boot.outage(self._guests.files.find(guest_id).config):
+                raise
+            task.log(error.message)
+            raise TaskFailed(STORAGE_OUTAGE) from error
 
     async def _start(self, task: Task, action: GuestAction) -> None:
         may_start = await self._guests.boot.wait_for_requirements(task, guest_of(action.sid))

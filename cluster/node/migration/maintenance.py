@@ -36,8 +36,10 @@ from cluster.node.migration.departure import AT_ONCE, Departure
 from cluster.node.migration.messages import SendBack
 from cluster.node.migration.planning import Planning, Wish
 from cluster.node.peer_lines import OpenLine
+from cluster.node.signals import AsyncSignal
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Mkdir, Remove, Write
+from cluster.replica.tree import Tree
 
 MOVE_S, STOP_S = 48 * 3600.0, 120.0
 
@@ -52,6 +54,18 @@ class Noted(msgspec.Struct, frozen=True):
 
     guests: tuple[int, ...] = ()
     ending: bool = False
+
+
+def path_of(node: str) -> str:
+    return f"nodes/{node}/maintenance"
+
+
+def noted_for(tree: Tree, node: str) -> Noted | None:
+    data = tree.read(path_of(node))
+    try:
+        return None if data is None else msgspec.json.decode(data, type=Noted)
+    except (msgspec.MsgspecError, ValueError):
+        return Noted()  # a hand-written file also enables maintenance mode
 
 
 @dataclass(frozen=True, slots=True)
@@ -86,14 +100,11 @@ class Maintenance:
     ) -> None:
         self._files, self._store, self._tasks, self._runner, self._planning = files, store, tasks, runner, planning
         self._departure, self._open_line, self._may = departure, open_line, may
-        self._path, self._turn = f"nodes/{files.node}/maintenance", asyncio.Lock()
+        self._path, self._turn = path_of(files.node), asyncio.Lock()
+        self.changed: AsyncSignal[[Task, bool]] = AsyncSignal()  # True on entering the mode
 
     def noted(self) -> Noted | None:
-        data = self._store.tree.read(self._path)
-        try:
-            return None if data is None else msgspec.json.decode(data, type=Noted)
-        except (msgspec.MsgspecError, ValueError):
-            return Noted()  # a hand-written file also enables maintenance mode
+        return noted_for(self._store.tree, self._files.node)
 
     async def preview(self, selection: Selection) -> list[PlannedMigration]:
         return [_row(migrant, planned) for migrant, planned in await self._plan(selection)]
@@ -131,6 +142,8 @@ class Maintenance:
         async def work(task: Task) -> None:
             before = (self.noted() or Noted()).guests
             await self._note(Noted(before), user)
+            if not selection.for_removal:
+                await self.changed.emit(task, True)
             moves = {}
             for migrant, planned in await self._plan(selection):
                 if planned.hindrances and migrant.guest_id in selection.may_stay:
@@ -156,6 +169,7 @@ class Maintenance:
 
         async def work(task: Task) -> None:
             await self._note(Noted(noted.guests, ending=True), user)
+            await self.changed.emit(task, False)
             nodes = {guest_id: node for guest_id, (node, _) in self._files.ids().items() if node != here}
             away = self._in_order(each for each in noted.guests if bring_back and each in nodes)
             moves = {each: partial(call, self._open_line, nodes[each], SendBack(each, here, user)) for each in away}

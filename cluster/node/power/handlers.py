@@ -14,6 +14,8 @@ from cluster.message import Message
 from cluster.model import ClusterState
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
+from cluster.node.ceph.downtime.absences import lock_owner
+from cluster.node.ceph.downtime.service import CephDowntime
 from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.guests.assembly import Guests
@@ -39,6 +41,7 @@ class HostPowerHandlers:
     ha: Files
     cluster_log: ClusterLog
     rights: Rights
+    ceph: CephDowntime
 
     @handles(PlanHostPower, require.active_user)
     async def plan(self, request: PlanHostPower) -> PowerPlan:
@@ -52,7 +55,7 @@ class HostPowerHandlers:
                 remaining=remaining,
                 required=required,
             )
-        warnings = [self.system.apt_obstacle(), await ceph_daemons.obstacle(await self.system.ceph_daemons())]
+        warnings = [self.system.apt_obstacle(), await self._ceph_obstacle()]
         warnings.append(await self.system.reboot_obstacle())
         if risk and self.ha.resources and not self.ha.status.disarm:
             warnings.append(Message("Without quorum, the HA guests of all nodes are stopped. Disarm HA first."))
@@ -73,7 +76,9 @@ class HostPowerHandlers:
     async def power(self, request: HostPower) -> None:
         self.rights.demand(request.user, f"/nodes/{self.node}", "Sys.PowerMgmt")
         self.cluster_log.write(f"{request.command} of {self.node} requested", user=request.user)
-        await checked_power(self.system, request.command)
+        force = request.command == "shutdown" if request.force is None else request.force  # a UPS may request it
+        async with self.ceph.powering(force=force):
+            await checked_power(self.system, request.command)
 
     @handles(WakeNode, require.on_node("Sys.PowerMgmt"))
     async def wake(self, request: WakeNode) -> str:
@@ -84,6 +89,11 @@ class HostPowerHandlers:
         self.system.wake(target := wake_on_lan.parse(setting))
         self.cluster_log.write(f"sent a wake-on-LAN packet to {request.node}", user=request.user)
         return target.mac
+
+    async def _ceph_obstacle(self) -> str:
+        if self.ceph.daemons():
+            return await self.ceph.obstacle(lock_owner(self.node))
+        return await ceph_daemons.obstacle(await self.system.ceph_daemons())
 
     def _affected(self, guest_id: int, command: str) -> AffectedGuest:
         values = self.guests.files.settings(guest_id)

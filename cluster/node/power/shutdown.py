@@ -12,6 +12,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Sequence
 from itertools import groupby
+from typing import Protocol
 
 from cluster.access.names import ROOT
 from cluster.errors import Conflict, QuireError
@@ -27,6 +28,7 @@ from cluster.node.guests.runtime.bulk_actions import start_order, startup_second
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.lifecycle import NodeService
 from cluster.node.power.systemd import STAYS
+from cluster.node.signals import AsyncSignal
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -35,6 +37,7 @@ TOTAL_S = 1500.0  # systemd forces the power-off after 30 minutes
 MIGRATION_S, TASKS_S, LEASE_S = 900.0, 60.0, 30.0
 GUEST_TIMEOUT_S, GUEST_TIMEOUT_MIN_S = 180, 30.0
 AT_ONCE, POLL_S = 16, 0.25
+GRACE_S = 60.0  # for the other hosts to begin, when they are shut down one after another
 # Other tasks are cancelled, except these. A start is awaited, so that its guest is seen and shut down.
 STARTS = frozenset({"qmstart", "vzstart", "startall"})
 HARMLESS = frozenset({TASK_TYPE, "qmshutdown", "qmstop", "vzshutdown", "vzstop", "vncproxy", "hastop", "hamigrate"})
@@ -46,6 +49,13 @@ log = logging.getLogger(__name__)
 def timeout_s(wanted_s: float, left_s: float, later_groups: int) -> float:
     """A guest's timeout, shortened if the guests that stop after it would otherwise get no time at all."""
     return min(wanted_s, max(left_s - later_groups * GUEST_TIMEOUT_MIN_S, GUEST_TIMEOUT_MIN_S))
+
+
+class SharedStorage(Protocol):
+    def is_server(self) -> bool: ...
+
+    def dependents(self) -> list[str]:
+        """The other nodes whose guests would hang without this host."""
 
 
 class HostShutdown(NodeService):
@@ -68,6 +78,8 @@ class HostShutdown(NodeService):
         self._cluster_tasks, self.host_action = cluster_tasks, host_action
         self._action, self._upid, self._deadline_s = STAYS, "", 0.0
         self._may_migrate, self._is_done = True, False
+        self.began: AsyncSignal[[Task]] = AsyncSignal()
+        self.shared_storages: list[SharedStorage] = []
 
     async def begin(self) -> str:
         """Returns the task's UPID, or "" if the host is not shutting down."""
@@ -117,6 +129,7 @@ class HostShutdown(NodeService):
     async def _run(self, task: Task) -> None:
         policy = self._availability.shutdown_policy
         task.log("The host is rebooting." if self._action == "reboot" else "The host is powering off.")
+        await self.began.emit(task)
         may_migrate, self._may_migrate = self._may_migrate, False
         if may_migrate and policy.begin_migration(self._action):
             task.step("Migrating HA guests", 0.0)
@@ -210,8 +223,14 @@ class HostShutdown(NodeService):
 
     async def _wait_for_other_nodes(self) -> None:
         """When several hosts shut down together, the last one needs the others' votes: without quorum its HA lease
-        would expire, and its watchdog would reset it."""
-        if self._availability.shutdown_policy.is_in_use and (nodes := self._nodes_shutting_down()):
+        would expire, and its watchdog would reset it. Its guests also need the others' Ceph daemons."""
+        served = [each for each in self.shared_storages if self._store.is_open and each.is_server()]
+        if nodes := [node for each in served for node in each.dependents()]:
+            self._cluster_log.write(f"Guests on {', '.join(nodes)} need this host's storage. Waiting for them to stop.")
+            until_s = min(time.monotonic() + GRACE_S, self._deadline_s)
+            while any(each.dependents() for each in served) and time.monotonic() < until_s:  # noqa: ASYNC110
+                await asyncio.sleep(POLL_S)
+        if (served or self._availability.shutdown_policy.is_in_use) and (nodes := self._nodes_shutting_down()):
             self._cluster_log.write(f"Waiting for the guests on {', '.join(nodes)} before leaving the cluster.")
             while self._nodes_shutting_down() and time.monotonic() < self._deadline_s:  # noqa: ASYNC110
                 await asyncio.sleep(POLL_S)

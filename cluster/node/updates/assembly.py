@@ -18,6 +18,7 @@ from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.ceph import CephUpdate
 from cluster.node.updates.driver import UpdateDriver
 from cluster.node.updates.local import LocalUpdates
 from cluster.node.updates.record import Record
@@ -38,11 +39,14 @@ class Updates:
         rights: Rights,
         open_line: OpenLine,
         is_shutting_down: Callable[[], bool],
+        ceph: CephUpdate,
     ) -> None:
         self.record = Record(ApiStore(store))
         self.release = LocalRelease(system, open_line)
-        self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance, self.release)
-        steps = Steps(system, self.local, self.record, state, guests, storages, tasks, partial(_is_serving, options))
+        self.local = LocalUpdates(options.name, system, tasks, guests.migration.maintenance, self.release, ceph)
+        steps = Steps(
+            system, self.local, self.record, state, guests, storages, tasks, partial(_is_serving, options), ceph
+        )
         self.driver = UpdateDriver(options.name, store, steps, rights, is_shutting_down)
 
 

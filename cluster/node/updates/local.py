@@ -8,11 +8,12 @@ import secrets
 from cluster.control.update_requests import NodePlan
 from cluster.message import Message, clipped, joined
 from cluster.node.guests.tasks import Task
-from cluster.node.host import ceph_daemons, packages
+from cluster.node.host import packages
 from cluster.node.host.system import System
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.maintenance import Maintenance, Selection
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.ceph import CephUpdate
 from cluster.node.updates.messages import DescribeUpdates
 from cluster.node.updates.releases.local import LocalRelease
 from cluster.updates.release import PACKAGE
@@ -25,16 +26,22 @@ SOURCES_FAILED = Message(
 
 class LocalUpdates(NodeService):
     def __init__(
-        self, node: str, system: System, tasks: TaskRunner, maintenance: Maintenance, release: LocalRelease
+        self,
+        node: str,
+        system: System,
+        tasks: TaskRunner,
+        maintenance: Maintenance,
+        release: LocalRelease,
+        ceph: CephUpdate,
     ) -> None:
         self._node, self._system, self._tasks, self._maintenance = node, system, tasks, maintenance
-        self.release, self.is_exiting = release, False
+        self.release, self._ceph, self.is_exiting = release, ceph, False
         self.sources_warning = ""  # of the last task that succeeded
 
     async def describe(self, request: DescribeUpdates) -> NodePlan:
         system = self._system
         pending, is_required = await system.updates(), await system.is_reboot_required()
-        ceph = await ceph_daemons.obstacle(await system.ceph_daemons()) if request.plan else ""
+        ceph = await self._ceph.obstacle() if request.plan else ""
         return {
             "node": self._node,
             "packages": len(pending),

@@ -13,23 +13,24 @@ from msgspec.structs import replace
 
 from cluster.access.names import ROOT
 from cluster.control.update_requests import RollingUpdate, Turn
-from cluster.errors import QuireError, TaskFailed
+from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests.keys import Kind
 from cluster.health import spare_votes
 from cluster.message import Message, joined
 from cluster.model import ClusterState
 from cluster.node.guests.assembly import Guests
-from cluster.node.host import ceph_daemons
 from cluster.node.host.system import System, checked_power
 from cluster.node.migration.maintenance import MOVE_S, Selection
 from cluster.node.polling import until
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.updates.ceph import CephUpdate
 from cluster.node.updates.local import LocalUpdates
 from cluster.node.updates.record import Record
 from cluster.updates import rolling
 
 WAIT_S, POLL_S, POLL_S_MAX = 600.0, 0.1, 5.0
+RECOVERY_S = 4 * 3600.0
 READ_ONLY = Message("Waiting for quorum.")
 
 
@@ -49,6 +50,7 @@ class Steps:
     storages: StorageWatch
     tasks: TaskRunner
     is_serving: Callable[[], Awaitable[bool]]
+    ceph: CephUpdate
 
     async def carry_out(self, run: RollingUpdate, turn: Turn) -> Turn:
         """Returns the turn at its next step. Raises QuireError, Interrupted."""
@@ -61,7 +63,10 @@ class Steps:
             "health": self._check_health,
             "return": self._return,
         }
-        return await steps[turn.step](run, turn)
+        after = await steps[turn.step](run, turn)
+        if rolling.with_turn(run, after).current is None and self.ceph.is_deployed():
+            return replace(await self._restart_ceph(run, replace(after, step=turn.step)), step=after.step)
+        return after
 
     async def _begin(self, run: RollingUpdate, turn: Turn) -> Turn:
         if rolling.is_late(run, time.time()):
@@ -81,12 +86,13 @@ class Steps:
             turn,
             step="evacuate",
             storages=tuple(each.name for each in self.storages.enabled() if self._is_active(each.name)),
-            ceph=tuple(await system.ceph_daemons()),
+            ceph=tuple(await self.ceph.running()),
+            ceph_outdated=await self.ceph.has_updates(),
             was_in_maintenance=self.guests.migration.maintenance.noted() is not None,
         )
 
     async def _evacuate(self, run: RollingUpdate, turn: Turn) -> Turn:
-        await self._wait(run, self._stop_obstacle)
+        await self._wait(run, partial(self._stop_obstacle, is_final=False))
         upid = self.guests.migration.maintenance.begin(run.user, Selection(restart=run.restart, may_stay=turn.stays))
         return replace(await self._follow(run, turn, upid), step="upgrade")
 
@@ -102,7 +108,9 @@ class Steps:
 
     async def _reboot(self, run: RollingUpdate, turn: Turn) -> Turn:
         if self.system.boot_id() == turn.boot_id:
-            await self._wait(run, self._stop_obstacle)
+            await self._wait(run, partial(self._stop_obstacle, is_final=False))
+            if deferral := await self.ceph.reboot_deferral():
+                return replace(turn, step="health", warning=joined([deferral, turn.warning]))
             running = await self._running()
             if others := running - set(turn.stays if run.shutdown else ()):
                 raise TaskFailed(
@@ -118,10 +126,12 @@ class Steps:
             await checked_power(self.system, "reboot")
             still_up = Message("The node did not reboot.")
             await until(lambda: self.system.boot_id() != turn.boot_id, rolling.REBOOT_S, still_up)
-        return replace(turn, step="health")
+        return replace(turn, step="health", ceph_outdated=False)
 
     async def _check_health(self, run: RollingUpdate, turn: Turn) -> Turn:
         await self._wait(run, partial(self._health_problem, turn))
+        await self.ceph.release()
+        await self._wait(run, self.ceph.recovery, RECOVERY_S)
         return replace(turn, step="return")
 
     async def _return(self, run: RollingUpdate, turn: Turn) -> Turn:
@@ -135,13 +145,28 @@ class Steps:
             turn = await self._follow(run, turn, maintenance.end(run.user, bring_back=True))
         return replace(turn, step="done")
 
+    async def _restart_ceph(self, run: RollingUpdate, turn: Turn) -> Turn:
+        """Ends the last turn. Debian's packages leave the old daemons running."""
+        if not (outdated := [each.node for each in run.nodes if each.ceph_outdated]):
+            return turn
+        await self._wait(run, self.ceph.busy, RECOVERY_S)
+        try:
+            upid = await self.ceph.restart(run.user, outdated)
+        except Conflict as error:
+            reason = Message("Ceph's daemons still run the old packages. {reason}", reason=error.message)
+            if self.ceph.nodes() <= {each.node for each in run.nodes}:
+                raise TaskFailed(reason) from None
+            return replace(turn, warning=joined([reason, turn.warning]))  # the other nodes are updated later
+        return await self._follow(run, turn, upid, "ceph") if upid else turn
+
     # --- conditions: each returns what is missing, or "" --------------------------------------------------------------
 
     async def _apt_obstacle(self) -> str:
         return self.system.apt_obstacle()
 
-    async def _stop_obstacle(self) -> str:
-        obstacle = self.system.apt_obstacle() or await ceph_daemons.obstacle(await self.system.ceph_daemons())
+    async def _stop_obstacle(self, *, is_final: bool = True) -> str:
+        ceph_obstacle = self.ceph.approval_obstacle if is_final else self.ceph.obstacle
+        obstacle = self.system.apt_obstacle() or await ceph_obstacle()
         cluster = self.state()
         if cluster is None or cluster.store is None or not cluster.store.writable:
             return READ_ONLY
@@ -156,8 +181,8 @@ class Steps:
         enabled = {each.name for each in self.storages.enabled()}
         if missing := [name for name in turn.storages if name in enabled and not self._is_active(name)]:
             return Message("Waiting for storage {name}.", name=missing[0])
-        if daemons := set(turn.ceph).difference(await self.system.ceph_daemons()):
-            return Message("Waiting for Ceph's {daemons}.", daemons=", ".join(sorted(daemons)))
+        if problem := await self.ceph.missing(turn.ceph):
+            return problem
         noted = guests.migration.maintenance.noted()
         kinds = set(map(guests.files.kind, (*turn.stopped, *(noted.guests if noted else ()))))
         for kind, host in ((Kind.MACHINE, guests.hypervisor), (Kind.CONTAINER, guests.containers.host)):
@@ -219,21 +244,21 @@ class Steps:
             running.update(await host.running() if kind in kinds else ())
         return running
 
-    async def _wait(self, run: RollingUpdate, condition: Callable[[], Awaitable[str]]) -> None:
+    async def _wait(self, run: RollingUpdate, condition: Callable[[], Awaitable[str]], limit_s: float = 0.0) -> None:
         began_s = time.monotonic()
         while True:
             missing, latest, waited_s = await condition(), self.record.read(), time.monotonic() - began_s
             if latest is None or (latest.id, latest.state) != (run.id, "running"):
                 raise Interrupted
-            if missing and waited_s > WAIT_S:
+            if missing and waited_s > (limit_s or WAIT_S):
                 raise TaskFailed(joined([Message("Timed out."), missing]))
             await self._show(run, partial(replace, message=missing))
             if not missing:
                 return
             await asyncio.sleep(min(POLL_S + waited_s / 10, POLL_S_MAX))
 
-    async def _follow(self, run: RollingUpdate, turn: Turn, upid: str) -> Turn:
-        turn = replace(turn, tasks=turn.tasks | {turn.step: upid})
+    async def _follow(self, run: RollingUpdate, turn: Turn, upid: str, name: str = "") -> Turn:
+        turn = replace(turn, tasks=turn.tasks | {name or turn.step: upid})
         await self._show(run, partial(rolling.with_turn, turn=turn))
         ended = await self.tasks.wait(upid, MOVE_S)
         if self.local.is_exiting:

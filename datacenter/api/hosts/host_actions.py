@@ -28,6 +28,12 @@ class PowerParameters(NodeParameters, kw_only=True):
     command: Literal["reboot", "shutdown"]
 
 
+class PowerActionParameters(PowerParameters, kw_only=True):
+    """With `force`, the node goes down even if Ceph cannot spare it. That is the default for a shutdown."""
+
+    force: bool | None = None
+
+
 class TimeZoneParameters(NodeParameters, kw_only=True):
     timezone: Filter
 
@@ -83,7 +89,7 @@ ENDPOINTS = (
         "Reboot or shut down a node.",
         asks(requests.HostPower, TIMEOUT_S),
         POWER,
-        PowerParameters,
+        PowerActionParameters,
         on_node=True,
     ),
     Endpoint(

@@ -136,6 +136,8 @@ async def test_a_package_that_is_kept_back_is_named_in_a_warning(root, monkeypat
     offer(root, "tool", "2", fields="Depends: missing\n")
     async with alone(root / "node") as node:
         tasks = node.daemon.tasks
-        upid = LocalUpdates("alpha", RealSystem(root), tasks, None, node.daemon.updates.release).upgrade("root@pam")
+        upid = LocalUpdates("alpha", RealSystem(root), tasks, None, node.daemon.updates.release, None).upgrade(
+            "root@pam"
+        )
         ended = await tasks.wait(upid, 120)
         assert (ended.status, ended.failed) == ("WARNINGS: 1", False)

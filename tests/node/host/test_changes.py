@@ -84,3 +84,20 @@ async def test_ceph_allows_stopping_only_the_daemons_that_it_can_spare(monkeypat
         assert "not enough monitors" in await ceph_daemons.obstacle(["mon.a"])
         assert "osd.0 can stop: Error E" in await ceph_daemons.obstacle(["osd.0"])
         assert await ceph_daemons.obstacle(["mds.standby"]) == ""
+
+
+@pytest.mark.parametrize(
+    ("second_answer", "state", "expected"),
+    [(0, "up  ", ""), (16, "up  ", "can stop: unsafe"), (0, "down", "Other OSDs are down: osd.1")],
+)
+async def test_an_outdated_approval_is_not_trusted(tmp_path, monkeypatch, second_answer, state, expected):
+    """A real Ceph gives an outdated answer only by chance."""
+    (tmp_path / "ceph").write_text(
+        f'#!/bin/sh\n[ "$2" = dump ] && echo "osd.1 {state} in  weight 1" && exit\n'
+        f'[ -e "$0.asked" ] && echo unsafe >&2 && exit {second_answer}\n: > "$0.asked"\n'
+    )
+    (tmp_path / "ceph").chmod(0o755)
+    monkeypatch.setenv("PATH", str(tmp_path), prepend=":")
+    monkeypatch.setattr(ceph_daemons, "PAUSE_S", 0)
+    found = await ceph_daemons.confirmed_obstacle(["osd.0"])
+    assert expected in found and bool(found) == bool(expected)

@@ -89,7 +89,8 @@ class BootStart:
     ) -> None:
         self._files, self._tasks, self._power, self._progress_file = files, tasks, power, progress_file
         self._is_open, self._rule = is_open, rule
-        self._missing, self._publish = missing, publish
+        self._missing_here, self._publish = missing, publish
+        self.outages: list[Callable[[GuestConfig], str]] = []  # each returns why no node could start a guest
         self._progress = _load(progress_file)
         self._suspended = asyncio.Event()
         self._waiting: dict[int, str] = {}
@@ -152,6 +153,21 @@ class BootStart:
             self._ha_starts.discard(guest_id)
             self._show(task, guest_id, "")
         return True
+
+    def outage(self, config: GuestConfig) -> str:
+        return next((message for each in self.outages if (message := each(config))), "")
+
+    async def wait_for_storage(self, task: Task, guest_id: int) -> bool:
+        """For HA, at any time: another node would not help. False if the outage continues."""
+        if not self.outage(self._files.here(guest_id).config):
+            return True
+        if self._progress.pending is None:
+            self._pending()
+        self._ha_deadlines_s[guest_id] = time.monotonic() + HA_WAIT_S
+        return await self.wait_for_requirements(task, guest_id) and not self.outage(self._files.here(guest_id).config)
+
+    async def _missing(self, config: GuestConfig) -> str:
+        return self.outage(config) or await self._missing_here(config)
 
     async def _start_all(self, task: Task) -> None:
         total = len(self._pending())

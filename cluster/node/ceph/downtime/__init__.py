@@ -1,0 +1,1 @@
+"""Ceph's part in maintenance mode, reboots, shutdowns and rolling updates."""

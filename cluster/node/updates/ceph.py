@@ -1,0 +1,107 @@
+"""The conditions that Ceph sets for this node's turn in a rolling update.
+
+A Ceph cluster that Quire did not deploy is only queried, with the host's own `ceph` command.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Awaitable, Callable, Collection
+
+from cluster.ceph import config, placement, releases, safety
+from cluster.errors import Conflict, QuireError, Unavailable
+from cluster.message import Message
+from cluster.node.ceph.downtime.service import UPDATE, CephDowntime, update_owner
+from cluster.node.host import ceph_daemons
+from cluster.node.host.system import System
+
+SERVER_PACKAGES = frozenset({"ceph-base", "ceph-mon", "ceph-mgr", "ceph-osd", "ceph-mds"})
+
+
+class CephUpdate:
+    """`restart` gets the user and the nodes with outdated daemons. It returns a UPID, or "" if none has to restart."""
+
+    def __init__(
+        self, downtime: CephDowntime, system: System, restart: Callable[[str, Collection[str]], Awaitable[str]]
+    ) -> None:
+        self._downtime, self._ceph, self._system, self.restart = downtime, downtime.context, system, restart
+        self._owner = update_owner(self._ceph.node)
+
+    def is_deployed(self) -> bool:
+        return config.is_established(self._ceph.store.tree)
+
+    def nodes(self) -> set[str]:
+        return set(placement.nodes(self._ceph.store.tree))
+
+    async def has_updates(self) -> bool:
+        pending = await self._system.updates() if self._downtime.daemons() else ()
+        return any(each["Package"] in SERVER_PACKAGES for each in pending)
+
+    async def running(self) -> list[str]:
+        if not self._downtime.daemons():
+            return await self._system.ceph_daemons()
+        return sorted(str(daemon) for daemon, runs in (await self._ceph.host.daemons()).items() if runs)
+
+    async def obstacle(self) -> str:
+        if not self._downtime.daemons():
+            return await ceph_daemons.obstacle(await self.running())
+        return await self._downtime.obstacle(self._owner)
+
+    async def approval_obstacle(self) -> str:
+        """If there is none, the node has the lock and `noout`. A refusal frees the lock for the repair."""
+        if not self._downtime.daemons():
+            return await ceph_daemons.confirmed_obstacle(await self.running())
+        try:
+            safety.refuse(await self.obstacle())
+            await self._ceph.lock.acquire(self._owner, UPDATE)
+            await self._downtime.noout.reconcile()
+            await self._downtime.approve(self._owner)
+        except (Conflict, Unavailable) as error:
+            await self.release()
+            return error.message
+        return ""
+
+    async def release(self) -> None:
+        await self._ceph.lock.release(self._owner)
+
+    async def reboot_deferral(self) -> str:
+        """A reboot would start this node's daemons with a new release before all monitors run it."""
+        if not self._downtime.daemons():
+            return ""
+        installed = releases.major_of(await self._ceph.host.installed_version())
+        if not any(
+            0 < releases.major_of(each.version) < installed for each in (await self._ceph.client.maps()).monitors
+        ):
+            return ""
+        return Message(
+            "The node was not rebooted: Ceph's monitors must be upgraded first. Start another update afterwards."
+        )
+
+    async def missing(self, before: Collection[str]) -> str:
+        """About the daemons that ran before the update, and those without which Ceph cannot recover."""
+        down = set(before).difference(await self.running())
+        if daemons := self._downtime.daemons():
+            try:
+                maps = await self._ceph.client.maps()
+            except QuireError as error:
+                return error.message
+            down = {str(each) for each in daemons if str(each) in down or not safety.is_up(maps, each)} & {*before}
+            down |= {f"osd.{each.id}" for each in maps.osds if each.is_in and not (each.is_up or maps.is_clean)}
+        return Message("Waiting for Ceph's {daemons}.", daemons=safety.names(sorted(down))) if down else ""
+
+    async def recovery(self) -> str:
+        """Not HEALTH_OK, which `noout` and unrelated warnings prevent."""
+        if not self._downtime.daemons():
+            return ""
+        try:
+            maps = await self._ceph.client.maps()
+        except QuireError as error:
+            return error.message
+        is_clean = maps.is_clean or not maps.data_pools
+        return "" if is_clean else Message("Waiting for Ceph's placement groups to become clean.")
+
+    async def busy(self) -> str:
+        try:
+            self._ceph.lock.check()
+        except Conflict as error:
+            return error.message
+        return ""
