@@ -19,7 +19,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.device_paths import device_paths
-from cluster.node.host_disks import simulated
+from cluster.node.host_disks import loop_disks, simulated
 from cluster.node.host_disks.pool_removal import PoolRemoval
 from cluster.node.host_disks.provisioning import DiskProvisioning
 from cluster.node.options import Options
@@ -62,8 +62,9 @@ class HostDiskHandlers:
     async def list_disks(self, request: requests.ListDisks) -> list[requests.HostDisk]:
         if not self._rights.may(request.user, "/", "Sys.Audit"):
             self._rights.demand(request.user, f"/nodes/{self._node}", "Sys.Audit")
-        facts, smart = await self._facts(), {}
-        if not request.skipsmart and self._is_real:
+        loops = self._options.ceph_devices
+        facts, smart = await (loop_disks.facts(self._node, loops) if loops else self._facts()), {}
+        if not request.skipsmart and self._is_real and not loops:
             smart = await self._collector.smart_of_all(facts)
         elif not request.skipsmart:
             smart = {each.path: simulated.SMART for each in facts.disks}

@@ -121,6 +121,7 @@ ACCEPTED = (
 )
 COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "auth get-or-create": lambda state, given: new_key(state, given["entity"], given["caps"]),
+    "auth caps": lambda state, given: new_key(state, given["entity"], given["caps"]),
     "auth del": lambda state, given: state.keys.pop(given["entity"], None),
     "auth rm": lambda state, given: state.keys.pop(given["entity"], None),
     "config set": _configure,

@@ -142,6 +142,10 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "config show": lambda _state, given: {"osd_memory_target": 256 << 20}[given["key"]],
     "df": _usage,
     "fs dump": _file_systems,
+    "fs ls": lambda state, _: [
+        {"name": name, "metadata_pool": metadata, "data_pools": [data]}
+        for name, (metadata, data) in state.file_systems.items()
+    ],
     "health": lambda state, _: health(state),
     "log last": lambda _state, _: [],
     "mds metadata": partial(_metadata, "mds"),
