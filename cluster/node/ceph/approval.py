@@ -59,14 +59,17 @@ class StopApproval:
             await self._await_reports(daemon)
         await self._twice(lambda: self.destroy_obstacle(daemon), [daemon], owner)
 
+    async def refresh_quorum(self) -> None:
+        """A failed monitor stays in the quorum for a while, but a write needs every member or a new election."""
+        await self._client.command("config-key set", key="quire/quorum-check", val="1")
+
     async def _twice(self, obstacle: Callable[[], Awaitable[str]], daemons: Collection[Daemon], owner: str) -> None:
         self._check_held(owner)
         safety.refuse(await obstacle())
         await asyncio.sleep(self._pause_s)
         if any(each.kind == "mon" for each in daemons):
-            # A failed monitor stays in the quorum for a while, but a write needs every member or a new election.
             try:
-                await self._client.command("config-key set", key="quire/quorum-check", val=owner)
+                await self.refresh_quorum()
             except Unavailable as error:
                 safety.refuse(_unconfirmed(daemons, error.message))
         safety.refuse(await obstacle())

@@ -61,6 +61,7 @@ class Recovery(NodeService):
             self._recovery_due.set()
 
     def conditions(self) -> list[Condition]:
+        """A node without daemons does not need /etc/ceph, which may belong to another cluster."""
         node = self._ceph.node
         return [
             Condition(
@@ -70,6 +71,7 @@ class Recovery(NodeService):
                 Message("A change to Ceph cannot be applied on {node}: {reason}", node=node, reason=reason),
             )
             for job, reason in self._problems.items()
+            if self._entries()
         ]
 
     async def watch(self) -> None:

@@ -18,15 +18,15 @@ async def test_every_node_follows_the_configuration_until_the_purge(made_trio, t
 
         await alpha.configuration.init(NETWORK)
         await rig.until(lambda: fsids() == {config.setting(tree, "fsid")})
+        for each in (alpha, beta):
+            await each.host.install(print)
+        await alpha.monitors.create("alpha", print)
+        await beta.services.create(Daemon("mds", "beta"), print)
 
         await alpha.context.records.edit_conf(lambda conf: f"typo\n{conf}")
         await rig.until(lambda: "Line 1 of /etc/pve/ceph.conf" in str(beta.conditions()))
         await alpha.context.records.edit_conf(lambda conf: f"# {conf}")
         await rig.until(lambda: not beta.conditions())
 
-        for each in (alpha, beta):
-            await each.host.install(print)
-        await alpha.monitors.create("alpha", print)
-        await beta.services.create(Daemon("mds", "beta"), print)
         await alpha.removal.purge(print)
         await rig.until(lambda: fsids() == {""} and not placement.entries_of(tree, "beta"))

@@ -128,4 +128,7 @@ class DaemonControl:
         for daemon in placement.in_order(daemons):
             log(f"Waiting for {daemon} to join the cluster")
             await self._ceph.wait.up(daemon)
+            if daemon.kind == "mon":  # the quorum may still have listed its previous process
+                await self._ceph.wait.retrying(self._ceph.approval.refresh_quorum)
+                await self._ceph.wait.up(daemon)
         self._ceph.changed.emit()
