@@ -54,7 +54,7 @@ class PeerLineHandlers:
     updates: LocalUpdates
     evacuation: LocalEvacuation
     copies: CopyTarget
-    ceph: CephOperations = None
+    ceph: CephOperations
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)

@@ -145,6 +145,10 @@ class Preflight:
     def _check_network(self, nodes: Sequence[NodeFacts], peers: Sequence[NodeFacts], network: str) -> None:
         found = {node.name: networks.addresses_in(network, node.addresses) for node in (*nodes, *peers)}
         self.addresses[network] = {name: each[0] for name, each in found.items() if len(each) == 1}
+        if len(set(self.addresses[network].values())) < len(self.addresses[network]):
+            self.refuse(
+                Message("Several nodes have the same address in {network}. Choose another network.", network=network)
+            )
         for name in (node.name for node in nodes):
             if not found[name]:
                 self.refuse(

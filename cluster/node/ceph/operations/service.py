@@ -55,7 +55,7 @@ class CephOperations(NodeService):
         return await (await self.commands()).start(change, user)
 
     async def finish_upgrade(self, user: str, stale: Collection[str] = ()) -> str:
-        """Restarts the outdated daemons, and all on the `stale` nodes. Returns a UPID, or "" if there is nothing to do."""
+        """Restarts the outdated daemons, and all on the `stale` nodes. Returns a UPID, or "" if there are none."""
         if not config.is_established(self._env.store.tree):
             return ""
         return await (await self.commands()).finish_upgrade(user, stale)

@@ -71,7 +71,9 @@ class Run:
         raise TaskFailed(Message("Ceph has moved no data for an hour. Check its health, flags and free space."))
 
     async def _pause(self, message: str, percent: int = 0) -> None:
-        """A report is a change of the store, so they are spaced out."""
+        """Raises TaskFailed if the operation has failed. A report changes the store, so reports are spaced out."""
+        if (latest := self.journal.latest(self.operation)) and not latest.is_running:
+            raise TaskFailed(latest.status.message)
         now_s = time.monotonic()
         if now_s >= self._report_at_s:
             self._report_at_s = now_s + min(max(QUIET_S, (now_s - self._began_s) / 20), REPORT_S)
