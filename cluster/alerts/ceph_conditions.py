@@ -26,7 +26,7 @@ class CephConditions:
         self._node = node
         self._since_s: dict[str, float] = {}
         self._raised: dict[str, Condition] = {}
-        self._has_data = False
+        self._has_data = self._was_planned = False
 
     def update(
         self, maps: Maps | None, problem: str, now_s: float, *, is_busy: bool, has_older_nodes: bool = False
@@ -36,7 +36,8 @@ class CephConditions:
             found, is_planned = [health.unreachable(problem)], False
         else:
             found = [each for each in health.findings(maps) if each["severity"] != "info" and not each["is_muted"]]
-            is_planned, self._has_data = _is_planned(maps, is_busy), bool(maps.data_pools)
+            is_planned, self._has_data = _is_planned(maps, is_busy, self._was_planned), bool(maps.data_pools)
+            self._was_planned = is_planned and not maps.is_clean
         self._since_s = {code: self._since_s.get(code, now_s) for code in map(health.group_of, found)}
         before, self._raised = self._raised, {} if maps else dict(self._raised)  # unknown is not resolved
         for each in found:
@@ -59,10 +60,12 @@ class CephConditions:
         return joined([title, finding["cause"], finding["fix"]])
 
 
-def _is_planned(maps: Maps, is_busy: bool) -> bool:
-    """Planned work affects the hosts with noout, or else one host at a time."""
+def _is_planned(maps: Maps, is_busy: bool, was_planned: bool) -> bool:
+    """Planned work affects the hosts with noout, or else one host at a time. It includes the recovery after it."""
     down = {each.host for each in maps.osds if each.is_in and not each.is_up}
     down |= {each.host for each in maps.monitors if not each.is_up}
+    if was_planned and not down:
+        return True
     return down <= set(maps.noout_hosts) if maps.noout_hosts else is_busy and len(down) <= 1
 
 
