@@ -152,7 +152,7 @@ class Configuration:
     def _check_new(self) -> None:
         safety.refuse(config.FOREIGN if config.is_foreign(self._store.tree) else "")
         if state := self._state():
-            has_witness = state.witness is not None or len(state.guest_nodes) < len(state.nodes)
+            has_witness = bool(state.witness and state.witness.host) or len(state.guest_nodes) < len(state.nodes)
             safety.refuse(safety.witness_obstacle(len(state.guest_nodes), has_witness=has_witness))
 
     def _check_network_change(self, before: dict[str, str], settings: dict[str, str]) -> None:
