@@ -9,6 +9,7 @@ from cluster.node.access.session_handlers import SessionHandlers
 from cluster.node.access.sign_in_handlers import SignInHandlers
 from cluster.node.alerts.handlers import AlertHandlers
 from cluster.node.backup.missing_disk_handlers import MissingDiskHandlers
+from cluster.node.ceph.summary_handlers import CephSummaryHandlers
 from cluster.node.certificates.handlers import CertificateHandlers
 from cluster.node.certificates.key_handlers import KeyHandlers
 from cluster.node.checks.handlers import CheckHandlers
@@ -63,7 +64,7 @@ def _status(node: Services) -> list[object]:
         TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
         MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
         node.metrics_export,
-        node.ceph.watch,
+        CephSummaryHandlers(node.ceph.watch),
         PeerHandlers(node.forwarding, node.keys, store, node.timeline),
     ]
 
