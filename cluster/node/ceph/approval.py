@@ -93,8 +93,8 @@ class StopApproval:
     async def _await_reports(self, osd: Daemon) -> None:
         """A placement group that still lists a stopped OSD has not reported whether it is active without it."""
         for _ in range(REPORT_TRIES):
-            report = await self._client.command("pg ls-by-osd", osd=int(osd.id))
-            if not report.get("pg_stats"):
+            report = await self._client.command("pg dump", dumpcontents=["pgs_brief"])  # ls-by-osd needs it up
+            if not any(int(osd.id) in each["acting"] for each in report.get("pg_stats", ())):
                 return
             await asyncio.sleep(self._pause_s)
         safety.refuse(

@@ -117,7 +117,7 @@ async def test_outdated_answers_approve_nothing(tmp_path):
         with pytest.raises(Conflict, match="lock"):
             await beta.approval.approve([OSDS[1]], "an owner without the lock")
         await beta.control.stop([OSDS[1]], print)
-        answering(beta, "pg ls-by-osd", *[{"pg_stats": [{"state": "active+clean"}]}] * 9)
+        answering(beta, "pg dump", *[{"pg_stats": [{"acting": [0, 1, 2]}]}] * 9)
         with pytest.raises(Conflict, match="has not confirmed"):
             await beta.osds.destroy(1, print)
 
