@@ -161,6 +161,6 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "osd ok-to-stop": _ok_to_stop,
     "osd safe-to-destroy": _safe_to_destroy,
     "osd tree": _tree,
-    "pg ls-by-osd": lambda _state, _: {"pg_ready": True},
+    "pg dump": lambda _state, _: {"pg_ready": True},
     "status": lambda state, _: status(state),
 }

@@ -49,4 +49,5 @@ def find(options: Options, storage: Storage) -> SimulatedCephStorage | None:
     """None for a storage on a real Ceph cluster."""
     files, monitors = Files(options), storage.properties.get("monhost", "")
     is_own = not monitors or NETWORK in monitors or storage.properties.get("username", "").startswith("quire.")
-    return SimulatedCephStorage(storage, files) if is_own and files.host().fsid else None
+    # A node that has just joined is not configured yet, and must not connect to the invented addresses.
+    return SimulatedCephStorage(storage, files) if NETWORK in monitors or (is_own and files.host().fsid) else None
