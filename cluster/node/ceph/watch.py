@@ -14,14 +14,10 @@ from cluster.alerts.condition import Condition
 from cluster.ceph import config
 from cluster.ceph.maps import Maps
 from cluster.ceph.summary_types import Summary
-from cluster.control.ceph_status_requests import CephFigures, CephSummary
 from cluster.deadline import wait_for_event
 from cluster.errors import NotFound
 from cluster.message import Message
-from cluster.node.access import require
-from cluster.node.access.rights import Rights
 from cluster.node.ceph.client import CephClient
-from cluster.node.dispatch import handles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.publisher import Publisher
@@ -37,10 +33,6 @@ PAUSE_S = 0.1  # between two polls, however often a refresh is requested
 REFRESH_S = 2.0  # how long a summary waits for a requested refresh
 
 log = logging.getLogger(__name__)
-
-
-def _may_audit(rights: Rights, request: CephSummary) -> None:
-    rights.demand(request.user, "/", "Sys.Audit", "Datastore.Audit", one_is_enough=True)
 
 
 class CephWatch(NodeService):
@@ -89,19 +81,18 @@ class CephWatch(NodeService):
         if self._external:
             await self._external.close()
 
-    @handles(CephSummary, _may_audit)
-    async def summary(self, request: CephSummary) -> Summary:
+    async def summary(self, storage: str = "") -> Summary:
+        """Raises NotFound."""
         is_deployed, node = self._deployment is not None, self._options.name
         here = {each.name: each for each in self._storages.enabled() if each.kind in ("rbd", "cephfs")}
         others = [name for name, each in here.items() if each.properties.get("monhost") or not is_deployed]
-        if request.storage and request.storage not in here:
+        if storage and storage not in here:
             raise NotFound(Message("Node {node} has no such Ceph storage.", node=node))
-        name = request.storage if request.storage in others else others[0] if others and not is_deployed else ""
+        name = storage if storage in others else others[0] if others and not is_deployed else ""
         found = await (self._external_summary(name) if name else self._own_summary())
         return {**found, "is_deployed": is_deployed, "storage": name, "storages": others}
 
-    @handles(CephFigures, require.no_user)
-    async def figures(self, request: CephFigures) -> dict[str, float]:
+    def figures(self) -> dict[str, float]:
         return self._deployed.figures() if self._deployed else {}
 
     async def _own_summary(self) -> Summary:

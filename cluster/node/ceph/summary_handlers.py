@@ -1,0 +1,29 @@
+"""Handlers for Ceph's cached state."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass
+
+from cluster.ceph.summary_types import Summary
+from cluster.control.ceph_status_requests import CephFigures, CephSummary
+from cluster.node.access import require
+from cluster.node.access.rights import Rights
+from cluster.node.ceph.watch import CephWatch
+from cluster.node.dispatch import handles
+
+
+def _may_audit(rights: Rights, request: CephSummary) -> None:
+    rights.demand(request.user, "/", "Sys.Audit", "Datastore.Audit", one_is_enough=True)
+
+
+@dataclass(frozen=True)
+class CephSummaryHandlers:
+    watch: CephWatch
+
+    @handles(CephSummary, _may_audit)
+    async def summary(self, request: CephSummary) -> Summary:
+        return await self.watch.summary(request.storage)
+
+    @handles(CephFigures, require.no_user)
+    async def figures(self, request: CephFigures) -> dict[str, float]:
+        return self.watch.figures()
