@@ -20,7 +20,8 @@ from cluster.node.ceph.handlers.base import CephHandlers, may_audit, may_modify
 from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext
 
-PG_NUM, AUTOSCALE_MODE = 128, "warn"  # Proxmox VE's defaults
+PG_NUM = 128
+AUTOSCALE_MODE = "on"  # with Proxmox VE's default, warn, Ceph 16.2.15 warns about every pool
 
 
 def _demand(rights: Rights, user: str, changes_storage: bool) -> None:

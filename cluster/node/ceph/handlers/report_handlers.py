@@ -2,10 +2,13 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
+import os
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from datetime import UTC, datetime
+from pathlib import Path
 from typing import Any
 
 from cluster.ceph import api_reports, config, placement, redaction, releases
@@ -17,7 +20,7 @@ from cluster.node.access import require
 from cluster.node.ceph.handlers.base import CephHandlers, may_audit
 from cluster.node.dispatch import handles
 
-LOG_LINES = 5000
+LOG_FILE, LOG_BYTES, LOG_LINES = Path("/var/log/ceph/ceph.log"), 512 << 10, 5000
 _DUMPS: dict[str, tuple[str, Callable[[Row], list[Row]]]] = {
     "mon": ("mon dump", api_reports.monitors),
     "mgr": ("mgr dump", api_reports.managers),
@@ -30,6 +33,7 @@ class ReportHandlers(CephHandlers):
     """`through_storage` reports on the cluster behind a storage, with that storage's key."""
 
     through_storage: Callable[[CephReport], Awaitable[Row | list[Row]]]
+    is_simulated: bool
 
     @handles(CephReport, may_audit)
     async def report(self, request: CephReport) -> Row | list[Row]:
@@ -79,7 +83,11 @@ class ReportHandlers(CephHandlers):
     @handles(requests.ReadCephLog, require.on_node("Sys.Syslog"))
     async def log(self, _request: requests.ReadCephLog) -> list[str]:
         """Without the audit channel, which has the arguments of commands."""
-        entries = await self.client().command("log last", num=LOG_LINES, level="info", channel="cluster")
+        config.check_deployed(self.tree)
+        has_file = any(each.kind == "mon" for each in placement.daemons_of(self.tree, self.ceph.context.node))
+        if has_file and not self.is_simulated and (lines := await asyncio.to_thread(_log_tail)):
+            return lines  # Ceph 16 itself returns only 50
+        entries = await self.client().command("log last", num=LOG_LINES, level="debug", channel="cluster")
         fields = ("stamp", "name", "channel", "priority", "message")
         return [redaction.in_text(" ".join(picked(each, *fields).values())) for each in entries or ()]
 
@@ -163,6 +171,17 @@ class ReportHandlers(CephHandlers):
 
     async def _versions(self) -> Row:
         return picked(await self._metadata(), "node") if config.is_established(self.tree) else {"node": {}}
+
+
+def _log_tail() -> list[str]:
+    """The directory belongs to the user ceph, so a link is not followed."""
+    try:
+        with open(os.open(LOG_FILE, os.O_RDONLY | os.O_NOFOLLOW | os.O_NONBLOCK), "rb") as file:
+            start = file.seek(max(file.seek(0, os.SEEK_END) - LOG_BYTES, 0))
+            lines = file.read(LOG_BYTES).decode(errors="replace").splitlines()
+    except OSError:
+        return []
+    return [redaction.in_text(each) for each in lines[1 if start else 0 :]]
 
 
 def _dashed(text: str) -> str:

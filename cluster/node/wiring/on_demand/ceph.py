@@ -16,6 +16,6 @@ def build_handlers(node: Services) -> list[object]:
     scans = ScanHandlers(node.options, node.storages, node.volumes, node.access.directory.read)
     return [
         CephOperationHandlers(node.ceph_operations, node.access.rights),
-        ReportHandlers(node.ceph, node.tasks, scans.report),
+        ReportHandlers(node.ceph, node.tasks, scans.report, node.options.simulates_ceph),
         *(kind(node.ceph, node.tasks) for kind in (SetupHandlers, DaemonHandlers, OsdHandlers, CephPoolHandlers)),
     ]
