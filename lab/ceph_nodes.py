@@ -28,6 +28,12 @@ def configure(lab: Lab, node: str, settings: Mapping[str, object]) -> None:
     lab.path(node, str(processes.ARGUMENTS)).write_text(_arguments({**SETTINGS, **settings}))
 
 
+def daemon_pids(lab: Lab, node: str, *kinds: str) -> list[int]:
+    """As this machine sees them."""
+    programs = tuple(f"/usr/bin/ceph-{each} -f " for each in kinds)
+    return [pid for pid, command in lab.processes(node).items() if command.startswith(programs)]
+
+
 def boot(lab: Lab, node: str) -> None:
     """Runs in the node's process 1, which keeps the loop devices attached until it dies."""
     data = ("mon", "mgr", "mds", "osd", "bootstrap-osd", "crash", "crash/posted", "tmp")

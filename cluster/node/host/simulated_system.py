@@ -20,6 +20,7 @@ from cluster.updates import release
 from cluster.version import VERSION
 
 PACKAGE_S, REBOOT_S = 0.3, 2.0
+REBOOT_MARKER = "simulated-reboot"  # in the state directory; a benchmark then power-cycles the node
 # Name, summary, installed and new version, and whether it is a security update.
 PACKAGES = (
     ("linux-image-amd64", "Linux for 64-bit PCs (simulated)", "6.12.43-1", "6.12.48-1", True),
@@ -35,6 +36,7 @@ class SimulatedSystem:
     def __init__(self, state_dir: Path) -> None:
         self._upgraded_in = state_dir / "simulated-upgrade"  # holds a boot ID
         self._version = state_dir / "simulated-version"
+        self._reboot_marker = state_dir / REBOOT_MARKER
         self.release_source = ReleaseSource(state_dir.absolute() / "simulated-root")
         self._zone, self._dns = "", dict[str, str]()
         self._boot()
@@ -97,6 +99,7 @@ class SimulatedSystem:
     async def power(self, command: str) -> None:
         if command != "reboot":
             raise Unavailable(NO_POWER)
+        self._reboot_marker.touch()
         asyncio.get_running_loop().call_later(REBOOT_S, self._boot)
 
     def wake(self, target: wake_on_lan.Target) -> None:
