@@ -51,6 +51,12 @@ def command(host, *words):
     return json.loads(host.run("ceph", "--format=json", *words))
 
 
+def poll(host, *words):
+    """Pauses by the host's own clock, or the command would take half of its CPU time."""
+    host.run("sleep", "3")
+    return command(host, *words)
+
+
 @contextlib.contextmanager
 def replaced(host, program, script):
     """The host runs a shell script instead of the program."""

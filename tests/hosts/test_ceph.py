@@ -58,6 +58,7 @@ def begin_deployment(nodes):
 
 
 def is_deployed(node):
+    node.run("sleep", "3")
     operation = node.api.get("/cluster/ceph/operation")
     assert operation["state"] != "failed", operation
     return operation["state"] == "done"

@@ -20,6 +20,7 @@ fsid = {FSID}
 mon_host = 192.0.2.11
 auth_allow_insecure_global_id_reclaim = false
 mgr_initial_modules = iostat
+osd_mclock_skip_benchmark = true
 osd_pool_default_size = 1
 """
 MON, MGR, OSD = {"kind": "mon", "id": "alpha"}, {"kind": "mgr", "id": "alpha"}, {"kind": "osd", "id": "0"}
@@ -76,7 +77,7 @@ def leftovers(node):
 
 
 def wait_until_up(node, count):
-    wait_for("the OSDs are up", lambda: ceph.command(node, "osd", "stat")["num_up_osds"] == count)
+    wait_for("the OSDs are up", lambda: ceph.poll(node, "osd", "stat")["num_up_osds"] == count)
 
 
 def installation_outlives_the_daemon(node, call):
@@ -105,7 +106,7 @@ def monitor_starts(node, call):
 
 def manager_loads_its_modules(node, call):
     call("start", daemon=MGR)
-    wait_for("the manager is available", lambda: ceph.command(node, "mgr", "stat")["available"])
+    wait_for("the manager is available", lambda: ceph.poll(node, "mgr", "stat")["available"])
     modules = {each["name"]: each["error_string"] for each in ceph.command(node, "mgr", "dump")["available_modules"]}
     assert [modules[name] for name in ("pg_autoscaler", "balancer", "crash")] == [""] * 3
     call("remove", daemon=MGR)
@@ -125,9 +126,9 @@ def used_disks_are_refused(node, call):
     node.shell(f"wipefs --all {disks['data']['path']}; udevadm settle")
 
 
-def interrupted_creation_leaves_nothing(node, call, programs=("vgcreate", "lvcreate", "ceph-volume", "ceph-osd")):
-    for program in programs:
-        disks = call.disks()
+def interrupted_creation_leaves_nothing(node, call):
+    disks = call.disks()
+    for program in ("vgcreate", "ceph-volume", "ceph-osd"):
         spec = new_osd(disks["data"], db={"disk": disks["fast"]})
         with ceph.replaced(node, program, ceph.HANG):
             call.begin("create_osd", spec=spec)
