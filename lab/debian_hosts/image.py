@@ -44,6 +44,11 @@ def ceph(image: Image, prefix: Sequence[str] = ()) -> Path:
     return _built(prefix, image.folder.parent, "ceph.sh", str(image.tree))
 
 
+def ceph_installed(image: Image, prefix: Sequence[str] = ()) -> Path:
+    """The result of installing them, which takes an emulated host eight minutes."""
+    return _built((), image.folder.parent, "ceph_installed.sh", str(image.tree), str(ceph(image, prefix)))
+
+
 def _built(prefix: Sequence[str], parent: Path, script: str, *arguments: str, inputs: Sequence[Path] = ()) -> Path:
     def build(folder: Path) -> None:
         command = [*prefix, "unshare", "--mount", "timeout", str(BUILD_S), str(HERE / script), *arguments]

@@ -5,7 +5,6 @@ import json
 
 from lab.debian_hosts import image
 from tests.hosts import package
-from tests.hosts.lab import in_parallel
 from tests.places import on_the_machines_network
 
 DISK_SIZE = 12 << 30
@@ -20,19 +19,11 @@ def add_repository(host):
     host.write("/etc/apt/sources.list.d/ceph.list", "deb [trusted=yes] file:/srv/ceph ./\n")
 
 
-def cluster_with_packages(lab):
-    """Three nodes on which Ceph is installed, but not configured."""
-
-    def install(node):
-        add_repository(node)
-        node.shell("""
-            apt-get -qq update
-            DEBIAN_FRONTEND=noninteractive apt-get -qq -y --no-install-recommends install \
-                ceph-mon ceph-mgr ceph-osd ceph-mds
-        """)
-
-    nodes = list(lab.hosts.values())[:3]
-    return lab.restore_nodes("cluster-3-ceph", nodes, lambda: in_parallel(install, lab.cluster(3)))
+def install(host):
+    """Without apt, which test_ceph_host.py covers."""
+    folder = image.ceph_installed(host.image, on_the_machines_network())
+    host.run("tar", "x", "-C", "/", stdin=(folder / "ceph.tar").read_bytes())
+    host.run("sh", "-c", "cat >>/var/lib/dpkg/status", stdin=(folder / "status").read_bytes())
 
 
 def add_disk(host, serial):

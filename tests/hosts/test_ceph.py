@@ -31,6 +31,7 @@ exec /usr/sbin/cryptsetup.real "$@"
 
 
 def prepare(node):
+    ceph.install(node)
     ceph.add_disk(node, node.name)
     arguments = " ".join(f"--{key}={value}" for key, value in SETTINGS.items())
     node.shell(
@@ -134,7 +135,7 @@ STEPS = (
 
 
 def test_ceph_is_deployed_and_survives_a_power_loss(lab):
-    nodes = ceph.cluster_with_packages(lab)
+    nodes = lab.cluster(3)
     in_parallel(prepare, nodes)
     for step in STEPS:
         step(nodes)
