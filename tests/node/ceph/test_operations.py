@@ -1,6 +1,7 @@
 """Ceph's operations on real daemons with the simulated Ceph: interruptions, failures, retries and cancellations."""
 
 import asyncio
+from unittest.mock import patch
 
 import pytest
 from msgspec.structs import replace
@@ -20,9 +21,13 @@ from cluster.control.ceph_operation_requests import (
 )
 from cluster.control.store_requests import StoreWrite
 from cluster.errors import Conflict, Forbidden, TaskFailed
-from cluster.node.ceph.operations import driver
+from cluster.network.probes.model import FULL, SMALL, Attachment
+from cluster.node.ceph.operations import driver, surveyor
+from cluster.node.ceph.operations.responder import Probed, Responder
 from cluster.node.ceph.operations.steps.table import ACTIONS
 from cluster.node.ceph.simulated.host import SimulatedCephHost
+from cluster.replica.operations import Mkdir
+from tests.cheap import EXHAUSTIVE
 from tests.node.ceph.rig import NETWORK, ROOT, cluster
 
 pytestmark = pytest.mark.slow
@@ -64,9 +69,21 @@ class Traps:
             if not self.is_blocked:
                 break
             self.is_blocked = False
-            await rig.stop(self.node)
-            await rig.start(self.node)
+            if EXHAUSTIVE or len(self.sprung) == 1:
+                await rig.stop(self.node)
+                await rig.start(self.node)
+            else:
+                await self._drop_task(rig)
         await ends_as(rig, "done")
+
+    async def _drop_task(self, rig):
+        """Ends the task as an exit does, at a tenth of the cost of a new daemon."""
+        operations = rig[self.node].ceph_operations
+        with patch.dict(vars(operations._env), is_shutting_down=lambda: True):
+            rig[self.node].tasks.stop(upid := operations.read().position(self.node).upid)
+            assert await rig.finish(upid) == "stopped"
+        operations._commands = None
+        operations._due.set()
 
 
 async def ends_as(rig, state):
@@ -136,6 +153,28 @@ async def test_every_operation_resumes_after_an_interruption_in_each_step(rig, m
     assert traps.sprung >= {*changes, "initialize", "create-fs", "drain", "destroy-osd", "remove-node", "restart"}
 
 
+async def test_the_review_reports_the_network_older_nodes_and_a_foreign_cluster(rig, monkeypatch):
+    request = ReviewCephChange(Deploy(network=NETWORK, disks=await rig.disks("/dev/sdc")), ROOT)
+
+    async def review(kind, largest=FULL, latency_s=0.0):
+        async def probe(responder, addresses):
+            return Probed(Attachment(9000), dict.fromkeys(addresses if largest else (), largest), latency_s)
+
+        monkeypatch.setattr(Responder, "_probe", probe)
+        return " ".join((await rig.ask(request))[kind])
+
+    assert "packets of 9000 bytes do not" in await review("errors", SMALL)
+    assert "20 ms" in await review("warnings", latency_s=0.02)
+    assert "No node can reach" in await review("errors", 0)
+    await rig["alpha"].local_store.driver.propose([Mkdir("firewall", parents=True)], user=ROOT, door="api")
+    await rig.ask(StoreWrite("firewall/cluster.fw", b"[OPTIONS]\nenable: 1\n"))
+    assert "firewall blocks ping" in await review("warnings", 0)
+    await rig.ask(StoreWrite("ceph.conf", b"[global]\nfsid = other\n"))
+    assert "did not deploy" in await review("errors")
+    monkeypatch.setattr(surveyor, "DEPLOYS_CEPH", "99.0")
+    assert "Upgrade it first" in await review("errors")
+
+
 async def test_a_canceled_deployment_leaves_nothing_even_on_an_offline_node(rig, monkeypatch):
     traps = Traps(monkeypatch, "gamma", changes=["create_osd"])
     monkeypatch.setattr(driver, "OFFLINE_S", 0)
@@ -163,8 +202,8 @@ async def test_only_root_retries_a_failed_change_and_a_swapped_disk_is_never_wri
         is_running = rig["beta"].ceph_operations.read().is_running
         return replace(disk(host, *args), identity="another") if is_running else disk(host, *args)
 
-    with monkeypatch.context() as patch:
-        patch.setattr(SimulatedCephHost, "_disk", swapped_after_the_preflight)
+    with monkeypatch.context() as patched:
+        patched.setattr(SimulatedCephHost, "_disk", swapped_after_the_preflight)
         assert "was replaced" in await rig.finish(await rig.ask(StartCephChange(change, ROOT)))
     assert [each["state"] for each in (await ends_as(rig, "failed"))["nodes"]] == ["failed"]
     await check_no_orphans(rig, 3)
@@ -210,8 +249,8 @@ async def test_a_restart_that_is_stopped_or_fails_clears_its_flag_and_resumes(ri
         raise TaskFailed("The unit failed.")
 
     resume = RestartCephDaemons("osd", ROOT, local=True, resume=True)
-    with monkeypatch.context() as patch:
-        patch.setattr(SimulatedCephHost, "start", broken)
+    with monkeypatch.context() as patched:
+        patched.setattr(SimulatedCephHost, "start", broken)
         assert "The unit failed." in await rig.finish(await rig.ask(resume))
     assert simulation(rig).noout == []
     assert await rig.finish(await rig.ask(resume)) == "OK"

@@ -17,6 +17,8 @@ from cluster.ceph.operations.record import Plan
 from cluster.ceph.operations.survey import NodeFacts, Survey
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
+from cluster.firewall.file import parse
+from cluster.firewall.filters import is_on
 from cluster.health.releases import is_before
 from cluster.message import Message, joined
 from cluster.model import NodeState
@@ -25,6 +27,7 @@ from cluster.network.probes.model import Facts
 from cluster.node.ceph.operations.environment import OperationEnvironment
 from cluster.node.ceph.operations.messages import CephCall, CheckCephDisk, DescribeCephHost, ProbeCephNetwork
 from cluster.node.ceph.operations.responder import Probed, Responder
+from cluster.node.firewall.files import CLUSTER, path_of
 from cluster.node.migration.calls import call
 
 T = TypeVar("T")
@@ -48,7 +51,7 @@ class Surveyor:
             recorded=placement.all_daemons(tree),
             network=config.setting(tree, "public_network") if deployed else "",
             cluster_network=config.setting(tree, "cluster_network") if deployed else "",
-            has_qdevice=cluster.witness is not None,
+            has_qdevice=bool(cluster.witness and cluster.witness.host),
             storages=tuple((node.name, each.name) for node in nodes for each in storages if each.is_for(node.name)),
         )
 
@@ -77,6 +80,15 @@ class Surveyor:
     async def _test_network(self, check: Preflight, network: str, addresses: dict[str, str]) -> None:
         responses = await asyncio.gather(*(self._ask(node, ProbeCephNetwork(addresses), Probed) for node in addresses))
         probed = dict(zip(addresses, responses, strict=True))
+        if not any(each.answered for each in responses) and self._firewall_blocks():
+            check.warnings.append(
+                Message(
+                    "{network} was not tested, because the firewall blocks ping. "
+                    "Ceph's ports open during the deployment.",
+                    network=network,
+                )
+            )
+            return
         facts = {node: Facts({"ceph": each.attachment}) for node, each in probed.items()}
         for result in diagnose(facts, {node: {"ceph": each.answered} for node, each in probed.items()}, {}):
             if result["status"] == "error":
@@ -90,6 +102,11 @@ class Surveyor:
                     nodes=safety.names(slow),
                 )
             )
+
+    def _firewall_blocks(self) -> bool:
+        """The built-in rules for Ceph's networks exist only once it is initialized."""
+        tree = self._env.store.tree
+        return not config.is_deployed(tree) and is_on(parse(tree.read(path_of(CLUSTER)) or b""), time.time())
 
     async def _describe(self, node: NodeState, disks: bool) -> NodeFacts:
         name = node.name
