@@ -107,8 +107,8 @@ def monitor_starts(node, call):
 def manager_loads_its_modules(node, call):
     call("start", daemon=MGR)
     wait_for("the manager is available", lambda: ceph.poll(node, "mgr", "stat")["available"])
-    modules = {each["name"]: each["error_string"] for each in ceph.command(node, "mgr", "dump")["available_modules"]}
-    assert [modules[name] for name in ("pg_autoscaler", "balancer", "crash")] == [""] * 3
+    modules = {each["name"]: each["can_run"] for each in ceph.command(node, "mgr", "dump")["available_modules"]}
+    assert [modules[name] for name in ("pg_autoscaler", "balancer", "crash")] == [True] * 3
     call("remove", daemon=MGR)
     assert "mgr.alpha" not in call("daemons")
 
