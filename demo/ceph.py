@@ -41,6 +41,7 @@ def await_storage(visit: Visit) -> None:
     eventually("every node has the storage", is_active, SOON_S)
 
 
-def counter_on_ceph(visit: Visit, vmid: int) -> Machine:
+def counter_on_ceph(visit: Visit, vmid: int, *disk_options: str) -> Machine:
     """The guest never flushes, so its disk has no cache: a number that it has printed is on Ceph."""
-    return Machine(visit.first, vmid).create(scsi0=f"{POOL}:0,import-from={COUNTER},cache=directsync")
+    disk = ",".join((f"{POOL}:0", f"import-from={COUNTER}", "cache=directsync", *disk_options))
+    return Machine(visit.first, vmid).create(scsi0=disk)
