@@ -127,6 +127,7 @@ nav:
           - decisions/monitoring.md
           - decisions/guests.md
           - decisions/storage.md
+          - decisions/ceph.md
           - decisions/backup.md
           - decisions/high-availability.md
           - decisions/host-network.md
