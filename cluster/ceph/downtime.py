@@ -16,10 +16,11 @@ Flag = Literal["changing", "set", "foreign"]
 
 
 class Absence(msgspec.Struct, frozen=True):
-    """A reboot or shutdown."""
+    """A reboot or shutdown. The `stopped` daemons did not run before it, and are not awaited afterwards."""
 
     boot_id: str
     since: int
+    stopped: tuple[str, ...] = ()
 
 
 class Record(msgspec.Struct, omit_defaults=True):

@@ -13,6 +13,7 @@ from cluster.control.migration_requests import BeginMaintenance, EndMaintenance
 from cluster.control.update_requests import ControlUpdate, StartUpdate
 from cluster.errors import Conflict, TaskFailed, Unavailable
 from cluster.node.host import simulated_system
+from cluster.node.polling import until
 from cluster.node.updates import assembly
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import cluster
@@ -92,6 +93,11 @@ async def test_one_host_goes_down_at_a_time_and_noout_ends_whether_or_not_it_ret
     await rig.start("beta")
     await nothing_left(rig)
 
+    monkeypatch.setattr(simulated_system, "REBOOT_S", 0)
+    await rig["beta"].ceph.host.stop(Daemon("mgr", "beta"))  # it is not awaited after the boot
+    await rig.ask(HostPower("reboot"), "beta")
+    await nothing_left(rig)
+
     shut_down(rig["gamma"])
     await rig.stop("gamma")
     assert await flagged(rig) == ("gamma",)
@@ -134,7 +140,7 @@ async def test_a_rolling_update_waits_for_ceph_cleans_up_after_a_failure_and_res
     await nothing_left(rig)
 
     await rig.ask(ControlUpdate("resume"))
-    await rig.until(lambda: read().state != "running")
+    await until(lambda: read().state != "running", 300, "the update did not end")
     assert read().state == "done", read().message
     assert seen == [((each,), each) for each in ("beta", "beta", "gamma", "alpha")]
     restart = alpha.ceph_operations.read()

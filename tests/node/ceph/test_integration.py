@@ -31,7 +31,7 @@ async def rig(made_trio, tmp_path):
         yield started
 
 
-@pytest.mark.parametrize("is_dead", [False, True])
+@pytest.mark.parametrize("is_dead", [False, pytest.param(True, marks=pytest.mark.exhaustive)])
 async def test_a_node_keeps_its_name_role_and_membership_until_it_is_retired(rig, is_dead):
     alpha, reason = rig["alpha"], "has Ceph daemons: mon."
     for request in (
@@ -82,7 +82,7 @@ async def test_ha_waits_for_ceph_and_capacity_and_the_simulator_include_it(rig, 
     host = await alpha.guests.migration.planning.surveyor.host()
     assert host.memory - host.memory_free == alpha.ceph_integration.memory.values()["cephmem"] > 0
     values = {"memtotal": 64, "memused": 13, "memavailable": 51, "cephmem": 8, "cephmemunused": 5}
-    host = inventory(alpha.ha_files, [NodeState(name="a", node_id=1, sample=Sample(0, values))], {"a"})[0]["a"]
+    host = inventory(alpha.ha_files, [NodeState(name="a", node_id=1, votes=1, sample=Sample(0, values))], {"a"})[0]["a"]
     assert (host.memory, host.memory_used, host.memory_free) == (56, 10, 46)
 
     osds = [Daemon("osd", str(each.id)) for each in (await alpha.ceph.client.maps()).osds if each.host != "alpha"]
@@ -111,5 +111,5 @@ async def test_ha_waits_for_ceph_and_capacity_and_the_simulator_include_it(rig, 
 @pytest.mark.parametrize(("link", "expected"), [(0, [{"a", "b"}]), (1, [{"a"}, {"b"}])])
 def test_a_failed_link_affects_ceph_only_on_its_network(link, expected):
     links = (Link(0, "10.0.0.1"), Link(1, "10.20.0.1"))
-    nodes = [Node(name=name, node_id=number, links=links) for number, name in enumerate("ab", 1)]
+    nodes = [Node(name=name, node_id=number, votes=1, links=links) for number, name in enumerate("ab", 1)]
     assert partitions(nodes, Scenario(links_off={"a": frozenset({link})}), ["10.20.0.0/24"]) == expected

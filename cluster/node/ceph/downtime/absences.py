@@ -27,7 +27,10 @@ class Absences:
         return downtime.read(self._ceph.store.tree).absences
 
     async def begin(self) -> None:
-        absence, self._returned_s = Absence(self._boot_id(), int(time.time())), None
+        local = await self._ceph.host.daemons()
+        recorded = placement.daemons_of(self._ceph.store.tree, self._ceph.node)
+        stopped = tuple(str(each) for each in recorded if not local.get(each))
+        absence, self._returned_s = Absence(self._boot_id(), int(time.time()), stopped), None
         await record.change(self._ceph.store, lambda latest: latest.absences.update({self._ceph.node: absence}))
 
     async def end(self, node: str) -> None:
@@ -58,4 +61,5 @@ class Absences:
         if not (daemons := placement.daemons_of(self._ceph.store.tree, node)):
             return []
         maps = await self._ceph.client.maps()
-        return [safety.is_up(maps, each) for each in daemons]
+        stopped = absence.stopped if (absence := self.all().get(node)) else ()
+        return [safety.is_up(maps, each) for each in daemons if str(each) not in stopped]

@@ -164,7 +164,9 @@ class BootStart:
         if self._progress.pending is None:
             self._pending()
         self._ha_deadlines_s[guest_id] = time.monotonic() + HA_WAIT_S
-        return await self.wait_for_requirements(task, guest_id) and not self.outage(self._files.here(guest_id).config)
+        may_start = await self.wait_for_requirements(task, guest_id)
+        self._ha_deadlines_s[guest_id] += HA_WAIT_S  # a storage becomes active a little after the outage
+        return may_start and not self.outage(self._files.here(guest_id).config)
 
     async def _missing(self, config: GuestConfig) -> str:
         return self.outage(config) or await self._missing_here(config)
