@@ -27,6 +27,13 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}/retire"),
 }
 ROOT_ONLY = {
+    *(("POST", f"/nodes/{{node}}/ceph/{each}") for each in ("install", "purge", "osd")),
+    ("DELETE", "/nodes/{node}/ceph/osd/{osdid}"),
+    *(
+        ("POST", f"/cluster/ceph/{each}{review}")
+        for each in ("deploy", "add-disks", "replace-disk", "add-node", "retire-node")
+        for review in ("", "/review")
+    ),
     ("POST", "/cluster/updates/release/upload"),
     ("DELETE", "/cluster/updates/release"),
     ("POST", "/nodes/{node}/storage/{storage}/content/{volume}"),
