@@ -9,15 +9,17 @@ import asyncio
 import contextlib
 import os
 import shutil
+from collections.abc import Iterator
 
 from cluster.ceph.maps import Daemon
 from cluster.errors import TaskFailed, Unavailable
+from cluster.message import Message
 from cluster.node.ceph.host import units
 from cluster.node.ceph.host.files import CephFiles
 from cluster.node.ceph.host.interface import Log
 from cluster.node.ceph.host.programs import run
 from cluster.node.ceph.host.volumes import devices
-from cluster.node.ceph.host.volumes.lvm import Lvm, Volume
+from cluster.node.ceph.host.volumes.lvm import Lvm, PhysicalVolume, Volume
 from cluster.node.host.files import text_of
 
 
@@ -39,13 +41,13 @@ async def remove(uuid: str, files: CephFiles, lvm: Lvm, log: Log, *, wipe: bool)
     failing = {each.group for each in volumes if wipe and not await _erase(each, log)}
     for mapping in devices.mappings(uuid, lvm):
         await devices.deactivate(mapping)
-    for group, command in _commands(uuid, lvm, wipe):
-        try:
-            await run(*command, log=log)
-        except (TaskFailed, Unavailable) as error:
-            if group not in failing:
-                raise
-            log(f"WARN: The volume group {group} remains on its failing disk. {error.message}")
+    disks = lvm.exclusive_disks(uuid)
+    for volume in (each for each in volumes if all(each.group != disk.group for disk in disks)):
+        with _tolerating(failing, volume.group, log):
+            await run("lvremove", "--yes", volume.details.lv_path, log=log)
+    for disk in disks:
+        with _tolerating(failing, disk.group, log):
+            await _release(disk, log, wipe=wipe)
     with contextlib.suppress(TaskFailed, Unavailable):  # udev may be stuck on a dead disk
         await run("udevadm", "settle", "--timeout=30")
 
@@ -79,12 +81,22 @@ async def _erase(volume: Volume, log: Log) -> bool:
     return True
 
 
-def _commands(uuid: str, lvm: Lvm, wipe: bool) -> list[tuple[str, tuple[str, ...]]]:
-    """Each with its volume group. Erasing the label removes a group in one write, so no empty one can remain."""
-    disks = lvm.exclusive_disks(uuid)
-    shared = [each for each in lvm.of_osd(uuid) if all(each.group != disk.group for disk in disks)]
-    return [
-        *((each.group, ("lvremove", "--yes", each.details.lv_path)) for each in shared),
-        *((each.group, ("wipefs", "--all", each.path)) for each in disks if wipe),
-        *((each.group, ("vgremove", "--yes", each.group)) for each in disks if each.group and not wipe),
-    ]
+async def _release(disk: PhysicalVolume, log: Log, *, wipe: bool) -> None:
+    """Erasing the label removes the group in one write, so no empty group can remain."""
+    if wipe:
+        label = await run("blkid", "--probe", "--match-tag", "UUID", "--output", "value", disk.path)
+        if label.strip().replace("-", "") != disk.id:  # stopping the OSD may have taken minutes
+            raise TaskFailed(Message("{device} was replaced meanwhile.", device=disk.path))
+        await run("wipefs", "--all", disk.path, log=log)
+    elif disk.group:
+        await run("vgremove", "--yes", disk.group, log=log)
+
+
+@contextlib.contextmanager
+def _tolerating(failing: set[str], group: str, log: Log) -> Iterator[None]:
+    try:
+        yield
+    except (TaskFailed, Unavailable) as error:
+        if group not in failing:
+            raise
+        log(f"WARN: The volume group {group} remains on its failing disk. {error.message}")
