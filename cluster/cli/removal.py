@@ -35,7 +35,7 @@ def delnode(values: Values, daemon: BlockingClient) -> int:
         plan = daemon.call({"method": "cluster.removal-plan", "node": node}, REQUEST_S)
         if gone and plan["declarable"]:
             plan["obstacle"] = ""
-        if not first["retire_ceph"]:
+        if not first["retire_ceph"] and (plan["online"] or not gone):
             plan["obstacle"] = plan["obstacle"] or plan.get("ceph", "")
         if any(first.values()):
             moves = plan["evacuation"] = daemon.call(

@@ -75,7 +75,8 @@ async def remove_node(
         await check_still_there(host, document, name)
         entry = next(one for one in document.nodes() if one.name == name)
         state = await waiting.settled(host, clock)
-        if state.writable:  # otherwise the node cannot be retired from Ceph first
+        # Retiring the node needs both the cluster's and Ceph's quorum, which may be lost with it.
+        if state.writable and (not gone or name in await host.online_nodes()):
             await ceph.check_unused(host, name)
         left_behind = await ceph.left_behind(host, name)
         if gone and not state.writable:

@@ -142,7 +142,7 @@ class MembershipHandlers:
         option = "evacuate" if request.evacuate else "retire-ceph" if request.retire_ceph else ""
         if option and (not request.task or request.node == self.host.name):
             raise wrong_field(option, "requires a task on another node")
-        if request.task and not request.retire_ceph:
+        if request.task and not (request.retire_ceph or request.gone):
             refuse((await read_plan(self.host, request.node)).ceph)
         prepare = partial(self._vacate, request) if option else None
         return await self.workflows.remove_node(request, self.rotation.after_removal, prepare)

@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Collection
 
 from cluster.ceph import config, placement, releases, safety
+from cluster.ceph.maps import Osd, Service
 from cluster.errors import Conflict, QuireError, Unavailable
 from cluster.message import Message
 from cluster.node.ceph.downtime.service import UPDATE, CephDowntime, update_owner
@@ -32,9 +33,16 @@ class CephUpdate:
     def nodes(self) -> set[str]:
         return set(placement.nodes(self._ceph.store.tree))
 
-    async def has_updates(self) -> bool:
-        pending = await self._system.updates() if self._downtime.daemons() else ()
-        return any(each["Package"] in SERVER_PACKAGES for each in pending)
+    async def is_outdated(self) -> bool:
+        """Whether Ceph's packages are pending, or an earlier update has left the old daemons running."""
+        if not self._downtime.daemons():
+            return False
+        if any(each["Package"] in SERVER_PACKAGES for each in await self._system.updates()):
+            return True
+        maps, installed = await self._ceph.client.maps(), await self._ceph.host.installed_version()
+        daemons: tuple[Service | Osd, ...] = (*maps.monitors, *maps.managers, *maps.osds, *maps.metadata_servers)
+        running = {each.version for each in daemons if each.is_up and each.host == self._ceph.node}
+        return bool(installed and running - {"", installed})
 
     async def running(self) -> list[str]:
         if not self._downtime.daemons():
@@ -44,7 +52,7 @@ class CephUpdate:
     async def obstacle(self) -> str:
         if not self._downtime.daemons():
             return await ceph_daemons.obstacle(await self.running())
-        return await self._downtime.obstacle(self._owner)
+        return await self._downtime.obstacle(self._owner) or await self.recovery()  # the turn cannot end without it
 
     async def approval_obstacle(self) -> str:
         """If there is none, the node has the lock and `noout`. A refusal frees the lock for the repair."""

@@ -77,7 +77,7 @@ class Steps:
         await self._wait(run, self._apt_obstacle)
         upid = self.local.refresh(run.user, for_release=await self._note_release(run))
         turn = replace(await self._follow(run, turn, upid), warning=self.local.sources_warning)
-        system = self.system
+        turn, system = replace(turn, ceph_outdated=await self.ceph.is_outdated()), self.system
         has_updates = bool(self.local.release.version() if turn.warning else await system.updates())
         if not (has_updates or await system.has_unfinished_packages() or await self._reboots(run)):
             self._require_release_installed()
@@ -87,7 +87,6 @@ class Steps:
             step="evacuate",
             storages=tuple(each.name for each in self.storages.enabled() if self._is_active(each.name)),
             ceph=tuple(await self.ceph.running()),
-            ceph_outdated=await self.ceph.has_updates(),
             was_in_maintenance=self.guests.migration.maintenance.noted() is not None,
         )
 
@@ -147,7 +146,7 @@ class Steps:
 
     async def _restart_ceph(self, run: RollingUpdate, turn: Turn) -> Turn:
         """Ends the last turn. Debian's packages leave the old daemons running."""
-        if not (outdated := [each.node for each in run.nodes if each.ceph_outdated]):
+        if not (outdated := [each.node for each in rolling.with_turn(run, turn).nodes if each.ceph_outdated]):
             return turn
         await self._wait(run, self.ceph.busy, RECOVERY_S)
         try:

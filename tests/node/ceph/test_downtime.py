@@ -110,7 +110,7 @@ async def test_one_host_goes_down_at_a_time_and_noout_ends_whether_or_not_it_ret
     await rig.until(rig["beta"].ceph_integration.storage.dependents)
     shut_down(beta := rig["beta"])
     stopping = asyncio.create_task(beta.shutdown.drain())
-    await rig.until(lambda: "Guests on alpha need" in str(beta.cluster_log.rows()))
+    await rig.until(lambda: "Guests on alpha need" in str(beta.cluster_log.rows(50)))
     assert not stopping.done()
     shut_down(rig["alpha"])
     await rig["alpha"].shutdown.begin()
