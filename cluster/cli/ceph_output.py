@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from collections.abc import Iterator
 
 from cluster.cli.arguments import Values
@@ -10,6 +11,7 @@ from cluster.cli.arguments import Values
 def status_lines(status: Values) -> Iterator[str]:
     """In the layout of `ceph status`."""
     health, osds, pgs, managers = (status[key] for key in ("health", "osdmap", "pgmap", "mgrmap"))
+    pgs = defaultdict(int, pgs)  # Ceph omits some figures that are zero
     yield from ("  cluster:", f"    id:     {status['fsid']}", f"    health: {health['status']}")
     yield from (f"{'':12}{each['summary']['message']}" for each in health["checks"].values() if not each.get("muted"))
     yield from ("", "  services:")
@@ -26,9 +28,7 @@ def status_lines(status: Values) -> Iterator[str]:
     yield f"    usage:   {used} used, {available} / {total} avail"
     for position, each in enumerate(pgs["pgs_by_state"]):
         yield f"    {'' if position else 'pgs:':9}{each['count']} {each['state_name']}"
-    read, written, recovered = (
-        pgs.get(key, 0) for key in ("read_bytes_sec", "write_bytes_sec", "recovering_bytes_per_sec")
-    )
+    read, written, recovered = (pgs[key] for key in ("read_bytes_sec", "write_bytes_sec", "recovering_bytes_per_sec"))
     if read or written or recovered:
         yield from ("", "  io:", f"    client:   {_size(read)}/s rd, {_size(written)}/s wr")
         yield from [f"    recovery: {_size(recovered)}/s"] if recovered else ()

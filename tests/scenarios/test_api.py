@@ -28,7 +28,7 @@ FUZZ_S = 30
 # What would end the cluster or the session, and what asks other hosts.
 NOT_FUZZED = (
     "^/cluster/(config|acme|updates)|^/access/(ticket|password|sessions|tfa)|/(download-url|query-url-metadata)$"
-    "|/aplinfo"
+    "|/aplinfo|/ceph/stop$"  # reads return 503 while the monitors are stopped
 )
 FUZZ_CHECKS = "no_fault,status_code_conformance,content_type_conformance,response_schema_conformance"
 
