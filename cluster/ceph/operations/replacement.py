@@ -82,7 +82,7 @@ def _spec(check: Preflight, node: NodeFacts, old: Osd, new: Disk, encrypted: boo
     survey = check.survey
     local = next((each for each in node.osds if each.uuid == old.uuid), None)
     if encrypted is None:  # a dead disk no longer reports it
-        known = [local] if local else [osd for each in survey.nodes.values() for osd in each.osds]
+        known = [local] if local and local.volumes else [osd for each in survey.nodes.values() for osd in each.osds]
         encrypted = any(each.encrypted and each.fsid == survey.maps.fsid for each in known)
     check.summary.append(
         Message(

@@ -126,6 +126,12 @@ def test_a_replacement_is_refused(maps, disk, error):
     assert error in check.errors[0]
 
 
+def test_the_replacement_of_a_missing_disk_is_encrypted_like_the_others():
+    gone = LocalOsd(id=2, uuid="gamma", fsid="f", encrypted=False, volumes=())
+    check = preflight(running(down=["gamma"]), osds=(gone, replace(gone, uuid="other", encrypted=True)))
+    assert replacement.replace_disk(check, osdid=2, disk=disk_id("gamma", DISK), encrypted=None).steps[0].spec.encrypted
+
+
 def test_a_replacement_keeps_the_database_device_and_the_encryption():
     fast, volume = replace(DISK, path="/dev/nvme0n1"), OsdVolume(role="db", devices=("/dev/nvme0n1",), size=GIB)
     old = LocalOsd(id=2, uuid="gamma", fsid="f", encrypted=True, volumes=(volume,))

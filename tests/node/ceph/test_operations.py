@@ -56,6 +56,7 @@ class Traps:
             result = await function(first, *args, **kwargs)
             if node_of(first) == self.node and name not in self.sprung:
                 self.sprung.add(name)
+                self.is_in_recovery = "Recovery" in asyncio.current_task().get_coro().__qualname__
                 self.is_blocked = True
                 await asyncio.Event().wait()
             return result
@@ -69,7 +70,7 @@ class Traps:
             if not self.is_blocked:
                 break
             self.is_blocked = False
-            if EXHAUSTIVE or len(self.sprung) == 1:
+            if EXHAUSTIVE or self.is_in_recovery or len(self.sprung) == 1:
                 await rig.stop(self.node)
                 await rig.start(self.node)
             else:
@@ -123,8 +124,8 @@ async def osd_on(rig, node):
     return next(each for each in (await rig["alpha"].ceph.client.maps()).osds if each.host == node)
 
 
-async def test_every_operation_resumes_after_an_interruption_in_each_step(rig, monkeypatch):
-    changes = ("create_monitor", "create_service", "create_osd", "remove_osd", "stop", "remove")
+async def test_deployment_replacement_and_restart_resume_after_an_interruption_in_each_step(rig, monkeypatch):
+    changes = ("create_monitor", "create_service", "create_osd", "remove_osd", "stop")
     traps = Traps(monkeypatch, "alpha", ACTIONS, changes)
     deploy = Deploy(network=NETWORK, disks=await rig.disks("/dev/sdc"), cephfs=True, encrypted=True)
     await traps.restart_until_done(rig, StartCephChange(deploy, ROOT))
@@ -141,7 +142,12 @@ async def test_every_operation_resumes_after_an_interruption_in_each_step(rig, m
     after = simulation(rig).started
     assert min(after.values()) > max(before.values())
     assert [each[:3] for each in sorted(after, key=after.get)][::3] == ["mon", "mgr", "osd", "mds"]
+    assert traps.sprung >= {*changes, "initialize", "create-fs", "destroy-osd", "restart"}
 
+
+async def test_an_interrupted_retirement_moves_everything_to_an_added_node(rig, monkeypatch):
+    await rig.deploy(cephfs=True)
+    traps = Traps(monkeypatch, "alpha", ACTIONS, ["remove", "remove_osd"])
     with pytest.raises(Conflict, match="needs OSDs on 3 nodes"):
         await rig.change(RetireNode(name="alpha"))
     await rig.join()
@@ -150,7 +156,7 @@ async def test_every_operation_resumes_after_an_interruption_in_each_step(rig, m
     maps = await check_no_orphans(rig, 3)
     assert [each.kind for each in maps.daemons_on("delta")] == ["mon", "mgr", "osd", "mds"]
     assert not maps.daemons_on("alpha") and not await rig["alpha"].ceph.host.daemons()
-    assert traps.sprung >= {*changes, "initialize", "create-fs", "drain", "destroy-osd", "remove-node", "restart"}
+    assert traps.sprung == {"drain", "stop-osds", "remove-node", "remove", "remove_osd"}
 
 
 async def test_the_review_reports_the_network_older_nodes_and_a_foreign_cluster(rig, monkeypatch):
