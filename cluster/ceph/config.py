@@ -5,7 +5,9 @@ from __future__ import annotations
 from collections.abc import Mapping
 
 import msgspec
+from msgspec.structs import replace
 
+from cluster.ceph import placement
 from cluster.errors import Conflict
 from cluster.formats import ceph_conf, ceph_monitors
 from cluster.formats.text import read_text
@@ -53,9 +55,14 @@ class Deployment(msgspec.Struct, frozen=True):
 def deployment(tree: Tree) -> Deployment | None:
     data = tree.read(DEPLOYMENT)
     try:
-        return msgspec.json.decode(data, type=Deployment) if data else None
+        found = msgspec.json.decode(data, type=Deployment) if data else None
     except msgspec.DecodeError:
         return Deployment(setting(tree, "fsid"), is_established=True)  # keeps every safeguard in force
+    if found is None or found.is_established:
+        return found
+    # The record may have been restored from before the first quorum, and would then permit a purge without checks.
+    entries = (each for node in placement.nodes(tree) for each in placement.entries_of(tree, node))
+    return replace(found, is_established=any(each.state in ("ready", "destroying") for each in entries))
 
 
 def is_deployed(tree: Tree) -> bool:

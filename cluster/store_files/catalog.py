@@ -126,7 +126,7 @@ _STORAGE = (
     *(_private(each.format("*"), join=Join.WITH_STORAGE) for each in storage_secrets.ALL_FILES),
     *(_shared(path, join=Join.MAPPINGS, nodes=node_references.MAP_ENTRIES) for path in mappings.PATHS.values()),
 )
-_CEPH = (
+CEPH_FILES = (
     _copied("ceph.conf", secrets=_KEY),  # a node that leaves may still have storages that rely on it
     *(_private(path, stays_with_cluster=True) for path in ceph.KEYRINGS.values()),
     # Only the cluster that deployed Ceph manages it.
@@ -207,7 +207,7 @@ _PROXMOX_VE = (
 )
 FILES = (
     *_GUESTS, *_STORAGE, *_ACCESS, *_HA, *_JOBS, *_OPTIONS, *_NETWORKS, *_NODES, *_CERTIFICATES, *_MEMBERSHIP,
-    *_CEPH, *_PROXMOX_VE,
+    *CEPH_FILES, *_PROXMOX_VE,
 )  # fmt: skip
 
 # For the files of administrators and other programs. Any of them may be a copy or an editor's temporary file.

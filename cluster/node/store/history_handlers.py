@@ -29,6 +29,7 @@ from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Writ
 from cluster.store.base import Change
 from cluster.store.history import History, PathState, reading
 from cluster.store.restore import plan
+from cluster.store_files.ceph_files import mirrors_ceph
 from cluster.store_files.masks import Secrets
 
 CATCH_UP_S = 8.0  # below the callers' timeout, so that they receive the reason
@@ -80,7 +81,10 @@ class HistoryHandlers:
 
     @handles(requests.StoreRestore, permissions.root)
     async def restore(self, request: requests.StoreRestore) -> requests.Restored:
-        path = clean(request.path)
+        path, is_ceph_file = clean(request.path), mirrors_ceph(self.store.tree)
+
+        def is_excluded(each: str) -> bool:
+            return (each != path and is_ceph_file(each)) or (not path and _is_excluded(each))
 
         def query(history: History) -> list[AnyOperation]:
             index = history.point(request.revision).index
@@ -88,7 +92,7 @@ class HistoryHandlers:
                 raise NotFound(
                     Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
                 )
-            return plan(history, index, path, _is_excluded if not path else lambda _: False)
+            return plan(history, index, path, is_excluded)
 
         operations = await self._read(query)
         if path == CONFIGURATION:

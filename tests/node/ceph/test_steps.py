@@ -169,3 +169,15 @@ async def test_a_lost_record_is_rebuilt(tmp_path):
         await alpha.store.propose([Write(placement.path_of("alpha"), b"{")], "")
         await alpha.recovery.recover()
         assert set(placement.entries_of(alpha.tree, "alpha")) == set(before)
+
+
+async def test_restored_records_delete_nothing_that_ceph_still_uses(tmp_path):
+    async with hosts(tmp_path, monitors=1, osds=1) as nodes:
+        alpha, path = nodes[0], placement.path_of("alpha")
+        await alpha.store.propose([Write(path, alpha.tree.read(path).replace(b'"id"', b'"state":"removed","id"'))], "")
+        await alpha.restart()
+        assert {"mon.alpha", "osd.0"} <= set(map(str, await alpha.host.daemons()))
+        early = alpha.tree.read(config.DEPLOYMENT).replace(b"true", b"false")
+        await alpha.store.propose([Write(config.DEPLOYMENT, early)], "")
+        with pytest.raises(Conflict, match="pools: vms"):
+            await alpha.removal.purge(print)

@@ -81,12 +81,23 @@ class Monitors:
         ceph = self._ceph
         if entry.state == "creating":
             await self._build(entry, log)
-        elif entry.state == "removed":
+        elif entry.state == "removed" and not await self._is_member_again(entry):
             await ceph.discard(ceph.node, entry, log)
         elif entry.id in _members(await ceph.client.maps()):  # the approval is outdated by now
             await ceph.records.put(ceph.node, replace(entry, state="ready"))
         else:
             await self._forget(ceph.node, entry, log)
+
+    async def _is_member_again(self, entry: Entry) -> bool:
+        """The entry may be an old one that was restored from the store's history."""
+        ceph, deployed = self._ceph, config.deployment(self._ceph.store.tree)
+        if deployed is None or not deployed.is_established or deployed.fsid != await ceph.host.fsid():
+            return False
+        return (
+            entry.daemon in await ceph.host.daemons()
+            and entry.id in _members(await ceph.client.maps())
+            and entry.daemon not in placement.all_daemons(ceph.store.tree)
+        )
 
     def _deployed(self) -> Deployment:
         return config.check_deployed(self._ceph.store.tree)
