@@ -137,7 +137,7 @@ def interrupted_creation_leaves_nothing(node, call):
         call("remove_osd", uuid=spec["uuid"], wipe=True)
         assert leftovers(node) == [], program
         assert node.run("cat", f"/proc/{hung}/cmdline", check=False) == ""
-    node.run("ceph", "osd", "purge", "0", "--yes-i-really-mean-it")
+    node.run("ceph", "osd", "purge-actual", "0", "--yes-i-really-mean-it")  # `purge` needs a manager
 
 
 def failed_creation_spares_another_cluster(node, call):
@@ -188,7 +188,7 @@ def pulled_disk_is_replaced(node, call):
     call("remove_osd", uuid=old["uuid"], wipe=True)
     assert leftovers(node) == []
 
-    node.shell("ceph osd down 0; ceph osd destroy 0 --yes-i-really-mean-it")
+    node.shell("ceph osd down 0; ceph osd destroy-actual 0 --yes-i-really-mean-it")
     disks, siblings = call.disks(), [str(uuid.uuid4()), str(uuid.uuid4())]
     spec = new_osd(disks["spare"], siblings=siblings, db={"disk": disks["fast"]})
     assert call("create_osd", spec=spec | {"uuid": siblings[0], "reused_id": 0, "wal": {"disk": disks["fast"]}}) == 0
