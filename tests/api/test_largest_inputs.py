@@ -31,7 +31,7 @@ LACKING = {
     "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill|/missing-disks/",
     "programs": "/firewall/try|/apt/versions|/syslog|/journal|node}/(termproxy|dns)|/fence-devices/.*/status",
     "real storage": "/scan/|/disks/|/repository$",
-    "Ceph on other nodes": "/ceph/(deploy|add-|replace-|retire-|operation|restart-bulk|mon/)|/out$",
+    "Ceph on other nodes": "/ceph/(deploy|add-|replace-|retire-|operation|mon/)|/out$",
     "a Ceph daemon that is not needed": "DELETE .*/ceph/(mgr|osd)/|/ceph/purge",
     "a server": "/sync$|/openid/|/acme/(account|meta|tos)|-url|/oci-registry-pull|POST .*/aplinfo",
     "an object that may be changed": "DELETE .*/(network|subnets)/|PUT /access/tfa",
