@@ -104,9 +104,10 @@ def parse(physical: Rows, segments: Rows) -> Lvm:
 
 def _volume(segments: Rows) -> Volume:
     row = segments[0]
-    tags = {key: value for key, value in re.findall(r"ceph\.(\w+)=([^,]*)", row["lv_tags"]) if value != "null"}
+    found = re.findall(r"ceph\.(\w+)=([^,]*)", row["lv_tags"])
+    tags: dict[str, str] = {key: value for key, value in found if value != "null"}
     named = re.fullmatch(r"osd-(block|db|wal)-([0-9a-f-]{36})", row["lv_name"])
-    role, uuid = named.groups() if named else ("", "")
+    role, uuid = (str(named[1]), str(named[2])) if named else ("", "")
     details = OsdVolume(
         role=tags.get("type", role),
         devices=tuple(dict.fromkeys(path for each in segments for path in re.findall(r"/[^(,]+", each["devices"]))),
