@@ -20,7 +20,7 @@ SNAPSHOTS = {
 HA_GUESTS = (101, 102, 103, 105, 110, 112)
 REPLICATED = 106
 NOT_BACKED_UP = 100  # so that something needs attention
-CEPH_NETWORK, CEPH_DISKS = "10.20.0.0/24", ("/dev/sdc", "/dev/sdd")  # each node keeps a spare disk
+CEPH_NETWORK, CEPH_DISKS = "127.20.0.0/24", ("/dev/sdc", "/dev/sdd")  # each node keeps a spare disk
 FIREWALL_RULES = (
     {"macro": "SSH", "source": "10.0.0.0/8", "comment": "Administration"},
     {"macro": "HTTPS", "comment": "Shop"},

@@ -13,7 +13,7 @@ async def test_the_steps_of_proxmox_ves_manual_work(tmp_path):
     async with alone(tmp_path / "alpha", hypervisor="simulated", api=local_call) as node:
         sh = Shell(node)
         assert "apt offers (reef)" in await sh("pveceph install --version squid", fails=True)
-        for line in ("install --repository no-subscription", "init --network 10.20.0.0/24", "createmon", "mgr create"):
+        for line in ("install --repository no-subscription", "init --network 127.20.0.0/24", "createmon", "mgr create"):
             await sh(f"pveceph {line}")
         await sh("pveceph osd create /dev/sdc --encrypted")
         assert "/dev/sdd" in await sh("pveceph disks")

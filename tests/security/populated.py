@@ -62,7 +62,7 @@ OBJECTS: tuple[tuple[str, dict[str, str]], ...] = (
 )
 CEPH: tuple[tuple[str, dict[str, str]], ...] = (
     ("install", {}),
-    ("init", {"network": "10.20.0.0/24", "size": "1"}),
+    ("init", {"network": "127.20.0.0/24", "size": "1"}),
     ("mon/alpha", {}),
     ("mds/alpha", {}),
     ("osd", {"dev": "/dev/sdc"}),

@@ -166,7 +166,7 @@ _GIVEN = {
     "POST .*/ha/groups ": "group=new nodes=alpha:1",
     "POST .*/ha/rules ": "rule=new type=node-affinity resources=vm:101 nodes=alpha:1 disable=1",
     "/ha/(nodes|fence-devices)/": "name=beta confirm=beta agent=fence_dummy",
-    "/ceph/": "osdid=0 dev=/dev/sdd monid=alpha id=alpha pg_num=8 network=10.20.0.0/24 config-keys=global:fsid",
+    "/ceph/": "osdid=0 dev=/dev/sdd monid=alpha id=alpha pg_num=8 network=127.20.0.0/24 config-keys=global:fsid",
     "/ceph/(stop|restart) ": "service=osd.0 force=1",
     "/ceph/cmd-safety": "id=0",
     "/ceph/(add|retire)-node": "name=beta",

@@ -26,7 +26,7 @@ from cluster.node.polling import until
 from cluster.node.store import catch_up
 from tests.membership.test_killed_daemon import NETWORK as LOOPBACK
 
-ROOT, NETWORK, WAIT_S = "root@pam", "10.20.0.0/24", 60.0
+ROOT, NETWORK, WAIT_S = "root@pam", "127.20.0.0/24", 60.0
 NAMES = ("alpha", "beta", "gamma", "delta")
 
 

@@ -26,8 +26,8 @@ from cluster.node.options import Options
 from cluster.replica.operations import Mkdir
 from tests.node.guests.office import MemoryStore
 
-NETWORK = "10.20.0.0/24"
-ADDRESSES = {"alpha": "10.20.0.1", "beta": "10.20.0.2", "gamma": "10.20.0.3"}
+NETWORK = "127.20.0.0/24"
+ADDRESSES = {"alpha": "127.20.0.1", "beta": "127.20.0.2", "gamma": "127.20.0.3"}
 HOST_CHANGES = ("create_monitor", "create_service", "create_osd", "start", "stop", "remove", "remove_osd", "purge")
 
 

@@ -110,6 +110,6 @@ async def test_ha_waits_for_ceph_and_capacity_and_the_simulator_include_it(rig, 
 
 @pytest.mark.parametrize(("link", "expected"), [(0, [{"a", "b"}]), (1, [{"a"}, {"b"}])])
 def test_a_failed_link_affects_ceph_only_on_its_network(link, expected):
-    links = (Link(0, "10.0.0.1"), Link(1, "10.20.0.1"))
+    links = (Link(0, "10.0.0.1"), Link(1, "127.20.0.1"))
     nodes = [Node(name=name, node_id=number, votes=1, links=links) for number, name in enumerate("ab", 1)]
-    assert partitions(nodes, Scenario(links_off={"a": frozenset({link})}), ["10.20.0.0/24"]) == expected
+    assert partitions(nodes, Scenario(links_off={"a": frozenset({link})}), ["127.20.0.0/24"]) == expected

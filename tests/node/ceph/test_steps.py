@@ -32,7 +32,7 @@ def answering(node, command, *answers):
 
 async def test_init_is_repeatable_and_can_run_on_all_nodes_at_once(tmp_path):
     async with hosts(tmp_path, monitors=None) as nodes:
-        await asyncio.gather(*(each.configuration.init("10.20.0.7/24") for each in nodes))
+        await asyncio.gather(*(each.configuration.init("127.20.0.7/24") for each in nodes))
         tree, version = nodes[0].tree, nodes[0].tree.version
         await nodes[1].configuration.init()
         assert tree.version == version and config.setting(tree, "public_network") == NETWORK
@@ -41,7 +41,7 @@ async def test_init_is_repeatable_and_can_run_on_all_nodes_at_once(tmp_path):
 
 @pytest.mark.parametrize(
     "given",
-    [{"network": "10.20.0.1"}, {"network": "10.0.0.0/8\nkey=1"}, {"min_size": 4}, {"cluster_network": "fd00::/64"}],
+    [{"network": "127.20.0.1"}, {"network": "10.0.0.0/8\nkey=1"}, {"min_size": 4}, {"cluster_network": "fd00::/64"}],
 )
 async def test_invalid_settings_change_nothing(tmp_path, given):
     async with hosts(tmp_path, monitors=None) as (alpha, *_):

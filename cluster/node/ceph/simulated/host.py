@@ -16,7 +16,7 @@ from cluster.node.ceph.simulated.changes import new_key
 from cluster.node.ceph.simulated.files import Files
 from cluster.node.ceph.simulated.state import VERSION, OsdRecord
 
-NETWORK = "10.20.0."
+NETWORK = "127.20.0."  # loopback, so that a real client that is given these addresses stays on this machine
 DISKS, DISK_BYTES = ("sdc", "sdd", "sde"), 2 * 10**12
 
 
