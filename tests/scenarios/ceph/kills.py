@@ -22,10 +22,13 @@ class Victim:
     def files(self, folder, pattern):
         return list(self._lab.path(self.node.name, str(folder)).glob(pattern))
 
+    def volumes(self):
+        """With their times, because a new attempt reuses the UUID."""
+        return {(each, each.stat().st_mtime_ns) for each in self.files(VOLUMES, "*.json")}
+
     def new_osd_ids(self):
         """Of the attempts since the last kill."""
-        records = set(self.files(VOLUMES, "*.json")) - self._earlier_osds
-        return {json.loads(each.read_text())["id"] for each in records}
+        return {json.loads(each.read_text())["id"] for each, _ in self.volumes() - self._earlier_osds}
 
     def steps(self):
         progress = BlockingClient(self.node.socket).call(ReadCephOperation(self.node.user))
@@ -38,7 +41,7 @@ class Victim:
                 return
             self.node.kill()
             print(f"Killed {self.node.name}: {name}; OSD IDs of this attempt: {sorted(self.new_osd_ids())}")
-            self._earlier_osds = set(self.files(VOLUMES, "*.json"))
+            self._earlier_osds = self.volumes()
             self.node.start_again()
 
 
