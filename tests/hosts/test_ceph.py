@@ -145,3 +145,18 @@ def test_ceph_is_deployed_and_survives_a_power_loss(lab):
     in_parallel(prepare, nodes)
     for step in STEPS:
         step(nodes)
+
+
+def single_node_gets_a_pool(node):
+    node.api.post("/nodes/alpha/ceph/init", network="192.0.2.0/24", size=1, min_size=1)
+    node.task("/ceph/mon/alpha")
+    node.task("/ceph/osd", dev="/dev/disk/by-id/virtio-alpha", encrypted=1)
+    settings = {"size": 1, "min_size": 1, "pg_num": 2, "pg_autoscale_mode": "off", "add_storages": 1}
+    node.finish(node.api.post("/nodes/alpha/ceph/pool", name=POOL, **settings), "WARNINGS: 1")
+
+
+def test_a_single_node_runs_a_guest_on_its_own_ceph(lab):
+    prepare(node := lab.node())
+    single_node_gets_a_pool(node)
+    guest_writes_to_the_pool([node])
+    ceph_stops_after_the_guests([node])
