@@ -44,7 +44,7 @@ CLUSTER = (CPU, MEMORY, NETWORK)
 STORAGE = (_capacity("usage", _("Usage"), "used", "total"),)
 CEPH = (
     Chart("io", _("Client I/O"), "rate", (Series("read_bytes", _("Read")), Series("write_bytes", _("Write"), 2))),
-    Chart("iops", "IOPS", "number", (Series("read_ops", _("Read")), Series("write_ops", _("Write"), 2))),
+    Chart("iops", _("IOPS"), "number", (Series("read_ops", _("Read")), Series("write_ops", _("Write"), 2))),
     Chart("recovery", _("Recovery"), "rate", (Series("recovery_bytes", _("Speed")),)),
 )
 GUEST = (

@@ -44,7 +44,7 @@ def test_the_wizard_keeps_its_input_and_the_page_follows_the_deployment(hosts, v
     ceph_pages.select_disks(dialog, {"gamma": ["/dev/sdc"]})
     ceph_pages.next_step(dialog)
     review = ceph_pages.review_and_confirm(dialog)
-    assert "1.5 TiB" in review and "DEMO-GAMMA-SDC" in review and "end of life" in review
+    assert "1.5 TiB" in review and "DEMO-GAMMA-SDC" in review and "stopped maintaining" in review
     ceph_pages.await_operation(page)
     ceph_pages.await_health(page)
     expect(page.locator(".ceph-chip")).to_have_count(3)

@@ -115,4 +115,5 @@ async def test_every_tab_and_dialog_is_translated_and_an_auditor_gets_no_action(
         assert dialogs_in(await rig.auditor.page(path)) == [], path
     for path in dialogs.values():
         found |= unmarked(await rig.root.page(path))
+    found = {each for each in found if not re.fullmatch(r"[\d⟦.⟧]+ TiB", each)}  # sizes are data
     assert len(dialogs) > 20 and not found, "\n".join(sorted(found))
