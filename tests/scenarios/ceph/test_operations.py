@@ -33,7 +33,7 @@ def tools(hosts):
     tools.run("rbd", "rm", image)
 
 
-def operate(node, name, **parameters):
+def operate(node, name, /, **parameters):
     upid = node.post(f"/cluster/ceph/{name}", **parameters)
     assert node.task_end(upid, 2 * ceph.SOON_S) == "OK", node.task_log(upid)
 
