@@ -4,10 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Callable
 
-from cluster.ceph import config
+from cluster.ceph import config, placement
 from cluster.replica.tree import Tree
 from cluster.storage import definition, secrets
 from cluster.store_files.catalog import CEPH_FILES, declaration_of
+from cluster.store_files.declaration import Rescue
 
 
 def mirrors_ceph(tree: Tree) -> Callable[[str], bool]:
@@ -21,3 +22,9 @@ def mirrors_ceph(tree: Tree) -> Callable[[str], bool]:
         for path in secrets.files_of(each.kind, each.properties).values()
     }
     return lambda path: path in storage_keys or (declaration_of(path) in CEPH_FILES and path not in ordinary)
+
+
+def kept_by_survivor(tree: Tree, node: str) -> Callable[[str], bool]:
+    """Returns a test for a path. A node that leaves a lost cluster with its Ceph daemons goes on managing Ceph."""
+    kept = [each for each in CEPH_FILES if each.rescue is Rescue.KEEP] if node in placement.nodes(tree) else []
+    return lambda path: any(each.match(path) for each in kept)

@@ -32,6 +32,7 @@ from cluster.replica.machine import CONFIGURATION
 REMOVAL_S = 40.0
 USE_FORCE = Message("Use force to leave without updating the cluster.")
 DISSOLVE = Message("Use force to dissolve the cluster and make the node standalone.")
+KEEPS_CEPH = Message("This node keeps its Ceph daemons. Keep the lost nodes off: only one cluster may manage Ceph.")
 AGAIN = "Run Leave cluster again to make this node standalone."
 
 
@@ -116,7 +117,6 @@ class _Leaving:
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             return f"OK, {self._cluster_name} has already removed this node"
-        await ceph.check_unused(self._host, self._host.name)
         try:
             await self._check_quorum()
         except NoQuorum as error:
@@ -125,14 +125,18 @@ class _Leaving:
             run.warn(joined([error.message, Message("The cluster is not updated; remove this node there as well.")]))
             if not self._former_store:  # undoing a join only reverts this node's own recent change
                 await self._check_nobody_answers(run)
+            if await ceph.obstacle(self._host, self._host.name):  # it cannot be retired without quorum
+                run.warn(KEEPS_CEPH)
             return "OK, by force"
         except Conflict as error:
+            await ceph.check_unused(self._host, self._host.name)
             if not self._force:
                 raise Conflict(joined([error.message, DISSOLVE])) from error
             run.warn(
                 Message("The cluster {name} is dissolved, because this is its last node.", name=self._cluster_name)
             )
             return "OK, by force"
+        await ceph.check_unused(self._host, self._host.name)
         self._updates_cluster = True
         return "OK"
 

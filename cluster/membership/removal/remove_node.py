@@ -47,7 +47,7 @@ async def read_plan(host: Host, node: str) -> RemovalPreview:
     plan = replace(plan, references=found, declarable=declarable, warnings=plan.warnings + ((rests,) if rests else ()))
     if declarable and not writable and (warning := await ceph.left_behind(host, name)):
         plan = replace(plan, warnings=(*plan.warnings, warning))
-    else:
+    elif writable or name != host.name:  # a survivor without quorum may leave by force
         plan = replace(plan, ceph=await ceph.obstacle(host, name))
     return replace(plan, order=order_of(plan))
 

@@ -59,6 +59,10 @@ class StopApproval:
             await self._await_reports(daemon)
         await self._twice(lambda: self.destroy_obstacle(daemon), [daemon], owner)
 
+    async def pause(self) -> None:
+        """Until Ceph's reports include what has happened so far."""
+        await asyncio.sleep(self._pause_s)
+
     async def refresh_quorum(self) -> None:
         """A failed monitor stays in the quorum for a while, but a write needs every member or a new election."""
         await self._client.command("config-key set", key="quire/quorum-check", val="1")

@@ -45,6 +45,7 @@ from cluster.replica.events import DeclaredLost
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 from cluster.storage import definition
+from cluster.store_files.ceph_files import kept_by_survivor
 
 BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
@@ -209,7 +210,12 @@ class NodeHost:
             self._local_store.open()
         if not self._local_store.clustered:
             return
-        await self._local_store.separate(lambda path: first_start.is_the_clusters(path, self.name, others=confirmed))
+        is_kept = kept_by_survivor(self._local_store.tree, self.name)
+        await self._local_store.separate(
+            lambda path: (
+                first_start.is_the_clusters(path, self.name, others=confirmed) and (confirmed or not is_kept(path))
+            )
+        )
         self._former.drop()
         tree = self._local_store.tree
         files = first_start.shared_files(tree)

@@ -100,7 +100,14 @@ class Monitors:
         )
 
     def _deployed(self) -> Deployment:
-        return config.check_deployed(self._ceph.store.tree)
+        """Without the founders that were removed by hand after Ceph had lost its quorum."""
+        deployed, sections = config.check_deployed(self._ceph.store.tree), config.sections(self._ceph.store.tree)
+        left = {
+            name: address
+            for name, address in deployed.founders.items()
+            if sections.get(f"mon.{name}", {}).get("public_addr") == address
+        }
+        return replace(deployed, founders=left) if deployed.is_established else deployed
 
     async def _address(self, name: str, wanted: str) -> str:
         ceph = self._ceph

@@ -78,6 +78,8 @@ async def recover(run: Run) -> None:
         return is_reported and maps.is_active and lacks_disks and not is_moving
 
     await run.await_data(is_done)
+    await run.ceph.approval.pause()  # the monitors learn of a backfill later than the manager, which counts `pgs`
+    await run.await_data(is_done)
 
 
 async def restore(run: Run) -> None:
