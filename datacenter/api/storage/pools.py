@@ -63,11 +63,9 @@ class PoolRow(Row, kw_only=True):
 
 
 async def pools(call: Call, asked: PoolListParameters) -> list[dict[str, Any]]:
-    return [
-        _told(each) | ({} if asked.poolid is None else {"members": await _members(call, each, asked.type)})
-        for each in await visible_pools(call)
-        if asked.poolid in (None, each["poolid"])
-    ]
+    if asked.poolid is None:
+        return [_told(each) for each in await visible_pools(call)]
+    return [await one_pool(call, PoolParameters(poolid=asked.poolid, type=asked.type))]
 
 
 async def one_pool(call: Call, asked: PoolParameters) -> dict[str, Any]:
