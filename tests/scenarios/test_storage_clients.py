@@ -30,17 +30,15 @@ def ansible() -> Iterator[Ansible]:
 
 
 def test_a_playbook_makes_a_storage_and_a_pool_and_takes_them_away_again(ansible: Ansible) -> None:
-    # Two operations of community.proxmox 1.6.0 fail before they send a request: creating a directory storage, and
-    # adding a storage to a pool.
     storage = {"name": "isos", "type": "nfs", "nfs_options": {"server": "127.0.0.1", "export": "/srv/isos"}}
     there = {"state": "present", "content": ["iso", "vztmpl"], "nodes": ["alpha", "beta"]}
-    member = {"poolid": "office", "member": "isos", "type": "storage"}
+    member = {"poolid": "office", "members": [{"storage": "isos"}]}
     changes = [
         ansible.run("proxmox_storage", **storage, **there), ansible.run("proxmox_storage", **storage, **there),
         ansible.run("proxmox_pool", poolid="office", comment="Alice's"), ansible.run("proxmox_pool", poolid="office"),
     ]  # fmt: skip
     assert [each.get("changed") for each in changes] == [True, False] * 2, changes
-    ansible.visit.first.put("/pools/office", storage="isos")
+    assert ansible.run("proxmox_pool_member", **member)["changed"]
     (found,) = ansible.run("proxmox_storage_info", storage="isos")["proxmox_storages"]
     assert (found["content"], found["path"]) == (["iso", "vztmpl"], "/mnt/pve/isos")
     assert "with members" in ansible.run("proxmox_pool", poolid="office", state="absent")["msg"]

@@ -50,9 +50,7 @@ def check_osd(hosts, node, device):
 
 
 def check_pool(hosts, node):
-    """The module is new in version 2.0 of the collection. Nothing is checked with an older one."""
-    if any(ansible.COLLECTIONS.glob("*/*/*/plugins/modules/proxmox_ceph_pool.py")):
-        pool = {"name": "played", "timeout": 50, "size": 3, "min_size": 2, "pg_autoscale_mode": "off"}
-        twice(hosts, "pool", node, state="present", pg_num=2, crush_rule="replicated_rule", **pool)
-        twice(hosts, "pool", node, state="present", pg_num=4, pg_num_min=4, target_size="1G", **pool)
-        twice(hosts, "pool", node, state="absent", **pool)
+    pool = {"name": "played", "timeout": 50, "size": 3, "min_size": 2, "pg_autoscale_mode": "off"}
+    twice(hosts, "pool", node, state="present", pg_num=2, crush_rule="replicated_rule", **pool)
+    twice(hosts, "pool", node, state="present", pg_num=4, pg_num_min=4, target_size="1G", **pool)
+    twice(hosts, "pool", node, state="absent", **pool)
