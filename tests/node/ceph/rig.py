@@ -20,6 +20,7 @@ from cluster.control.membership_requests import AddNode
 from cluster.control.proof import proof
 from cluster.engine import wire
 from cluster.errors import PeerError
+from cluster.node.certificates.first_start import certificate_paths
 from cluster.node.daemon import Daemon, Options
 from cluster.node.peer_lines import PeerLines
 from cluster.node.polling import until
@@ -45,6 +46,7 @@ class Rig:
     async def join(self, name="delta"):
         (self.folder / name).mkdir(0o750)
         daemon = await self._launch(name)
+        await self.until(lambda: daemon.local_store.tree.find(certificate_paths(name)[0]))  # written with its keys
         added = await self.ask(AddNode(name, {0: daemon.options.address}, apiversion=1))
         daemon.workflow_running.set()
         await daemon.host.install_configuration(added.corosync_conf.encode(), added.corosync_authkey.encode("latin-1"))
