@@ -16,7 +16,6 @@ SETTINGS = {
     "mon_clock_drift_allowed": 300,
     "mon_lease": 120,
     "mon_election_timeout": 30,
-    "mon_mgr_beacon_grace": 900,
     "osd_heartbeat_grace": 180,
     "osd_op_complaint_time": 600,
     "mon_warn_on_slow_ping_time": 600_000,

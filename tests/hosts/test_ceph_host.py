@@ -109,6 +109,7 @@ def manager_loads_its_modules(node, call):
     wait_for("the manager is available", lambda: ceph.poll(node, "mgr", "stat")["available"])
     modules = {each["name"]: each["can_run"] for each in ceph.command(node, "mgr", "dump")["available_modules"]}
     assert [modules[name] for name in ("pg_autoscaler", "balancer", "crash")] == [True] * 3
+    assert node.run("find", "/var/lib/ceph/crash", "-name", "meta") == ""
     call("remove", daemon=MGR)
     assert "mgr.alpha" not in call("daemons")
 

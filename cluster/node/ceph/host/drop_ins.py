@@ -24,11 +24,16 @@ try:
         _spec.loader.exec_module(sys.modules[__name__])
 except ImportError:
     sys.modules[__name__] = _placeholder
+    # The same release files a crash report for each module without NOTIFY_TYPES, which causes a health warning.
+    if _ceph := sys.modules.get("ceph_module"):
+        _ceph.BaseMgrModule = type("BaseMgrModule", (_ceph.BaseMgrModule,), {"NOTIFY_TYPES": []})
 """
 _MANAGER = f"""\
 # Written by Quire. See {MANAGER_PATH}/bcrypt.py.
 [Service]
 Environment=PYTHONPATH={MANAGER_PATH}
+# The manager also imports modules that are off. On Debian 13, this one fails and leaves a crash report.
+Environment=CEPH_ARGS=--mgr_disabled_modules=restful
 """
 _MONITOR = """\
 # Written by Quire. Keep retrying if the monitor's address appears late in the boot.

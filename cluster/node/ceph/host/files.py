@@ -102,7 +102,8 @@ class CephFiles:
             self._make_directory(path.parent)
             write(path, keyring, 0o600, self._owner() if name == "client.crash" else None)
         if "client.crash" in keyrings:
-            self._make_directory(self._lib / "crash/posted")
+            self._make_directory(posted := self._lib / "crash/posted")
+            os.chown(posted, *self._owner(), follow_symlinks=False)  # Debian gives it to root, but ceph-crash writes it
 
     def _take_over(self, present: str) -> None:
         if _fsid_in(present):
