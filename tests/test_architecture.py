@@ -53,6 +53,9 @@ SITE_MAY_SEE = {
     "cluster.events.task_text",  # pure: the wording of tasks
     "cluster.events.task_types",
     "cluster.storage.kinds",  # pure: what each storage type can do
+    "cluster.ceph.summary_types",  # pure: Ceph's state, and the warnings about a pool's settings
+    "cluster.ceph.maps",
+    "cluster.ceph.pools",
     "cluster.model",
     "cluster.deadline",
     "cluster.errors",
@@ -337,7 +340,7 @@ def lengths() -> dict[str, int]:
     return {
         name_of(path): len(path.read_text(encoding="utf-8").splitlines())
         for path in MODULES
-        if not name_of(path).startswith("tests/")
+        if not name_of(path).startswith(("tests/", "cluster/cli/api_table.py"))  # generated, one line for each endpoint
     }
 
 

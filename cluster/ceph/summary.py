@@ -12,7 +12,6 @@ from cluster.ceph import capacity, health, releases
 from cluster.ceph.maps import Maps, Pool
 from cluster.ceph.summary_types import Capacity, Finding, Rates, Summary
 from cluster.message import Message
-from cluster.storage.usage import Usage
 
 FULL_RATIO = 0.95
 
@@ -84,12 +83,11 @@ def rates(maps: Maps, now_s: float) -> Rates:
     )
 
 
-def usage(maps: Maps) -> Usage:
+def stored_and_available(maps: Maps) -> tuple[int, int]:
     """Of one copy. Pools share their free space, so the largest pool of each device class stands for the class."""
     largest = {each.device_class: each for each in sorted(maps.data_pools or maps.pools, key=lambda each: each.stored)}
     available = sum(_available(maps, each) for each in ([largest[""]] if "" in largest else largest.values()))
-    stored = sum(each.stored for each in maps.pools)
-    return Usage(stored + available, stored, available)
+    return sum(each.stored for each in maps.pools), available
 
 
 def figures(maps: Maps | None) -> dict[str, float]:
@@ -106,8 +104,8 @@ def figures(maps: Maps | None) -> dict[str, float]:
         "osds_in": sum(each.is_in for each in maps.osds),
     }
     if maps.has_manager:
-        space = usage(maps)
-        found |= {"stored_bytes": space.used, "available_bytes": space.available}
+        stored, available = stored_and_available(maps)
+        found |= {"stored_bytes": stored, "available_bytes": available}
         found |= {"degraded_objects": maps.activity.degraded, "misplaced_objects": maps.activity.misplaced}
     return found
 
@@ -121,12 +119,12 @@ def _available(maps: Maps, pool: Pool) -> int:
 
 
 def _capacity(maps: Maps) -> Capacity:
-    space = usage(maps)
+    stored, available = stored_and_available(maps)
     return Capacity(
         raw_total=sum(capacity.host_sizes(maps.osds).values()),
         raw_used=sum(each.used for each in maps.osds) or sum(each.used for each in maps.pools),
-        stored=space.used,
-        available=space.available,
+        stored=stored,
+        available=available,
         full_in_days=None,
         tolerance=capacity.tolerance(maps),
     )

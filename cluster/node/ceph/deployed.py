@@ -19,6 +19,7 @@ from cluster.node.status.publisher import Publisher
 from cluster.node.storage.history import UsageHistory
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
+from cluster.storage.usage import Usage
 
 KNOWS_CEPH_ALERTS = "0.4.0"
 
@@ -38,7 +39,9 @@ class DeployedCluster:
         maps = self.observer.maps
         self.conditions = self._conditions(maps)
         if maps and maps.has_manager and maps.data_pools:
-            self._full_in_days = await self._history.days_until_full(maps.fsid, summary.usage(maps), time.time())
+            stored, available = summary.stored_and_available(maps)
+            usage = Usage(stored + available, stored, available)
+            self._full_in_days = await self._history.days_until_full(maps.fsid, usage, time.time())
 
     def summary(self) -> Summary:
         return self.observer.summary(self._full_in_days)

@@ -51,7 +51,7 @@ class NodeVolumes(NodeService):
         *,
         is_simulated: bool = False,
         simulates_pools: bool = False,
-        simulated_ceph: Callable[[Storage], SharedSimulation | None] = lambda _storage: None,
+        simulated_ceph: Callable[[Storage], SharedSimulation | None],
     ) -> None:
         self._storages, self._is_simulated = storages, is_simulated
         self._lanes: dict[str, _Lanes] = {}
