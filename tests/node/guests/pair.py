@@ -57,7 +57,7 @@ class Node:
             is_witness=lambda: False,
         )
         storages.with_secrets = lambda each: secrets.with_secrets(each, pair.files.get, str(options.state_dir / "run"))
-        self.volumes = InProcessVolumes(storages)
+        self.volumes = InProcessVolumes(storages, simulated_ceph=lambda _: None)
         self.guests = Guests(
             name=name,
             local_store=store,
