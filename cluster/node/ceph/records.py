@@ -14,7 +14,7 @@ from cluster.conflicts import SHARED_TRIES
 from cluster.message import Message
 from cluster.node.guests.config.files import Store
 from cluster.node.proposals import propose
-from cluster.replica.operations import AnyOperation, Remove, Write
+from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
 
@@ -84,8 +84,10 @@ class Records:
 
 
 def _stored(tree: Tree, node: str, entries: Sequence[Entry]) -> list[AnyOperation]:
-    """A node that was removed from the cluster has no directory, and gets no record."""
-    if tuple(entries) == placement.entries_of(tree, node) or tree.find(f"nodes/{node}") is None:
+    """A removed node has no directory, and gets no record. A node that has just joined may not have one yet."""
+    folder, path = f"nodes/{node}", placement.path_of(node)
+    is_removed = tree.find(folder) is None and all(each.state != "creating" for each in entries)
+    if is_removed or tuple(entries) == placement.entries_of(tree, node):
         return []
-    path = placement.path_of(node)
-    return [unchanged(tree, path), Write(path, placement.render(entries)) if entries else Remove(path)]
+    change = Write(path, placement.render(entries)) if entries else Remove(path)
+    return [unchanged(tree, path), Mkdir(folder, parents=True), change]
