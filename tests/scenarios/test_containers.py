@@ -386,11 +386,12 @@ def test_pveam_and_ansible_download_verified_templates(hosts, tmp_path):
 def test_a_playbook_makes_changes_starts_and_removes_one(hosts: Visit, web: Container) -> None:
     run, named = Ansible(hosts).run, {"vmid": web.vmid, "node": "alpha", "hostname": "played"}
     wanted = named | {"ostemplate": TEMPLATE, "disk": "local:1", "netif": {"net0": CARD}, "password": "correct horse"}
+    # Without cmode, community.proxmox 2.0.0 sends the invalid value "default" in an update.
     told = [
-        run("proxmox", **wanted), run("proxmox", **named, memory=128, update=True),
+        run("proxmox", **wanted), run("proxmox", **named, memory=128, cmode="tty", update=True),
         run("proxmox", **named, state="started"), run("proxmox", **named, state="absent", force=True),
     ]  # fmt: skip
-    assert [each.get("changed") for each in told] == [True] * 4, told
+    assert [each.get("changed") for each in told] == [True] * 4, [each.get("msg") for each in told]
 
 
 @pytest.mark.parametrize("storage", ["local", "shared"])

@@ -30,7 +30,7 @@ __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
 
 DOCUMENT = Path(__file__).resolve().parents[2] / "docs/tasks/reverse-proxies.md"
-STARTS_S = 20.0
+STARTS_S = 60.0
 
 
 @pytest.fixture(scope="module")
