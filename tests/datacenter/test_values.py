@@ -101,7 +101,7 @@ def test_how_a_task_stands(fields: dict[str, Any], level: str) -> None:
 
 def test_a_task_is_called_by_what_it_does() -> None:
     assert task_state.description(TASK) == "Join Cluster"
-    assert task_state.description(replace(TASK, type="cephcreateosd", id="100")) == "cephcreateosd 100"
+    assert task_state.description(replace(TASK, type="unknowntype", id="100")) == "unknowntype 100"
     assert task_state.description(replace(TASK, type="clusterwitness")) == "Set Up QDevice"
 
 
