@@ -7,6 +7,7 @@ from typing import Literal
 
 import msgspec
 
+from cluster import codec
 from cluster.ceph.maps import RESTART_ORDER, Daemon, Kind
 from cluster.replica.tree import Tree
 
@@ -50,7 +51,7 @@ def parse(data: bytes | None) -> tuple[Entry, ...]:
 
 
 def render(entries: Iterable[Entry]) -> bytes:
-    return msgspec.json.encode(_Record(tuple(entries))) + b"\n"
+    return codec.to_json(_Record(tuple(entries))) + b"\n"
 
 
 def entries_of(tree: Tree, node: str) -> tuple[Entry, ...]:

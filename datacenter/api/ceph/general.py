@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal, get_args
 import msgspec
 from msgspec import Meta
 
+from cluster import codec
 from cluster.control import ceph_requests as requests
 from cluster.control.ceph_requests import CephReport
 from datacenter import gateway
@@ -148,7 +149,7 @@ async def get_flag(call: Call, params: OfCephFlag) -> int:
 
 
 async def set_flags(call: Call, params: Parameters) -> str:
-    flags = {name: value for name, value in msgspec.to_builtins(params).items() if value is not None}
+    flags = {name: value for name, value in codec.to_builtins(params).items() if value is not None}
     return await gateway.call(requests.SetCephFlags(call.user, flags), COMMAND_TIMEOUT_S)
 
 

@@ -11,6 +11,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.ceph.disks import Disk, LocalOsd, OsdSpec, OsdVolume
 from cluster.ceph.maps import Daemon
 from cluster.errors import Conflict, NotFound
@@ -101,7 +102,7 @@ class LoopOsds:
     async def _record(self, spec: OsdSpec, osd_id: int) -> None:
         volume = OsdVolume(role="block", devices=(spec.disk.path,), size=spec.disk.size)
         osd = LocalOsd(id=osd_id, uuid=spec.uuid, fsid=await self._files.fsid(), encrypted=False, volumes=(volume,))
-        await asyncio.to_thread(write, VOLUMES / f"{spec.uuid}.json", msgspec.json.encode(osd).decode())
+        await asyncio.to_thread(write, VOLUMES / f"{spec.uuid}.json", codec.to_json(osd).decode())
 
     def _loop_devices(self) -> list[Path]:
         found = sorted(self._devices.iterdir())

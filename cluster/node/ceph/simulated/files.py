@@ -10,6 +10,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.ceph.disks import LocalOsd
 from cluster.errors import Unavailable
 from cluster.message import Message
@@ -48,11 +49,11 @@ class Files:
             raise Unavailable(NOT_RESPONDING)
         path = self._shared / f"{fsid.encode().hex()[:72]}.json"
         with self._locked("cluster.lock", fcntl.LOCK_EX):
-            before = path.read_bytes() if path.exists() else msgspec.json.encode(State(fsid))
+            before = path.read_bytes() if path.exists() else codec.to_json(State(fsid))
             state = msgspec.json.decode(before, type=State)
             state.live_hosts = sorted(filter(self._is_on, set(state.hosts.values())))
             yield state
-            if msgspec.json.encode(state) != before:
+            if codec.to_json(state) != before:
                 state.epoch += 1
                 _save(path, state)
 
@@ -83,5 +84,5 @@ class Files:
 
 def _save(path: Path, state: msgspec.Struct) -> None:
     new = path.with_suffix(".new")
-    new.write_bytes(msgspec.json.encode(state))
+    new.write_bytes(codec.to_json(state))
     new.replace(path)
