@@ -1,4 +1,4 @@
-"""The memory that this node's Ceph daemons take away from guests.
+"""The memory reserved for this node's Ceph daemons.
 
 An OSD fills its cache over hours, so it counts with its `osd_memory_target`. Other daemons count with their usage.
 """

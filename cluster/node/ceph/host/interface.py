@@ -47,7 +47,7 @@ class CephHost(Protocol):
         """Returns when it has exited. It starts again at the next boot."""
 
     async def remove(self, daemon: Daemon) -> None:
-        """Stops a monitor, manager or metadata server for good, and deletes its data."""
+        """Stops and disables a monitor, manager or metadata server, and deletes its data."""
 
     async def disks(self) -> list[Disk]: ...
 
