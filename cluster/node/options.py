@@ -48,6 +48,11 @@ class Options:
         return self.hypervisor or {"corosync": "libvirt", "simulated": "simulated"}.get(self.engine, "none")
 
     @property
+    def ceph_marker(self) -> Path:
+        """Has the fsid that Quire configured this host for."""
+        return self.state_dir / "ceph-fsid"
+
+    @property
     def simulates_ceph(self) -> bool:
         is_demo = self.engine != "corosync" or self.simulated_system or self.simulated_hardware
         return is_demo and self.ceph_devices is None

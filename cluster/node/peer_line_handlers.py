@@ -16,8 +16,8 @@ from cluster.node.access.keys import Keys
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.ceph.loader import CephLoader
 from cluster.node.ceph.operations.messages import CephCall
-from cluster.node.ceph.operations.service import CephOperations
 from cluster.node.dispatch import handles
 from cluster.node.evacuation.local import LocalEvacuation
 from cluster.node.evacuation.messages import EvacuationCall
@@ -54,7 +54,7 @@ class PeerLineHandlers:
     updates: LocalUpdates
     evacuation: LocalEvacuation
     copies: CopyTarget
-    ceph: CephOperations
+    ceph: CephLoader
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)

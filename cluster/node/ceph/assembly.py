@@ -7,7 +7,6 @@ import time
 from cluster.alerts.condition import Condition
 from cluster.node.access.assembly import Access
 from cluster.node.ceph.approval import PAUSE_S, StopApproval
-from cluster.node.ceph.backend import make_backend
 from cluster.node.ceph.client import CephClient
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context
@@ -19,6 +18,7 @@ from cluster.node.ceph.components.pools import Pools
 from cluster.node.ceph.components.removal import Removal
 from cluster.node.ceph.components.services import Services
 from cluster.node.ceph.components.storages import CephStorages
+from cluster.node.ceph.host.interface import CephHost
 from cluster.node.ceph.lock import CephLock
 from cluster.node.ceph.records import Records
 from cluster.node.ceph.recovery import Recovery
@@ -39,14 +39,16 @@ class Ceph:
     def __init__(
         self,
         options: Options,
+        host: CephHost,
+        client: CephClient,
         store: LocalStore,
         publisher: Publisher,
         access: Access,
         storages: StorageWatch,
         guest_files: GuestFiles,
     ) -> None:
-        self.host, self.client = make_backend(options, store, guest_files)
-        self.watch = CephWatch(options, store, self.client, storages, publisher)
+        self.host, self.client = host, client
+        self.watch = CephWatch(options, store, host, client, storages, publisher)
         self.storages = CephStorages(self.client, access.directory, guest_files, access.rights)
         self.pools = Pools(self.client, self.storages)
         self.file_systems = FileSystems(self.client, self.pools, self.storages)
@@ -54,7 +56,7 @@ class Ceph:
         self._build_recovery(store)
 
     def in_start_order(self) -> list[NodeService]:
-        return [_Connection(self.client), self.lock, self.watch, self.recovery]
+        return [_Connection(self.client), self.lock, self.watch, self.recovery, self.storages.keys]
 
     def conditions(self) -> list[Condition]:
         return [*self.watch.conditions(), *self.recovery.conditions()]
@@ -66,7 +68,7 @@ class Ceph:
         self.context = context = Context(
             options.name, store, self.host, self.client, self.lock, self.approval, Records(store), self.wait
         )
-        self.configuration = Configuration(context, options.address, options.state_dir / "ceph-fsid", publisher.current)
+        self.configuration = Configuration(context, options.address, options.ceph_marker, publisher.current)
         self.services = Services(context, self.configuration)
         self.monitors = Monitors(context, self.configuration, self.services)
         self.osds = Osds(context, self.configuration)

@@ -8,7 +8,7 @@ from cluster.ceph.summary_types import Summary
 from cluster.control.ceph_status_requests import CephFigures, CephSummary
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
-from cluster.node.ceph.watch import CephWatch
+from cluster.node.ceph.loader import CephLoader
 from cluster.node.dispatch import handles
 
 
@@ -18,12 +18,12 @@ def _may_audit(rights: Rights, request: CephSummary) -> None:
 
 @dataclass(frozen=True)
 class CephSummaryHandlers:
-    watch: CephWatch
+    loader: CephLoader
 
     @handles(CephSummary, _may_audit)
     async def summary(self, request: CephSummary) -> Summary:
-        return await self.watch.summary(request.storage)
+        return await (await self.loader.load()).ceph.watch.summary(request.storage)
 
     @handles(CephFigures, require.no_user)
     async def figures(self, request: CephFigures) -> dict[str, float]:
-        return self.watch.figures()
+        return loaded.ceph.watch.figures() if (loaded := self.loader.loaded) else {}

@@ -8,7 +8,7 @@ from cluster.control.ceph_operation_requests import RetireNode
 from cluster.control.membership_requests import RemovalPreview
 from cluster.errors import QuireError, TaskFailed
 from cluster.message import Message, joined
-from cluster.node.ceph.operations.service import CephOperations
+from cluster.node.ceph.loader import CephLoader
 from cluster.node.guests.tasks import Task
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -17,13 +17,13 @@ DRAIN_S = 14 * 86400.0
 
 @dataclass(frozen=True)
 class CephRetirement:
-    operations: CephOperations
+    loader: CephLoader
     tasks: TaskRunner
 
     async def review(self, plan: RemovalPreview) -> tuple[str, list[str]]:
         """The reason for a refusal, if any, and the consequences."""
         try:
-            review = await self.operations.review(_change(plan))
+            review = await (await self.loader.load()).operations.review(_change(plan))
         except QuireError as error:
             return error.message, []
         if review["errors"]:
@@ -33,7 +33,7 @@ class CephRetirement:
 
     async def run(self, plan: RemovalPreview, task: Task) -> None:
         task.step(Message("Retire {node} from Ceph", node=plan.node), 0.2)
-        upid = await self.operations.start(_change(plan), task.user)
+        upid = await (await self.loader.load()).operations.start(_change(plan), task.user)
         task.log("The Ceph page shows the progress. The retirement continues even if this task is stopped.")
         if (ended := await self.tasks.wait(upid, DRAIN_S)).failed:
             raise TaskFailed(Message("{name} stays in the cluster. {reason}", name=plan.node, reason=ended.status))

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 from collections.abc import Callable, Sequence
+from contextlib import AbstractContextManager, nullcontext
 from typing import TYPE_CHECKING
 
 from cluster.model import MachineState, Sample
@@ -21,6 +22,7 @@ from cluster.storage.measuring import Measured
 from cluster.storage.pools.measuring import MeasuredPool
 from cluster.storage.restic_repository import MeasuredRepository
 from cluster.storage.shares.mounting import Share
+from cluster.storage.simulated import SimulatedVolumes
 
 if TYPE_CHECKING:
     from cluster.node.ceph.simulated.storage import SimulatedCephStorage
@@ -35,6 +37,7 @@ class Environment(NodeService):
         self.server = SimulatedServer(options.name, options.seed) if options.simulated_hardware else None
         host = self.world.host if self.world else self.server
         self.simulated_memory = host.memory if host else 0
+        self._volumes: dict[str, SimulatedVolumes] = {}
 
     async def watch(self) -> None:
         if self.world:
@@ -44,7 +47,15 @@ class Environment(NodeService):
         if self.world:
             await self.world.end()
 
-    def simulated_ceph(self, storage: Storage) -> SimulatedCephStorage | None:
+    def simulated_volumes(self, storage: Storage) -> AbstractContextManager[SimulatedVolumes | None]:
+        """A node with simulated hardware has real directories, but no real pools."""
+        if ceph := self._simulated_ceph(storage):
+            return ceph.volumes()
+        if self._options.engine == "simulated" or (self.server and storage.can.is_pool):
+            return nullcontext(self._volumes.setdefault(storage.name, SimulatedVolumes(storage)))
+        return nullcontext()
+
+    def _simulated_ceph(self, storage: Storage) -> SimulatedCephStorage | None:
         if storage.kind not in ("rbd", "cephfs") or not self._options.simulates_ceph:
             return None
         from cluster.node.ceph.simulated.storage import find
@@ -53,7 +64,7 @@ class Environment(NodeService):
 
     def storage_probe(self, storage: Storage) -> Looks:
         name, seed = self._options.name, self._options.seed
-        if ceph := self.simulated_ceph(storage):
+        if ceph := self._simulated_ceph(storage):
             return ceph
         if self.world:
             return SimulatedLook(storage, name, seed, time.time)

@@ -11,7 +11,7 @@ import logging
 from collections.abc import Callable, Mapping
 from contextlib import AbstractContextManager
 from dataclasses import dataclass, field
-from typing import Any, Protocol
+from typing import Any
 
 from cluster.guests.foreign_data import deletion_notice
 from cluster.node.lifecycle import NodeService
@@ -29,9 +29,8 @@ LOOKS_AT_ONCE, WORKS_AT_ONCE = 2, 4
 log = logging.getLogger(__name__)
 
 
-class SharedSimulation(Protocol):
-    def volumes(self) -> AbstractContextManager[SimulatedVolumes]:
-        """Other nodes see the changes afterwards."""
+# Yields a storage's simulated volumes, or None if it is real. Other nodes see the changes afterwards.
+Simulation = Callable[[Storage], AbstractContextManager[SimulatedVolumes | None]]
 
 
 @dataclass
@@ -41,22 +40,9 @@ class _Lanes:
 
 
 class NodeVolumes(NodeService):
-    """With `is_simulated` the cluster is simulated, and nothing on this host is changed.
-
-    `simulates_pools` is for a node with simulated hardware, whose directories are real."""
-
-    def __init__(
-        self,
-        storages: StorageWatch,
-        *,
-        is_simulated: bool = False,
-        simulates_pools: bool = False,
-        simulated_ceph: Callable[[Storage], SharedSimulation | None],
-    ) -> None:
-        self._storages, self._is_simulated = storages, is_simulated
+    def __init__(self, storages: StorageWatch, simulation: Simulation) -> None:
+        self._storages, self._simulation = storages, simulation
         self._lanes: dict[str, _Lanes] = {}
-        self._simulated: dict[str, SimulatedVolumes] = {}
-        self._simulates_pools, self._simulated_ceph = simulates_pools, simulated_ceph
         self.freeing: AsyncSignal[[str]] = AsyncSignal()  # a volume ID; NFS and SMB cannot delete files that are open
         self.snapshots_deleted: Signal[[str]] = Signal()  # a log line; many deletions have no task
 
@@ -80,11 +66,8 @@ class NodeVolumes(NodeService):
 
     def simulated(self, storage: Storage) -> SimulatedVolumes | None:
         """The volumes of a storage in a simulated cluster."""
-        if shared := self._simulated_ceph(storage):
-            with shared.volumes() as volumes:
-                return volumes
-        is_simulated = self._is_simulated or (self._simulates_pools and storage.can.is_pool)
-        return self._simulated.setdefault(storage.name, SimulatedVolumes(storage)) if is_simulated else None
+        with self._simulation(storage) as volumes:
+            return volumes
 
     async def close(self) -> None:
         lanes = [each for both in self._lanes.values() for each in (both.look, both.work)]
@@ -92,10 +75,8 @@ class NodeVolumes(NodeService):
 
     async def _ask(self, storage: str, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
         found = self._storages.with_secrets(self._storages.here(storage))
-        if shared := self._simulated_ceph(found):
-            with shared.volumes() as volumes:
-                return act(volumes, name, given)
-        if simulated := self.simulated(found):
-            return act(simulated, name, given)
+        with self._simulation(found) as simulated:
+            if simulated:
+                return act(simulated, name, given)
         lanes = self._lanes.setdefault(storage, _Lanes())
         return await worker_calls.ask(lanes.work if timeout_s == WORK_S else lanes.look, found, name, given, timeout_s)

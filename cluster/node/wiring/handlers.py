@@ -64,7 +64,7 @@ def _status(node: Services) -> list[object]:
         TaskHandlers(options.name, node.tasks, node.task_board, node.shutdown, node.access.rights),
         MetricsHandlers(node.archive, node.forwarding, store, node.health.scrubbing, node.task_counts),
         node.metrics_export,
-        CephSummaryHandlers(node.ceph.watch),
+        CephSummaryHandlers(node.ceph_loader),
         PeerHandlers(node.forwarding, node.keys, store, node.timeline),
     ]
 
@@ -131,7 +131,7 @@ def _membership(node: Services) -> list[object]:
             node.served,
             node.collector.configuration_fault,
             evacuation(node),
-            CephRetirement(node.ceph_operations, node.tasks),
+            CephRetirement(node.ceph_loader, node.tasks),
         ),
         joins,
         AnswerFileHandlers(store, host, workflows, joins, node.host_recorder),

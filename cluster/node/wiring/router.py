@@ -39,6 +39,8 @@ class Router:
     async def _load(self, name: str) -> None:
         """Imports in a thread, because a busy system disk must not block the event loop. A failure is retried."""
         module = await asyncio.to_thread(import_module, f"{on_demand.__name__}.{name}")
+        if name in on_demand.WITH_CEPH:
+            await self._node.ceph_loader.load()
         self.loaded |= self._table(module.build_handlers(self._node))
         self._pending.remove(name)
         if not self._pending:

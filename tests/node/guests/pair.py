@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
+from contextlib import nullcontext
 from types import SimpleNamespace
 from unittest.mock import AsyncMock, Mock
 
@@ -57,7 +58,7 @@ class Node:
             is_witness=lambda: False,
         )
         storages.with_secrets = lambda each: secrets.with_secrets(each, pair.files.get, str(options.state_dir / "run"))
-        self.volumes = InProcessVolumes(storages, simulated_ceph=lambda _: None)
+        self.volumes = InProcessVolumes(storages, lambda _: nullcontext())
         self.guests = Guests(
             name=name,
             local_store=store,

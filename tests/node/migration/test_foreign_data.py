@@ -1,6 +1,7 @@
 """Foreign snapshots are named wherever they are deleted, and their number does not fail a migration."""
 
 import base64
+from contextlib import nullcontext
 from dataclasses import replace
 from unittest.mock import AsyncMock, Mock
 
@@ -42,9 +43,7 @@ async def test_deleting_a_volume_names_all_its_snapshots(monkeypatch, caplog):
 
     monkeypatch.setattr(worker_calls, "ask", ask)
     lines = []
-    disks = Disks(
-        NodeVolumes(Mock(), simulated_ceph=lambda _: None), Mock(), Mock(obstacle=lambda *_: ""), Mock(), Mock()
-    )
+    disks = Disks(NodeVolumes(Mock(), lambda _: nullcontext()), Mock(), Mock(obstacle=lambda *_: ""), Mock(), Mock())
     await disks.free(100, [VOLUME], lines.append)
     assert SNAPSHOTS[0] in lines[0] and all(each in caplog.text for each in SNAPSHOTS)
 

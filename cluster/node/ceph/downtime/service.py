@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Callable
 from functools import partial
 
 from cluster.availability.files import Files
-from cluster.ceph import config, downtime, placement, safety
+from cluster.ceph import config, downtime, file_systems, placement, safety
 from cluster.ceph.maps import Daemon
 from cluster.deadline import time_limit, wait_for_event
 from cluster.errors import QuireError
@@ -51,7 +51,8 @@ class CephDowntime(NodeService):
         self.noout, self.absences = HostNoout(context), Absences(context, boot_id, is_shutting_down)
         self.noout.wanted_by(partial(reasons.is_in_maintenance, ha))
         self.noout.wanted_by(lambda node: reasons.is_updating(store.tree, node) or node in self.absences.all())
-        context.lock.keep_while(lambda owner: owner == update_owner(context.node))  # until `_settle` releases it
+        self.update_owner = update_owner(context.node)
+        context.lock.keep_while(lambda owner: owner == self.update_owner)  # until `_settle` releases it
         store.committed.connect(lambda _changes, _whole: self._wake())
         store.phase_changed.connect(self._wake)
 
@@ -68,12 +69,17 @@ class CephDowntime(NodeService):
             self.context.lock.check(owner)
         except Locked as error:
             return error.message
-        return await self.context.approval.obstacle(daemons) or await self._leaving()
+        return await self.context.approval.obstacle(daemons)
+
+    async def begin_update(self) -> None:
+        """Takes the lock, sets `noout` and gets the approval. Raises Conflict and Unavailable."""
+        await self.context.lock.acquire(self.update_owner, UPDATE)
+        await self.noout.reconcile()
+        await self.approve(self.update_owner)
 
     async def approve(self, owner: str) -> None:
         """`owner` holds the lock. Raises Conflict."""
         await self.context.approval.approve(self.daemons(), owner)
-        safety.refuse(await self._leaving())
 
     @contextlib.asynccontextmanager
     async def powering(self, *, force: bool) -> AsyncIterator[None]:
@@ -177,12 +183,11 @@ class CephDowntime(NodeService):
             return Message("The request timed out.")
         return ""
 
-    async def _leaving(self) -> str:
-        """A host that goes down without an approval may not have got the lock, and its daemons stop last."""
-        if not (absent := self.absences.all().keys() - {self._node}):
-            return ""
-        try:
-            leaving = [node for node in sorted(absent) if any(await self.absences.are_up(node))]
-        except QuireError as error:
-            return error.message
-        return Message("{node} is rebooting or shutting down.", node=leaving[0]) if leaving else ""
+    async def would_mix_metadata_servers(self) -> bool:
+        """Whether a reboot would start a new version beside the old one on the same file system."""
+        ceph = self.context
+        if all(each.kind != "mds" for each in self.daemons()):
+            return False
+        running = {each.version for each in (await ceph.client.maps()).metadata_servers if each.is_up}
+        outdated = running - {"", await ceph.host.installed_version()}
+        return bool(outdated and file_systems.cooperative_settings(await ceph.client.command("fs dump")))

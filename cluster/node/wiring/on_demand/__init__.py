@@ -11,3 +11,4 @@ SUBSYSTEMS = {
     "accounts": ("access", "realm", "session"),
     "ceph": ("ceph", "ceph_operation"),
 }
+WITH_CEPH = ("administration", "ceph")  # their handlers receive Ceph's services

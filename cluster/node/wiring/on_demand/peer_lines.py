@@ -23,7 +23,7 @@ def build_handlers(node: Services) -> list[object]:
             rights,
             rollout=rollout_member(node),
             shells=node.shells,
-            ceph=node.ceph_operations,
+            ceph=node.ceph_loader,
             updates=node.updates.local,
             evacuation=evacuation(node).local,
             copies=CopyTarget(guests.disks, migration.transfers),

@@ -24,7 +24,7 @@ def build_handlers(node: Services) -> list[object]:
     storages, volumes, backups, tasks = node.storages, node.volumes, node.backups, node.tasks
     disks, registries = node.guests.disks, Registries(node.uploads, volumes, node.proxy)
     return [
-        StorageHandlers(storages, node.publisher, directory, rights, node.ceph.storages),
+        StorageHandlers(storages, node.publisher, directory, rights, node.ceph_loader),
         ScanHandlers(node.options, storages, volumes, directory.read),
         HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes),
         PoolHandlers(directory, node.local_store, storages, rights),
@@ -36,5 +36,5 @@ def build_handlers(node: Services) -> list[object]:
         RepositoryHandlers(backups.repositories),
         JobHandlers(node.jobs, guest_files, rights, node.publisher.current),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
-        AvailabilityHandlers(node.availability, node.cluster_log, rights),
+        AvailabilityHandlers(node.availability, node.cluster_log, rights, node.ceph_loader.stranded),
     ]

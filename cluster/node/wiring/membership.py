@@ -1,0 +1,53 @@
+"""Constructs the services for membership changes, votes, links and partitions."""
+
+from __future__ import annotations
+
+from cluster.node.links.changes import LinkChanges
+from cluster.node.links.host import NodeLinkHost
+from cluster.node.links.watch import LinkWatch
+from cluster.node.membership.departures import Departures
+from cluster.node.membership.expected_votes import Expected
+from cluster.node.membership.host import NodeHost
+from cluster.node.membership.witness import Witness
+from cluster.node.membership.workflows import Workflows
+from cluster.node.options import Options
+from cluster.node.partitions.exchange import Exchange
+from cluster.node.partitions.healing import PartitionHealing
+from cluster.node.wiring.protection import ProtectionServices
+
+
+class MembershipServices(ProtectionServices):
+    def __init__(self, given: Options) -> None:
+        super().__init__(given)
+        options, store, board = self.options, self.local_store, self.board
+        self.host = host = NodeHost(
+            options,
+            store,
+            board,
+            self.backend,
+            self.former,
+            self.keys.tickets,
+            self.files.serve_renewed_certificate,
+            self.cluster_log.write,
+            self.removed.readmission,
+            running_machines=lambda: self.guests.watcher.running().difference(self.guests.files.all_adopted()),
+        )
+        self.workflows = Workflows(options, host, self.tasks, self.workflow_running)
+        self.departures = Departures(store, store.document, host)
+        self.expected = Expected(options, store, board, self.backend, self.cluster_log.write)
+        self.witness = Witness(options, store, board, host, self.tasks, self.sender.say, self.publisher.current)
+        self.links = LinkWatch(options.name, store, store.document, self.sender.say)
+        self.partitions = PartitionHealing(
+            options,
+            store,
+            self.health,
+            self.backend,
+            Exchange(self.keys.corosync),
+            connected=self.links.connected_peers,
+            running_guests=self.guests.watcher.running,
+            has_ha=self.ha_files.manages,
+            write_log=self.cluster_log.write,
+            changed=self.refresh.soon,
+        )
+        link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
+        self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)
