@@ -51,7 +51,7 @@ class HostDiskHandlers:
         nodes: Callable[[], Sequence[Node]],
     ) -> None:
         self._options, self._node, self._rights = options, options.name, rights
-        self._is_real = options.engine == "corosync" and not options.simulated_hardware
+        self._is_real = options.engine == "corosync" and not (options.simulated_hardware or options.ceph_devices)
         self._guest_files, self._collector = guest_files, Collector()
         self._provisioning = DiskProvisioning(options.name, self._facts, directory, tasks)
         self._removal = PoolRemoval(
@@ -62,9 +62,8 @@ class HostDiskHandlers:
     async def list_disks(self, request: requests.ListDisks) -> list[requests.HostDisk]:
         if not self._rights.may(request.user, "/", "Sys.Audit"):
             self._rights.demand(request.user, f"/nodes/{self._node}", "Sys.Audit")
-        loops = self._options.ceph_devices
-        facts, smart = await (loop_disks.facts(self._node, loops) if loops else self._facts()), {}
-        if not request.skipsmart and self._is_real and not loops:
+        facts, smart = await self._facts(), {}
+        if not request.skipsmart and self._is_real:
             smart = await self._collector.smart_of_all(facts)
         elif not request.skipsmart:
             smart = {each.path: simulated.SMART for each in facts.disks}
@@ -142,6 +141,8 @@ class HostDiskHandlers:
             raise Conflict(Message("The disks of a demo node are simulated and cannot be changed."))
 
     async def _facts(self) -> Facts:
+        if loops := self._options.ceph_devices:
+            return await loop_disks.facts(self._node, loops)
         if not self._is_real:
             return simulated.facts(self._options)
         return await self._collector.facts(device_paths(self._guest_files, with_snapshots=True))
