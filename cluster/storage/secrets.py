@@ -7,6 +7,7 @@ import binascii
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
+from functools import lru_cache
 
 from cluster.errors import wrong_field
 from cluster.formats import ceph_conf
@@ -60,14 +61,23 @@ def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime:
     for key, path in files_of(storage.kind, storage.properties).items():
         data = read(path.format(storage.name)) or b""
         if key == KEYRING:
-            text = ceph_key(read_text(data).text, ceph_user(storage.properties))
+            text = _stored_key(data, ceph_user(storage.properties))
         else:
             text = data.decode("utf-8-sig", errors="replace").rstrip("\r\n")
         found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
     if KEYRING in found and not storage.properties.get("monhost"):
-        conf = ceph_conf.parse(read_text(read(CEPH_CONF) or b"").text)
-        found["monhost"] = ceph_conf.monitors_of(conf, ceph_user(storage.properties))
+        found["monhost"] = _stored_monitors(read(CEPH_CONF) or b"", ceph_user(storage.properties))
     return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
+
+
+@lru_cache(maxsize=64)  # every poll of Ceph needs the key and the monitors
+def _stored_key(keyring: bytes, user: str) -> str:
+    return ceph_key(read_text(keyring).text, user)
+
+
+@lru_cache(maxsize=64)
+def _stored_monitors(conf: bytes, user: str) -> str:
+    return ceph_conf.monitors_of(ceph_conf.parse(read_text(conf).text), user)
 
 
 def ceph_user(settings: Mapping[str, str]) -> str:

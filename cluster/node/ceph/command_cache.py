@@ -10,19 +10,22 @@ from cluster.node.ceph.reading import DENIED, Command
 
 _AGE_MAX_S = {"osd df": 10.0, "df": 10.0, "health": 30.0, "osd metadata": 300.0}
 _DEFAULT_AGE_MAX_S = 60.0
+_IDLE_FACTOR = 5
 
 
 class _Entry(NamedTuple):
     version: object
-    until_s: float
+    read_s: float
+    age_max_s: float
     answer: Any
 
 
 class CommandCache:
-    """For `read_maps`, which starts with `status`."""
+    """For `read_maps`, which starts with `status`. While `is_idle`, unchanged maps are kept longer."""
 
     def __init__(self, command: Command, now_s: Callable[[], float]) -> None:
         self._command, self._now_s = command, now_s
+        self.is_idle = False
         self._status: Mapping[str, Any] = {}
         self._entries: dict[str, _Entry] = {}
 
@@ -35,17 +38,20 @@ class CommandCache:
             return self._status
         entries, version = self._entries, _version(prefix, self._status)
         entry = entries.pop(prefix, None)
-        if entry is None or entry.version != version or entry.until_s <= self._now_s():
+        if entry is None or entry.version != version or self._is_old(entry):
             try:
                 answer = await self._command(prefix, **arguments)
             except CephRefusal as refusal:
                 if refusal.errno not in DENIED:
                     raise
-                entry = _Entry(version, self._now_s() + _DEFAULT_AGE_MAX_S, None)  # each denial is in Ceph's audit log
+                entry = _Entry(version, self._now_s(), _DEFAULT_AGE_MAX_S, None)  # each denial is in Ceph's audit log
             else:
-                entry = _Entry(version, self._now_s() + _AGE_MAX_S.get(prefix, _DEFAULT_AGE_MAX_S), answer)
+                entry = _Entry(version, self._now_s(), _AGE_MAX_S.get(prefix, _DEFAULT_AGE_MAX_S), answer)
         entries[prefix] = entry
         return entry.answer
+
+    def _is_old(self, entry: _Entry) -> bool:
+        return self._now_s() - entry.read_s >= entry.age_max_s * (_IDLE_FACTOR if self.is_idle else 1)
 
 
 def _version(prefix: str, status: Mapping[str, Any]) -> object:

@@ -24,7 +24,7 @@ DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with cep
 POOL_FULL = Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
 _NOT_A_NUMBER = re.compile(r'(?<=":)\s*-?(?:inf|nan)\b')  # invalid JSON, such as Ceph 18's read balance scores
 
-_connection: dict[tuple[Credentials, str], Any] = {}  # at most one, by its files and key
+_connection: dict[tuple[str | None, ...], Any] = {}  # at most one, by the settings that its credentials depend on
 
 
 @cache
@@ -58,10 +58,10 @@ def translated_errors() -> Iterator[None]:
 
 def connected(storage: Storage) -> Any:
     """A `rados.Rados`. Call it within `translated_errors`."""
-    access = credentials.written(storage), storage.properties.get(KEYRING, "")
+    access = storage.runtime, storage.name, *map(storage.properties.get, ("monhost", "username", KEYRING))
     if access not in _connection:
         disconnect()
-        _connection[access] = _connect(access[0])
+        _connection[access] = _connect(credentials.written(storage))
     return _connection[access]
 
 

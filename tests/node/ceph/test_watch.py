@@ -38,3 +38,17 @@ async def test_a_node_follows_ceph_from_its_deployment_on_even_without_quorum(ma
             await host.stop(Daemon("mon", name))
         await rig.until(lambda: watch.latest() is None)
         assert "ceph" in topics and (await rig.ask(CephSummary(ROOT)))["state"] == "unknown"
+
+
+async def test_a_summary_after_an_idle_period_is_current(made_trio, tmp_path, monkeypatch):
+    monkeypatch.setattr("cluster.node.ceph.watch.IDLE_AFTER_S", 0)
+    monkeypatch.setattr("cluster.node.ceph.watch.IDLE_POLL_S", 1e12)
+    monkeypatch.setattr("cluster.node.ceph.watch.REFRESH_S", 60)
+    async with cluster(made_trio, tmp_path) as rig:
+        await rig.deploy()
+        await rig.until(lambda: (maps := rig["alpha"].ceph.watch.latest()) and maps.data_pools and maps.is_clean)
+        assert (await rig.ask(CephSummary(ROOT)))["state"] == "ok"
+        await rig["beta"].ceph.host.stop(Daemon("mon", "beta"))
+        assert [each["host"] for each in (await rig.ask(CephSummary(ROOT)))["monitors"] if not each["is_up"]] == [
+            "beta"
+        ]
