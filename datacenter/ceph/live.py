@@ -3,15 +3,17 @@
 from __future__ import annotations
 
 from datacenter.api.permission import AUDIT
-from datacenter.ceph import tabs
-from datacenter.ceph.state import State
+from datacenter.live.render import CEPH
 from datacenter.live.topics import Update, topic
 
 
-@topic("ceph", permission=AUDIT, interval_s=2.0)
+@topic("ceph", permission=AUDIT, subject=CEPH)
 async def ceph(update: Update) -> list[str]:
+    # Every page's socket imports this module, but only a Ceph page needs these.
+    from datacenter.ceph import tabs
+    from datacenter.ceph.state import State
+
     tab, _, storage = update.argument.partition("/")
-    update.run_again()  # the feed forwards no change that concerns only Ceph
     state = await State.load(update.request, update.snapshot.cluster, storage)
     parts = await tabs.fragments(update.request, state, tab)
     if tab == "overview":

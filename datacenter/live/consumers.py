@@ -181,9 +181,11 @@ class LiveConsumer(AsyncWebsocketConsumer):
             except TimeoutError:
                 await self._send_each((render.heartbeat(),))
                 continue
-            if not isinstance(item, LogLines):
-                for subscription, _ in self._subscriptions.values():
-                    subscription.notify(metrics_only=isinstance(item, Fragments) and item.metrics_only)
+            for subscription, _ in self._subscriptions.values():
+                if isinstance(item, Fragments):
+                    subscription.notify(metrics_only=item.metrics_only, subjects=item.subjects)
+                elif isinstance(item, Resync):
+                    subscription.notify(metrics_only=False)
             await self._send_each(await self._messages(item))
 
     async def _send_each(self, messages: tuple[str, ...]) -> None:

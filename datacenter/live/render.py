@@ -43,6 +43,8 @@ CLUSTER_TEMPLATES = (
 )
 # The subjects that a page can name in `data-about-node`. No node's name begins with @.
 CONFIGURATION, EVENTS, STORAGES, MACHINES = "@config", "@events", "@storages", "@machines"
+CEPH = "@ceph"
+_SUBJECT_OF_TOPIC = {"event": EVENTS, "ceph": CEPH}  # changes that are not part of the snapshot
 GUEST_TASK_TYPES = ("bridge", "srvreload", "netrollout", "reloadnetworkall", "download", "imgcopy", "imgdel")
 MESSAGE_CHARS_MAX = 40_000  # a larger fragment is sent alone
 TASK_WINDOWS_MAX = 5  # an open task window usually shows one of the newest tasks
@@ -84,7 +86,8 @@ def difference(before: Snapshot, now: Snapshot, changes: Sequence[Change], previ
     # Fragments are rendered from `now`, so only the last change of each object matters.
     for change in {(change.topic, _object_id(change)): change for change in changes}.values():
         _add_change(fragments, before, now, change)
-    changed = frozenset(_changed_subjects(before, now)) | {EVENTS for change in changes if change.topic == "event"}
+    announced = {_SUBJECT_OF_TOPIC[change.topic] for change in changes if change.topic in _SUBJECT_OF_TOPIC}
+    changed = frozenset(_changed_subjects(before, now)) | announced
     state_changed = (
         not changed.isdisjoint((CONFIGURATION, EVENTS, MACHINES, STORAGES))
         or any(change.topic in ("cluster", "log") for change in changes)

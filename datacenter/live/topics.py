@@ -59,19 +59,24 @@ Renderer = Callable[[Update], Awaitable[Iterable[str]]]
 
 @dataclass(frozen=True, slots=True)
 class Topic:
-    """A registered function. Changes of metrics alone reach it at most once in `interval_s`."""
+    """A registered function. Changes of metrics alone reach it at most once in `interval_s`.
+
+    With a `subject`, it follows the changes of that subject instead of the metrics."""
 
     render: Renderer
     permission: Permission
     interval_s: float
+    subject: str = ""
 
 
 _topics: dict[str, Topic] = {}
 
 
-def topic(name: str, *, permission: Permission = SIGNED_IN, interval_s: float = 1.0) -> Callable[[Renderer], Renderer]:
+def topic(
+    name: str, *, permission: Permission = SIGNED_IN, interval_s: float = 1.0, subject: str = ""
+) -> Callable[[Renderer], Renderer]:
     def register(render: Renderer) -> Renderer:
-        _topics[name] = Topic(render, permission, interval_s)
+        _topics[name] = Topic(render, permission, interval_s, subject)
         return render
 
     return register
@@ -95,7 +100,9 @@ class Subscription:
         self._sent: set[str] = set()
         self.notify(metrics_only=False)
 
-    def notify(self, *, metrics_only: bool) -> None:
+    def notify(self, *, metrics_only: bool, subjects: frozenset[str] = frozenset()) -> None:
+        if metrics_only and self._topic.subject and self._topic.subject not in subjects:
+            return
         self._changed.set()
         if not metrics_only:
             self._state_changed.set()

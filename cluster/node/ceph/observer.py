@@ -18,7 +18,7 @@ from cluster.node.ceph.command_cache import CommandCache
 from cluster.node.ceph.reading import Command, read_maps
 
 STALE_S = 7.0  # a little longer than the wait for a dead manager
-ANNOUNCE_EVERY_S = 10.0  # moves the charts along while nothing changes
+ANNOUNCE_EVERY_S = 5.0  # moves the charts along while nothing changes; they show a gap after ten seconds
 HISTORY_S, HISTORY_MAX = 300, 300
 SILENT = Message("The monitors are not responding.")
 
