@@ -19,7 +19,7 @@ state = launcher.state
 
 # Libraries that wait until what they are for is used.
 LATER = {"segno", "prometheus_client", "ldap3", "webauthn", "joserfc", "pycdlib", "yaml", "redis", "polib", "shtab"}
-MODULES_MAX = 2700  # about 2,640 on Python 3.11; run `script/bench start` before raising it
+MODULES_MAX = 2600  # about 2,585 on Python 3.11; run `script/bench start` before raising it
 LOADING = """
 import os, sys, django
 os.environ["DJANGO_SETTINGS_MODULE"] = "datacenter.settings"
@@ -63,6 +63,7 @@ def test_a_node_imports_none_of_its_own_code_after_preloading(command: str, stat
         for path in ("machines", "palette/index", "summary/history?timeframe=hour"):
             assert node.request("GET", f"/datacenter/{path}", headers=headers)[0].status == 200
     assert "cluster.node.daemon" in at_start
+    assert at_start.isdisjoint(("cluster.node.ceph.assembly", "datacenter.ceph.state"))
     assert len(at_start) <= MODULES_MAX
     late = {name for name in imported(log) - preloaded if name.startswith(("cluster.", "datacenter."))}
     assert all(name.startswith("datacenter.language.formats") for name in late), late  # constants that Django loads

@@ -10,18 +10,11 @@ from django.utils.translation import gettext_noop as _
 
 from datacenter.ceph import changes, daemons, flags, operation, osds, overview, pools, services
 from datacenter.ceph.state import Row, State, loaded, tab_url
+from datacenter.ceph.urls import TABS
 from datacenter.sheets.actions import Action, Guard
 from datacenter.sheets.context import bind_action, bind_table
 from datacenter.sheets.tables import EmptyState, TableView
 
-TABS = {
-    "overview": _("Overview"),
-    "osds": _("OSDs"),
-    "services": _("Services"),
-    "pools": _("Pools"),
-    "configuration": _("Configuration"),
-    "log": _("Log"),
-}
 EXPANDED_OSDS_MAX = 24  # in a larger tree, only the hosts with a problem start expanded
 _TABLES_OF = {"services": ("mon", "mgr", "mds"), "pools": ("pools", "fs"), "configuration": ("flags",)}
 _BUSY = Guard(lambda privs, row: False, _("Another Ceph operation has not finished."))

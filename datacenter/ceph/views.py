@@ -12,6 +12,7 @@ from cluster.errors import NotFound, QuireError
 from datacenter.api.permission import AUDIT
 from datacenter.ceph import changes, osds, overview, tabs
 from datacenter.ceph.state import Row, State, load_summary, read, tab_url
+from datacenter.ceph.urls import TABS
 from datacenter.pages import fragment, load_snapshot, needs, show
 from datacenter.session.page import page
 from datacenter.sheets import views
@@ -26,7 +27,7 @@ LOG_LINES = 500
 @needs(AUDIT)
 async def ceph_page(request: Any, tab: str = "overview") -> HttpResponse:
     """`?storage=` selects an external cluster, and `?node=` expands a host of the OSD tree."""
-    if tab not in tabs.TABS:
+    if tab not in TABS:
         raise NotFound(gettext("Page not found."))
     snapshot, storage = await load_snapshot(), request.GET.get("storage", "")
     state = await State.load(request, snapshot.cluster, storage)

@@ -12,7 +12,7 @@ from datacenter.acme import tables as acme
 from datacenter.alerts import tables as alerts
 from datacenter.availability import views as availability
 from datacenter.backups import views as backups
-from datacenter.ceph import tabs as ceph
+from datacenter.ceph import urls as ceph
 from datacenter.firewall import views as firewall
 from datacenter.guest_forms.create import may_create
 from datacenter.machines import views as machines
