@@ -4,19 +4,44 @@ from __future__ import annotations
 
 from cluster.ceph import config, placement, safety
 from cluster.ceph.operations import record
-from cluster.errors import Conflict
+from cluster.errors import Conflict, PeerRefused
+from cluster.formats import ceph_conf
 from cluster.membership.host import Host
-from cluster.message import Message
+from cluster.membership.join.peer import PeerSession
+from cluster.message import Message, joined
 from cluster.replica.tree import Tree
 
 OWN_CLUSTER = Message(
     "This node manages its own Ceph cluster, whose configuration and keys a join would replace. Move the data and run "
     "'pveceph purge' first, or let the other nodes join this one."
 )
+SAME_CLUSTER_ONLY = Message(
+    "This node can join only a cluster that manages the same Ceph cluster, and needs the password instead of a token."
+)
 
 
 async def is_deployed(host: Host) -> bool:
     return bool(await _read(host, config.DEPLOYMENT))
+
+
+async def is_survivor(host: Host) -> bool:
+    """Whether this standalone node has left a lost cluster, whose other Ceph nodes may have formed a new one."""
+    if not await is_deployed(host) or await host.configured_cluster():
+        return False
+    paths = set(await host.store_paths())
+    others = {each.split("/")[1] for each in paths if each.startswith("nodes/")} - {host.name}
+    return any(placement.path_of(each) in paths for each in others)
+
+
+async def check_same_cluster(host: Host, peer: PeerSession) -> None:
+    """Raises Conflict unless the peer manages this node's Ceph cluster, and so has its configuration and keys."""
+    try:
+        theirs = await peer.get("/nodes/localhost/ceph/cfg/raw")
+    except PeerRefused:  # it has not deployed Ceph
+        theirs = ""
+    own = _fsid((await _read(host, config.CONF)).decode(errors="replace"))
+    if not (own and isinstance(theirs, str) and _fsid(theirs) == own):
+        raise Conflict(joined([SAME_CLUSTER_ONLY, OWN_CLUSTER]))
 
 
 async def obstacle(host: Host, node: str) -> str:
@@ -54,6 +79,10 @@ def check_erasable(tree: Tree, node: str, online: frozenset[str]) -> None:
                 node=node,
             )
         )
+
+
+def _fsid(conf: str) -> str:
+    return ceph_conf.parse(conf).get("global", {}).get("fsid", "").lower()
 
 
 def _paths(node: str) -> tuple[str, str, str]:

@@ -204,8 +204,7 @@ class _Joining:
                 Message("The cluster runs an older version that this node cannot join. Update the cluster first.")
             )
         self._cluster = peer_response.read_join_information(await self._join_information(), self._plan.fingerprint)
-        if self._plan.force and (self._plan.witness or not await self._is_rejoining()):
-            await ceph.check_unused(self._host, self._host.name)
+        await self._check_ceph()
         if not self._links:
             self._links = await chosen_links(self._host, self._cluster.links)
             preflight.settle_findings(await preflight.inspect_links(self._host, self._links), run, self._plan.force)
@@ -227,6 +226,12 @@ class _Joining:
             )
         count = len(self._cluster.nodes)
         return f"OK, cluster {self._cluster.name} of {count} {'node' if count == 1 else 'nodes'}"
+
+    async def _check_ceph(self) -> None:
+        if is_survivor := await ceph.is_survivor(self._host):
+            await ceph.check_same_cluster(self._host, self._session)
+        if self._plan.witness or (self._plan.force and not (is_survivor or await self._is_rejoining())):
+            await ceph.check_unused(self._host, self._host.name)
 
     async def _is_rejoining(self) -> bool:
         return self._host.name in self._cluster.nodes and await self._host.configured_cluster() == self._cluster.name

@@ -155,7 +155,8 @@ async def _old_configuration(host: Host) -> list[Finding]:
 
 
 async def _content(host: Host) -> list[Finding]:
-    if await ceph.is_deployed(host) and not await host.configured_cluster():
+    # The join itself compares a survivor's Ceph cluster with the peer's.
+    if await ceph.is_deployed(host) and not (await host.configured_cluster() or await ceph.is_survivor(host)):
         return [Finding("ceph-present", "error", ceph.OWN_CLUSTER, firm=True)]
     guests = sorted(guests_in(await host.store_paths()))
     if guests:
