@@ -51,6 +51,7 @@ def _cleanup(operation: Operation, actor: str, online: Collection[str]) -> list[
             steps.append(Step(1, actor, "clear-noout", daemon=step.daemon))
         if step.action in ("create-osd", "destroy-osd", "remove-node") and step.node in online:
             steps.append(Step(1, step.node, "discard-osds"))
+    steps += [replace(step, stage=1, node=actor, action="restore-fs") for step in begun if step.action == "reduce-fs"]
     if first := next((step for step in begun if step.action in ("drain", "stop-osds")), None):
         steps.append(Step(2, first.node if first.node in online else actor, "restore-osds", osds=first.osds))
     return steps

@@ -39,6 +39,8 @@ Action = Literal[
     "recover",
     "remove-node",
     "restart",
+    "reduce-fs",
+    "restore-fs",
     "require-release",
     "halt",
     "discard-osds",
@@ -60,6 +62,7 @@ class Step(Struct, frozen=True, omit_defaults=True):
     spec: OsdSpec | None = None
     osds: tuple[Osd, ...] = ()
     noout: bool = False
+    settings: dict[str, str] = {}  # of the file system `target`, before the operation
 
 
 class Setup(Struct, frozen=True, kw_only=True):

@@ -2,7 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection
+from collections.abc import Collection, Mapping
+
+from msgspec.structs import replace
 
 from cluster.ceph import placement, releases, safety
 from cluster.ceph.maps import RESTART_ORDER, Daemon, Maps
@@ -36,14 +38,17 @@ def restart(
     force: bool,
     noout: Collection[int],
     timeout_s: int,
+    fs_settings: Mapping[str, dict[str, str]],
 ) -> Plan:
     """On all nodes if `node` is empty. The OSDs in `noout` get that flag during their restart.
 
-    A daemon that runs the installed version is skipped, unless its node is `stale`."""
+    A daemon that runs the installed version is skipped, unless its node is `stale`. The `fs_settings` are suspended
+    while the metadata servers restart."""
     survey, maps = check.survey, check.survey.maps
     hosts = {daemon: name for name in ([node] if node else survey.members()) for daemon in survey.daemons_on(name)}
     daemons = [each for each in placement.in_order(hosts) if service_type in ("all", each.kind)]
     steps: list[Step] = []
+    gains_standby = any("max_mds" in each for each in fs_settings.values())
     for daemon in sorted(
         daemons, key=lambda each: (RESTART_ORDER.index(each.kind), _is_active(maps, each), hosts[each])
     ):
@@ -52,7 +57,8 @@ def restart(
         elif (host := check.node(hosts[daemon])) and (host.name in stale or _version(maps, daemon) != host.version):
             sets_flag = daemon.kind == "osd" and int(daemon.id) in noout
             steps.append(Step(len(steps), host.name, "restart", daemon=daemon, noout=sets_flag))
-            if daemon.kind != "osd" or maps.is_clean:  # otherwise the step waits for the recovery
+            is_safe_later = (daemon.kind == "osd" and not maps.is_clean) or (daemon.kind == "mds" and gains_standby)
+            if not is_safe_later:
                 check.refuse(safety.stop_obstacle(maps, [daemon]))
             if daemon.kind == "osd":
                 check.check_flags("noup", "nodown")
@@ -60,6 +66,7 @@ def restart(
                 check.refuse(_order_obstacle(maps, daemon, host.version))
     if steps:
         check.refuse(health_obstacle(maps, force=force))
+        steps = _with_single_servers(check, steps, fs_settings)
     if service_type == "all" and (members := [found for name in survey.members() if (found := check.node(name))]):
         check.refuse(version_obstacle(members))
         if (release := releases.name_of(members[0].version)) not in ("", maps.require_osd_release):
@@ -75,6 +82,19 @@ def health_obstacle(maps: Maps, *, force: bool) -> str:
     if not force and (warnings := safety.names(each.code for each in checks if each.code in UNSTABLE)):
         return Message("Ceph reports warnings: {checks}. Resolve them, or force the restart.", checks=warnings)
     return ""
+
+
+def _with_single_servers(check: Preflight, steps: list[Step], fs_settings: Mapping[str, dict[str, str]]) -> list[Step]:
+    """For every restart, because Debian's patches do not change the version that a daemon reports."""
+    servers = [each for each in steps if each.daemon and each.daemon.kind == "mds"]
+    if not (servers and fs_settings):
+        return steps
+    hosts = {each.host for each in check.survey.maps.metadata_servers if each.is_up}
+    if len({each.version for each in check.survey.nodes.values() if each.name in hosts} - {""}) > 1:
+        check.refuse(Message("Install the same Ceph version on all nodes with a metadata server first."))
+    before = [Step(0, servers[0].node, "reduce-fs", name, settings=each) for name, each in fs_settings.items()]
+    ordered = [*steps[: -len(servers)], *before, *servers, *(replace(each, action="restore-fs") for each in before)]
+    return [replace(each, stage=stage) for stage, each in enumerate(ordered)]
 
 
 def _order_obstacle(maps: Maps, daemon: Daemon, installed: str) -> str:

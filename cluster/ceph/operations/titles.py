@@ -40,6 +40,10 @@ def title(step: Step) -> str:
             return Message("Remove {node} from Ceph", node=step.target)
         case "restart":
             return Message("Restart {daemons}", daemons=step.daemon)
+        case "reduce-fs":
+            return Message("Reduce {name} to one metadata server", name=step.target)
+        case "restore-fs":
+            return Message("Restore the settings of {name}", name=step.target)
         case "require-release":
             return Message("Require the OSD release {release}", release=step.target)
         case "restore-osds":

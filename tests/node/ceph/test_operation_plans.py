@@ -156,7 +156,7 @@ def test_the_retirement_of_an_offline_node_is_refused(maps, dead, degraded, erro
 
 
 def restarts(check, service_type, force=False):
-    plan = restart.restart(check, service_type, node="", stale=(), force=force, noout=(), timeout_s=30)
+    plan = restart.restart(check, service_type, node="", stale=(), force=force, noout=(), timeout_s=30, fs_settings={})
     return [title(step).split()[-1] for step in plan.steps]
 
 

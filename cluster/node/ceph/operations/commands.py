@@ -9,7 +9,7 @@ from datetime import UTC, datetime
 
 from msgspec.structs import asdict, replace
 
-from cluster.ceph import config, placement, pools, safety
+from cluster.ceph import config, file_systems, placement, pools, safety
 from cluster.ceph.operations import cancellation, growth, record, replacement, restart, retirement
 from cluster.ceph.operations.preflight import Preflight
 from cluster.ceph.operations.record import Operation, Plan
@@ -152,6 +152,7 @@ class Commands:
             force=request.force,
             noout={each["osd"] for each in osds if "noout" not in each["state"]},  # an administrator's flag stays
             timeout_s=request.timeout,
+            fs_settings=file_systems.cooperative_settings(await self.env.ceph.client.command("fs dump")),
         )
 
     async def _resume(self, operation: Operation | None, request: requests.RestartCephDaemons) -> str:

@@ -64,6 +64,7 @@ def _set_profile(state: State, given: Row) -> None:
 
 def _create_file_system(state: State, given: Row) -> None:
     pools = state.file_systems[given["fs_name"]] = (given["metadata"], given["data"])
+    state.fs_settings[given["fs_name"]] = {}
     for each in pools:
         _enable_application(state, {"pool": each, "app": "cephfs"})
 
@@ -110,7 +111,6 @@ def _configure(state: State, given: Row) -> None:
 ACCEPTED = (
     "config-key set",
     "fs fail",
-    "fs set",
     "mds fail",
     "mgr fail",
     "osd crush remove",
@@ -127,6 +127,7 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "config set": _configure,
     "fs new": _create_file_system,
     "fs rm": lambda state, given: state.file_systems.pop(given["fs_name"], None),
+    "fs set": lambda state, given: state.fs_settings[given["fs_name"]].update({given["var"]: given["val"]}),
     "mon remove": lambda state, given: state.monitors.pop(given["name"], None),
     "osd crush reweight": _reweight,
     "osd destroy": partial(_destroy_osd, keep_id=True),

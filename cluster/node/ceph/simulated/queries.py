@@ -31,6 +31,9 @@ def _file_systems(state: State, _given: Row) -> Row:
         metadata, data = (state.pools[each]["pool"] for each in pools)
         info = {each: {"name": each, "state": "up:active", "rank": 0} for each in servers[index : index + 1]}
         mds_map = {"fs_name": name, "metadata_pool": metadata, "data_pools": [data], "in": [0], "info": info}
+        settings = state.fs_settings.get(name, {})
+        mds_map["max_mds"] = int(settings.get("max_mds", 1))
+        mds_map["flags"] = 32 if settings.get("allow_standby_replay") == "true" else 0
         rows.append({"id": index + 1, "mdsmap": mds_map})
     standbys = [{"name": each, "state": "up:standby", "rank": -1} for each in servers[len(rows) :]]
     return {"default_fscid": 1, "filesystems": rows, "standbys": standbys}

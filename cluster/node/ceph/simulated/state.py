@@ -54,6 +54,7 @@ class State(Struct):
     contents: dict[str, Contents] = {}
     profiles: dict[str, dict[str, str]] = {}
     file_systems: dict[str, tuple[str, str]] = {}  # the metadata pool and the data pool
+    fs_settings: dict[str, dict[str, str]] = {}
     keys: dict[str, Row] = {}
     flags: list[str] = []
     noout: list[str] = []  # hosts and OSDs

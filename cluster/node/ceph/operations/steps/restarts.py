@@ -56,12 +56,8 @@ async def clear_flag(client: CephClient, osd: Daemon | None) -> None:
 
 
 async def require_release(run: Run) -> None:
-    """It cannot be undone, and locks out older OSDs."""
-
-    async def attempt() -> None:
-        running = releases.running_versions(await run.ceph.client.maps())
-        if others := safety.names(each for each in running if releases.name_of(each) != run.step.target):
-            safety.refuse(Message("Some daemons still run Ceph {versions}.", versions=others))
-        await run.ceph.client.command("osd require-osd-release", release=run.step.target)
-
-    await run.retry(attempt)
+    """It cannot be undone, and locks out older OSDs. All restarts have ended, so waiting would not cure a refusal."""
+    running = releases.running_versions(await run.ceph.wait.quorum())
+    if others := safety.names(each for each in running if releases.name_of(each) != run.step.target):
+        safety.refuse(Message("Some daemons still run Ceph {versions}.", versions=others))
+    await run.ceph.wait.command("osd require-osd-release", release=run.step.target)

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 
 from cluster.ceph.operations.record import Action
-from cluster.node.ceph.operations.steps import cleanup, creation, osds, restarts
+from cluster.node.ceph.operations.steps import cleanup, creation, file_systems, osds, restarts
 from cluster.node.ceph.operations.steps.run import Run
 
 ACTIONS: dict[Action, Callable[[Run], Awaitable[None]]] = {
@@ -23,6 +23,8 @@ ACTIONS: dict[Action, Callable[[Run], Awaitable[None]]] = {
     "remove-node": osds.remove_node,
     "restore-osds": osds.restore,
     "restart": restarts.restart,
+    "reduce-fs": file_systems.reduce,
+    "restore-fs": file_systems.restore,
     "require-release": restarts.require_release,
     "clear-noout": restarts.clear_noout,
     "halt": cleanup.halt,
