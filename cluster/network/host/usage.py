@@ -32,7 +32,8 @@ class GuestNic:
 class Usage:
     """Of one node. `corosync` has the address of each link, by its number.
 
-    `ceph` has the networks and monitor addresses of the deployed Ceph cluster."""
+    `ceph` has the networks and monitor addresses of the deployed Ceph cluster, and `ceph_in_use` the networks and
+    addresses that this node's daemons need."""
 
     links: Links = field(default_factory=dict)
     corosync: Mapping[int, str] = field(default_factory=dict)
@@ -42,7 +43,7 @@ class Usage:
     zones: list[Zone] = field(default_factory=list)
     vnets: list[Vnet] = field(default_factory=list)
     ceph: tuple[str, ...] = ()
-    runs_ceph: bool = False
+    ceph_in_use: tuple[str, ...] = ()
 
 
 def problems(change: Change, usage: Usage) -> list[Problem]:
@@ -69,7 +70,7 @@ def warnings(change: Change, usage: Usage) -> Iterator[str]:
         yield Message(
             "The node will forward packets between all its networks. Restrict that with forward rules in the firewall."
         )
-    if _ceph_addresses(before, usage) and not _ceph_addresses(after, usage):
+    if _addresses_in(before, usage.ceph) and not _addresses_in(after, usage.ceph):
         yield Message("The node will have no address in Ceph's network, so its guests may lose their Ceph disks.")
     for destination in sorted(_routes(before) - _routes(after)):
         yield Message("The route to {destination} will be removed.", destination=destination)
@@ -175,14 +176,14 @@ def _diverted_vlans(layout: Layout, bridge: str) -> dict[int, str]:
     return {each.vlan_id: each.name for each in layout.values() if each.type == "vlan" and each.vlan_parent in ports}
 
 
-def _ceph_addresses(layout: Layout, usage: Usage) -> list[str]:
-    return [each for each in holders(layout) if any(is_in_network(each, network) for network in usage.ceph)]
+def _addresses_in(layout: Layout, networks: tuple[str, ...]) -> list[str]:
+    return [each for each in holders(layout) if any(is_in_network(each, network) for network in networks)]
 
 
 def _needed_addresses(layout: Layout, usage: Usage) -> Iterator[tuple[str, str]]:
     for number, address in sorted(usage.corosync.items()):
         yield address, Message("Corosync uses it for link {number}. Change that link first.", number=number)
-    for address in _ceph_addresses(layout, usage) if usage.runs_ceph else ():
+    for address in _addresses_in(layout, usage.ceph_in_use):
         yield address, Message("The node's Ceph daemons use it. Retire the node from Ceph first.")
     yield usage.node_address, Message("It is the address at which this node serves the API to other nodes.")
     yield usage.caller_address, Message("Your connection uses it. Connect through another address of the node first.")

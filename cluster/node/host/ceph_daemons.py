@@ -29,6 +29,15 @@ def processes() -> dict[str, psutil.Process]:
     return found
 
 
+def listening_addresses() -> set[str]:
+    """Empty if the sockets of a daemon cannot be read."""
+    try:
+        sockets = [each for process in processes().values() for each in process.net_connections("tcp")]
+    except psutil.Error:
+        return set()
+    return {each.laddr.ip for each in sockets if each.status == psutil.CONN_LISTEN}
+
+
 def running() -> list[str]:
     """Without managers, which Ceph can always spare."""
     return sorted(each for each in processes() if each.startswith(KINDS))

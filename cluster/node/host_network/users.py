@@ -21,6 +21,7 @@ from cluster.network.host.usage import GuestNic, Usage
 from cluster.network.sdn.applied import applied
 from cluster.network.sdn.model import Vnet
 from cluster.node.guests.config.files import GuestFiles
+from cluster.node.host import ceph_daemons
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 
@@ -53,8 +54,14 @@ class NetworkUsers:
             zones=[each for each in applied(self._store.tree.read).zones.values() if each.is_on(self._options.name)],
             vnets=self.vnets(),
             ceph=(*ceph_addresses.subnets(tree.read), *ceph_addresses.of_monitors(tree.read, name)),
-            runs_ceph=name in placement.nodes(tree),
+            ceph_in_use=await self._ceph_addresses(),
         )
+
+    async def _ceph_addresses(self) -> tuple[str, ...]:
+        if self._options.name not in placement.nodes(self._store.tree):
+            return ()
+        listening = await asyncio.to_thread(ceph_daemons.listening_addresses)
+        return ceph_addresses.in_use(self._store.tree.read, self._options.name, listening)
 
     def _scan_nics(self) -> Iterator[GuestNic]:
         for guest_id in self._guests.own_ids():

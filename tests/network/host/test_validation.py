@@ -27,8 +27,10 @@ def found(layout, *calls, **usage):
 
 def test_the_address_of_ceph_daemons_can_move_but_not_change():
     ceph = {"corosync": {}, "caller_address": "", "ceph": ("192.0.2.0/24",)}
-    assert "Ceph daemons use it" in found(host(), "update eno2 cidr=192.0.2.9/24", **ceph, runs_ceph=True)[0][1]
-    assert found(host(), BRIDGE, **ceph, runs_ceph=True) == found(host(), "update eno2 cidr=192.0.2.9/24", **ceph) == []
+    change = "update eno2 cidr=192.0.2.9/24"
+    assert "Ceph daemons use it" in found(host(), change, **ceph, ceph_in_use=ceph["ceph"])[0][1]
+    assert found(host(), BRIDGE, **ceph, ceph_in_use=ceph["ceph"]) == []
+    assert found(host(), change, **ceph, ceph_in_use=("192.0.2.200",)) == found(host(), change, **ceph) == []
 
 
 @pytest.mark.parametrize(
