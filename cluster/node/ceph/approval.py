@@ -7,7 +7,7 @@ import errno
 from collections.abc import Awaitable, Callable, Collection
 
 from cluster.ceph import safety
-from cluster.ceph.maps import Daemon
+from cluster.ceph.maps import Daemon, Maps
 from cluster.errors import Unavailable
 from cluster.message import Message, clipped
 from cluster.node.ceph.client import CephClient, CephRefusal
@@ -36,7 +36,7 @@ class StopApproval:
                 await self._client.command("osd ok-to-stop", ids=osds)
         except (CephRefusal, Unavailable) as error:
             return _unconfirmed(daemons, error.message)
-        return ""
+        return self._departure(maps)
 
     async def approve(self, daemons: Collection[Daemon], owner: str) -> None:
         """Raises Conflict with the reason. `owner` must hold the lock until the daemons are down, or up again."""
@@ -46,6 +46,9 @@ class StopApproval:
     async def destroy_obstacle(self, daemon: Daemon) -> str:
         """Raises Unavailable."""
         maps = await self._client.maps()
+        return await self._removal_obstacle(maps, daemon) or self._departure(maps)
+
+    async def _removal_obstacle(self, maps: Maps, daemon: Daemon) -> str:
         if daemon.kind == "mon":
             return safety.monitor_removal_obstacle(maps, daemon.id)
         if daemon.kind != "osd":
@@ -78,6 +81,11 @@ class StopApproval:
                 safety.refuse(_unconfirmed(daemons, error.message))
         safety.refuse(await obstacle())
         self._check_held(owner)
+
+    def _departure(self, maps: Maps) -> str:
+        """A host's daemons stop last, so the safety rules would still count on them."""
+        node = next((node for daemon, node in self._lock.departing().items() if safety.is_up(maps, daemon)), "")
+        return node and Message("{node} is rebooting or shutting down.", node=node)
 
     def _check_held(self, owner: str) -> None:
         self._lock.check(owner)

@@ -16,7 +16,8 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster import codec
-from cluster.ceph import config
+from cluster.ceph import config, downtime, placement
+from cluster.ceph.maps import Daemon
 from cluster.deadline import wait_for_event
 from cluster.errors import Conflict, QuireError
 from cluster.message import Message
@@ -77,6 +78,12 @@ class CephLock(NodeService):
         """Raises Locked if `held` would refuse instead of waiting."""
         if (holder := self.holder()) and holder.is_durable:
             self.check(owner)
+
+    def departing(self) -> dict[Daemon, str]:
+        """The daemons of the other hosts that reboot or shut down, which a forced request does without the lock."""
+        tree = self._store.tree
+        nodes = sorted(downtime.read(tree).absences.keys() - {self._node})
+        return {daemon: node for node in nodes for daemon in placement.daemons_of(tree, node)}
 
     async def acquire(self, owner: str, purpose: str) -> None:
         """Holds the lock until `release`, also across a reboot. Raises Locked.
