@@ -45,6 +45,17 @@ def unreachable(reason: str) -> Finding:
     return _finding(UNREACHABLE, "error", (Message("Ceph status unknown"), reason, fix))
 
 
+def without_packages(node: str) -> Finding:
+    cause = Message("Ceph's packages are not installed on {node}.", node=node)
+    fix = Message("Add this node to Ceph from another node's Ceph page, or run 'pveceph install' on it.")
+    return {**unreachable(cause), "fix": fix}
+
+
+def without_address(node: str, network: str) -> Finding:
+    cause = Message("{node} has no address in the Ceph network {network}.", node=node, network=network)
+    return {**unreachable(cause), "fix": Message("Add an address or a route, or open this page on another node.")}
+
+
 def without_monitors() -> Finding:
     cause, fix = Message("Ceph is initialized, but is not running yet."), Message("Create the first monitor.")
     return _finding("NO_MONITORS", "info", (Message("No monitors"), cause, fix))

@@ -44,6 +44,18 @@ class GuestStorage:
         running = (each.guest_id for each in node.machines if storages and self._files.kind(each.guest_id))
         return [each for each in running if _used(GuestConfig(main=self._files.settings(each)), storages)]
 
+    def stranded(self, guest_ids: Collection[int], failed: Collection[str]) -> dict[int, str]:
+        """The guests that no node could start after the failure of these nodes, each with the reason."""
+        if (maps := self._ceph.watch.latest()) is None:
+            states = (node.storage(name) for node in self._others() for name in self.storages())
+            is_cut_off = any(each and each.active for each in states)  # then this node cannot judge
+            blocked = set() if is_cut_off else self.storages()
+        else:
+            blocked = self.blocked(maps, failed)
+        guests = filter(self._files.kind, guest_ids)
+        affected = (each for each in guests if _used(GuestConfig(main=self._files.settings(each)), blocked))
+        return dict.fromkeys(affected, Message("The guest's Ceph storage would be unavailable."))
+
     def outage(self, guest: GuestConfig) -> str:
         """Why Ceph cannot serve the guest on any node, if so."""
         if not (used := _used(guest, self.storages())):
