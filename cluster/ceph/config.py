@@ -21,6 +21,7 @@ ADMIN_KEYRING = "priv/ceph.client.admin.keyring"
 MON_KEYRING = "priv/ceph.mon.keyring"
 BOOTSTRAP_KEYRING = "priv/ceph.client.bootstrap-osd.keyring"
 CRASH_KEYRING = "ceph/ceph.client.crash.keyring"
+STORAGE_KEYS = "priv/ceph-storage-keys.json"
 KEYRINGS = {
     "mon.": MON_KEYRING,
     "client.admin": ADMIN_KEYRING,

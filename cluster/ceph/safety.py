@@ -142,6 +142,11 @@ def purge_obstacle(maps: Maps, guests: Sequence[str] = ()) -> str:
     return ""
 
 
+def storage_obstacle(storages: Iterable[str]) -> str:
+    used = names(storages)
+    return used and Message("These storages still use Ceph: {names}. Remove them first.", names=used)
+
+
 def _monitor_stop(maps: Maps, stopping: set[str]) -> str:
     up = {each.name for each in maps.monitors if each.is_up}
     if not up & stopping or 2 * len(up - stopping) > len(maps.monitors):

@@ -200,6 +200,7 @@ _BY_PROGRAM = {
         "pg_num_min": "Lowest number of placement groups for the autoscaler",
         "pool": "Name of the pool and its storage (default: ceph)",
         "pool destroy force": "Delete it with all data that no guest refers to",
+        "purge force": "If Ceph has no quorum, delete it with all of its data on every node",
         "remove-pools": "Also delete its pools",
         "remove-storages": "Also remove its storages, which must be disabled",
         "remove_ecprofile": "Also delete its erasure code profile (default: 1)",

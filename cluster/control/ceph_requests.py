@@ -103,6 +103,7 @@ class PurgeCeph(Request[str], tag="ceph.purge"):
     user: str
     logs: bool = False
     crash: bool = False
+    force: bool = False
 
 
 class ControlCephDaemons(Request[str], tag="ceph.daemons.control"):

@@ -131,6 +131,7 @@ CEPH_FILES = (
     *(_private(path, stays_with_cluster=True) for path in ceph.KEYRINGS.values()),
     # Only the cluster that deployed Ceph manages it.
     _generated(ceph.DEPLOYMENT),
+    _generated(ceph.STORAGE_KEYS, readers=Readers.ROOT),
     _generated("nodes/{node}/ceph.json"),
     _state("priv/ceph-operation.json", readers=Readers.ROOT, rescue=Rescue.DROP, stays_with_cluster=True),
     _state("priv/ceph-operation-status.json", readers=Readers.ROOT, rescue=Rescue.DROP, stays_with_cluster=True),

@@ -63,18 +63,21 @@ class Records:
 
         await self._propose(operations)
 
-    async def purge(self, checked: Deployment) -> None:
-        """Deletes the configuration and keys in one change, after which each node deletes its daemons."""
+    async def purge(self, checked: Deployment, *, abandon: bool = False) -> None:
+        """Deletes the configuration and keys in one change, after which each node deletes its daemons.
+
+        `abandon` includes incomplete OSDs, which cannot be rolled back without Ceph's quorum."""
 
         def operations(tree: Tree) -> list[AnyOperation]:
             changes: list[AnyOperation] = [unchanged(tree, config.DEPLOYMENT)]
             for node in (each.name for each in tree.listing("nodes") or () if each.is_dir):
                 entries = placement.entries_of(tree, node)
-                if config.deployment(tree) != checked or any(one.uuid and one.state == "creating" for one in entries):
+                is_busy = not abandon and any(one.uuid and one.state == "creating" for one in entries)
+                if config.deployment(tree) != checked or is_busy:
                     safety.refuse(Message("Ceph's daemons are being changed. Try again when that has finished."))
                 changes.append(unchanged(tree, placement.path_of(node)))
                 changes += _stored(tree, node, [replace(each, state="removed") for each in entries])
-            paths = (config.DEPLOYMENT, config.CONF, *config.KEYRINGS.values())
+            paths = (config.DEPLOYMENT, config.CONF, config.STORAGE_KEYS, *config.KEYRINGS.values())
             return [*changes, *(Remove(path, missing_ok=True) for path in paths)]
 
         await self._propose(operations)

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import contextlib
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
 from typing import Protocol
 
 from cluster.control import storage_requests as requests
+from cluster.deadline import time_limit
 from cluster.errors import wrong_field
 from cluster.formats.paths import normal_path
 from cluster.message import Message
@@ -24,6 +26,7 @@ from cluster.storage import definition, restic_records
 from cluster.storage.definition import PATH, REPOSITORY, Storage
 
 VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")  # either one lets a user see a storage
+REVOKE_S = 5.0
 _ALLOCATE = require.privilege("Datastore.Allocate", "/storage")
 
 
@@ -37,6 +40,8 @@ class CephKeys(Protocol):
     async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]: ...
 
     async def follow_change(self, name: str) -> None: ...
+
+    async def follow_removal(self, removed: Sequence[Storage]) -> None: ...
 
 
 @dataclass(frozen=True)
@@ -98,7 +103,12 @@ class StorageHandlers:
             _read(draft, request.digest)
             drafts.remove(draft, request.storage)
 
+        removed = [each for each in self.storages.all() if each.name == request.storage]
         await self.directory.change(edit, user=request.user)
+        if any(each.kind in ("rbd", "cephfs") for each in removed):
+            with contextlib.suppress(TimeoutError):  # the key is then revoked in the background
+                async with time_limit(REVOKE_S):
+                    await self.ceph_keys.follow_removal(removed)
 
     def _config(self, storage: Storage) -> requests.StorageConfig:
         return {**definition.api_settings(storage), "digest": digest_of(self.directory.read(PATH) or b"")}

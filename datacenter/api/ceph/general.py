@@ -62,8 +62,11 @@ class CephInstallParameters(OfCephNode, kw_only=True):
 
 
 class CephPurgeParameters(OfCephNode, kw_only=True):
+    """If Ceph has no quorum, `force` deletes it with all of its data on every node. No storage or guest may use it."""
+
     logs: bool = False
     crash: bool = False
+    force: bool = False
 
 
 class CephValueParameters(OfCephNode, kw_only=True):

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import contextlib
 import re
 from collections.abc import Callable
 
 from cluster.ceph import config, placement, safety
 from cluster.ceph.maps import RESTART_ORDER, Maps
-from cluster.message import Message
+from cluster.errors import Conflict, Unavailable
+from cluster.message import Message, joined
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context
 from cluster.node.ceph.components.monitors import Monitors
@@ -46,35 +48,50 @@ class Removal:
                 else:
                     await self._services.destroy(daemon, log, owner=owner, node=node)
 
-    async def check_purge(self, describe_guest: Callable[[int], str] = str, *, owner: str = "") -> None:
-        """Refuses while Ceph has a pool, an OSD or a storage. A refusal names the guests with `describe_guest`."""
-        ceph = self._ceph
+    async def check_purge(
+        self, describe_guest: Callable[[int], str] = str, *, owner: str = "", force: bool = False
+    ) -> Maps | None:
+        """Refuses while Ceph has a pool, an OSD or a storage. A refusal names the guests with `describe_guest`.
+
+        Returns None if Ceph has never run, or with `force` if it does not respond."""
+        ceph, maps = self._ceph, None
         safety.refuse(config.FOREIGN if config.is_foreign(ceph.store.tree) else "")
         ceph.lock.check_step(owner)
         if not config.is_established(ceph.store.tree):
-            return
-        maps = await ceph.client.maps()
-        safety.refuse(safety.purge_obstacle(maps, [describe_guest(each) for each in await self._guests(maps)]))
+            return None
+        try:
+            maps = await ceph.client.maps()
+        except Unavailable as error:
+            if obstacle := self._abandonment_obstacle(force):
+                raise Conflict(joined([error.message, obstacle])) from None
+        else:
+            safety.refuse(safety.purge_obstacle(maps, [describe_guest(each) for each in await self._guests(maps)]))
         defined = definition.storages(ceph.store.tree.read(definition.PATH) or b"")
-        if used := [one.name for one in defined if one.kind in ("rbd", "cephfs") and not one.properties.get("monhost")]:
-            safety.refuse(
-                Message("These storages still use Ceph: {names}. Remove them first.", names=safety.names(used))
-            )
-        if self._has_other_monitors(maps):
+        used = (one.name for one in defined if one.kind in ("rbd", "cephfs") and not one.properties.get("monhost"))
+        safety.refuse(safety.storage_obstacle(used))
+        if maps and self._has_other_monitors(maps):
             await self.check_remove_node(ceph.node, owner=owner)
+        return maps
 
-    async def purge(self, log: Log, *, logs: bool = False, crashes: bool = False, owner: str = "") -> None:
-        """Deletes this node's daemons. With the last monitor, the configuration and keys are deleted on all nodes."""
+    async def purge(
+        self, log: Log, *, logs: bool = False, crashes: bool = False, owner: str = "", force: bool = False
+    ) -> None:
+        """Deletes this node's daemons. With the last monitor, or without a quorum, Ceph is deleted on all nodes."""
         ceph = self._ceph
         async with ceph.lock.held(owner, Message("Purge Ceph")) as owner:
             deployed, configured = config.deployment(ceph.store.tree), await self._configuration.configured_fsid()
-            await self.check_purge(owner=owner)
-            if deployed and deployed.is_established and self._has_other_monitors(await ceph.client.maps()):
+            if force and deployed and deployed.is_established:
+                log("Waiting for Ceph's monitors")
+                with contextlib.suppress(Unavailable):  # an election must not count as a lost quorum
+                    await ceph.wait.command("status")
+                    force = False
+            maps = await self.check_purge(owner=owner, force=force)
+            if maps and self._has_other_monitors(maps):
                 await self.remove_node(ceph.node, log, owner=owner)
                 log("The configuration and keys are kept, because other nodes still have monitors")
             elif deployed:
                 log("Deleting Ceph's configuration and keys")
-                await ceph.records.purge(deployed)
+                await ceph.records.purge(deployed, abandon=force)
             for kind in reversed(RESTART_ORDER):
                 async with ceph.changing(kind):
                     for entry in placement.entries_of(ceph.store.tree, ceph.node):
@@ -85,6 +102,18 @@ class Removal:
                     safety.refuse(Message("/var/lib/ceph still has data of {daemons}. Delete it first.", daemons=left))
                 await ceph.host.purge(logs=logs, crashes=crashes)
             await self._configuration.sync()
+
+    def _abandonment_obstacle(self, force: bool) -> str:
+        """A node without a monitor may only lack the packages or the network to reach a healthy Ceph."""
+        hosts = {node for daemon, node in placement.all_daemons(self._ceph.store.tree).items() if daemon.kind == "mon"}
+        if hosts and self._ceph.node not in hosts:
+            return Message("Run the purge on a node with a monitor: {nodes}.", nodes=safety.names(sorted(hosts)))
+        if force:
+            return ""
+        return Message(
+            "Ceph may still hold data. Restore its quorum, or run 'pveceph purge --force' to delete Ceph and all of "
+            "its data on every node."
+        )
 
     def _has_other_monitors(self, maps: Maps) -> bool:
         own = {each.id for each in self._ceph.daemons_on(self._ceph.node, maps) if each.kind == "mon"}

@@ -2,13 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 import errno
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from functools import cached_property
 
-from cluster.ceph import config
+from cluster.ceph import config, safety
 from cluster.errors import Conflict
 from cluster.formats import ceph_monitors
 from cluster.guests import ownership
@@ -16,6 +16,7 @@ from cluster.message import Message, listed
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
 from cluster.node.ceph.client import CephClient, CephRefusal
+from cluster.node.ceph.components.storage_keys import StorageKeys
 from cluster.node.ceph.host.interface import Log
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.storage import drafts
@@ -40,6 +41,10 @@ class CephStorages:
     directory: Directory
     guests: GuestFiles
     rights: Rights
+
+    @cached_property
+    def keys(self) -> StorageKeys:
+        return StorageKeys(self.client, self.directory, self.guests)
 
     @property
     def tree(self) -> Tree:
@@ -95,6 +100,7 @@ class CephStorages:
         """Returns the storage's key. An existing key also keeps its pools, because images may still use them."""
         entity = f"client.{user_of(storage.name)}"
         caps = _capabilities(storage)
+        await self.keys.claim(user_of(storage.name), storage.name)
         try:
             (entry,) = await self.client.command("auth get-or-create", entity=entity, caps=_flat(caps))
         except CephRefusal as refusal:
@@ -114,14 +120,22 @@ class CephStorages:
 
             await self.directory.change(edit, user=user)
             log(f"removed storage {storage.name}")
-            if all(each.properties.get("username") != user_of(storage.name) for each in self.all()):
-                with contextlib.suppress(CephRefusal):  # it has none if the administrator supplied the key
-                    await self.client.command("auth rm", entity=f"client.{user_of(storage.name)}")
+            await self.keys.sweep([storage])
+
+    def check_unused(self, user: str) -> None:
+        """Raises Conflict if a guest or a storage refers to the cluster. Reads only the store."""
+        own = {each.name for each in self.all()}
+        removed = self.keys.storages() - {each.name for each in definition.storages(self._config())}
+        self._check_no_guests("Ceph", own | removed, user, ())
+        safety.refuse(safety.storage_obstacle(sorted(own)))
 
     def check_no_guests(self, name: str, storages: Sequence[Storage], user: str, images: Sequence[str] = ()) -> None:
         """Raises Conflict if a guest refers to one of the storages, or owns one of the images."""
+        self._check_no_guests(name, [each.name for each in storages], user, images)
+
+    def _check_no_guests(self, name: str, storages: Iterable[str], user: str, images: Sequence[str]) -> None:
         ids = {int(found[1]) for each in images if (found := _OWNER.search(each))} & self.guests.ids().keys()
-        for prefix in (f"{each.name}:" for each in storages):
+        for prefix in (f"{each}:" for each in storages):
             for vmid in self.guests.containing(prefix.lower(), own_only=False):
                 references = ownership.references(self.guests.find(vmid).config, vmid)
                 if any(each.volume.startswith(prefix) for each in references):

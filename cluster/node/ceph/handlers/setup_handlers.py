@@ -36,12 +36,14 @@ class SetupHandlers(CephHandlers):
     @handles(requests.PurgeCeph, require.root)
     async def purge(self, request: requests.PurgeCeph) -> str:
         removal = self.ceph.removal
-        await removal.check_purge(self.ceph.storages.describe_guest)
+        if request.force and config.is_established(self.tree):
+            self.ceph.storages.check_unused(request.user)
+        await removal.check_purge(self.ceph.storages.describe_guest, force=request.force)
         return self.start(
             "cephpurge",
             "",
             request.user,
-            lambda task: removal.purge(task.log, logs=request.logs, crashes=request.crash),
+            lambda task: removal.purge(task.log, logs=request.logs, crashes=request.crash, force=request.force),
         )
 
     @handles(requests.ReadCephFlags, require.audit)
