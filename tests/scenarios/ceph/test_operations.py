@@ -13,6 +13,7 @@ from lab.ceph_tools import CephTools
 from tests.scenarios.ceph.cluster import ceph_hosts
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.exhaustive, pytest.mark.timeout(1800)]
+RECORD = "/etc/pve/nodes/gamma/ceph.json"
 
 
 @pytest.fixture(scope="module")
@@ -26,8 +27,8 @@ def hosts():
 @pytest.fixture
 def tools(hosts):
     """Checks that an image survives the test."""
-    tools, data, image = CephTools(lab_of(hosts), "alpha"), os.urandom(12 << 20), f"{ceph.POOL}/sample"
-    tools.run("rbd", "import", "--object-size=256K", "-", image, given=data)
+    tools, data, image = CephTools(lab_of(hosts), "alpha"), os.urandom(4 << 20), f"{ceph.POOL}/sample"
+    tools.run("rbd", "import", "--object-size=128K", "-", image, given=data)
     yield tools
     assert tools.run("rbd", "export", image, "-") == data
     tools.run("rbd", "rm", image)
@@ -43,16 +44,7 @@ def spare(hosts, node):
 
 
 def wait(what, condition):
-    eventually(what, condition, ceph.SOON_S, pause_s=3)
-
-
-def test_a_working_disk_is_drained_to_an_added_one_and_replaced(hosts, tools):
-    (osd,) = tools.ceph("osd", "ls-tree", "gamma")
-    before = tools.ceph("osd", "info", osd)["uuid"]
-    operate(hosts.first, "add-disks", disks=spare(hosts, "gamma"))
-    operate(hosts.first, "replace-disk", osdid=osd, disk=spare(hosts, "gamma"))
-    assert hosts.first.get(ceph.OPERATION)["nodes"][0]["steps"][0]["title"] == f"Drain osd.{osd}"
-    assert tools.ceph("osd", "info", osd)["uuid"] != before and tools.is_clean()
+    eventually(what, condition, ceph.SOON_S, pause_s=2)
 
 
 def test_all_daemons_restart_and_no_flag_remains(hosts, tools):
@@ -77,7 +69,21 @@ def test_a_dead_node_is_retired_and_added_again(hosts, tools):
         assert "gamma" not in str([tools.ceph("osd", "tree"), tools.ceph("mon", "dump"), tools.ceph("auth", "ls")])
     finally:
         switch_on(hosts, "gamma")
+    wait("gamma has deleted its old daemons", lambda: not tools.lab.path("alpha", RECORD).exists())
     wait("gamma is back", lambda: ceph.empty_disks(alpha)["gamma"])
-    operate(alpha, "add-node", name="gamma", disks=spare(hosts, "gamma"))
+    added = {"name": "gamma", "disks": spare(hosts, "gamma")}
+    wait("gamma can be added", lambda: not alpha.post("/cluster/ceph/add-node/review", **added)["errors"])
+    operate(alpha, "add-node", **added)
     wait("Ceph is clean", tools.is_clean)
     assert len(tools.ceph("status")["quorum"]) == 3
+
+
+def test_a_working_disk_is_drained_to_an_added_one_and_replaced(hosts, tools):
+    """Last, because a fourth OSD would slow the other tests down."""
+    (osd,) = tools.ceph("osd", "ls-tree", "beta")
+    before = tools.ceph("osd", "info", osd)["uuid"]
+    operate(hosts.first, "add-disks", disks=spare(hosts, "beta"))
+    operate(hosts.first, "replace-disk", osdid=osd, disk=spare(hosts, "beta"))
+    assert hosts.first.get(ceph.OPERATION)["nodes"][0]["steps"][0]["title"] == f"Drain osd.{osd}"
+    assert tools.ceph("osd", "info", osd)["uuid"] != before
+    wait("Ceph is clean", tools.is_clean)

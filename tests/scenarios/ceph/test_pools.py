@@ -1,12 +1,13 @@
 """Pools, file systems, their keys and Ceph's reports, on a real cluster that a playbook deploys."""
 
 import re
+import sys
 
 import pytest
 
-from demo.ceph import NETWORK, SOON_S
+from demo.ceph import LINK, NETWORK, SOON_S
 from demo.machines import lab_of
-from demo.visitor import Refused, eventually
+from demo.visitor import ROOT, Refused, eventually
 from lab.ceph_nodes import DEVICES
 from lab.ceph_tools import CephTools
 from lab.kernel import LabError
@@ -21,14 +22,17 @@ CEPH, SMALL = "/nodes/alpha/ceph", {"pg_num": 2, "pg_autoscale_mode": "off"}
 def hosts():
     with ceph_hosts() as hosts:
         hosts.first.post(f"{CEPH}/init", network=NETWORK)
-        for module, given in (("mon", {}), ("osd", {"dev": f"{DEVICES}/sdb"})):
-            for node in hosts.nodes:
-                playbooks.twice(hosts, module, node, state="present", **given)
+        playbooks.twice(hosts, "mon", "alpha", state="present")
+        others = [hosts[name].post(f"/nodes/{name}/ceph/osd", dev=f"{DEVICES}/sdb") for name in ("beta", "gamma")]
+        playbooks.twice(hosts, "osd", "alpha", state="present", dev=f"{DEVICES}/sdb")
+        for upid in others:
+            finish(hosts, upid)
         yield hosts
 
 
 def finish(hosts, upid, status="OK"):
-    assert hosts.first.task_end(upid, SOON_S) == status, hosts.first.task_log(upid)
+    node = hosts[upid.split(":")[1]]
+    assert node.task_end(upid, SOON_S) == status, node.task_log(upid)
 
 
 def tools(hosts):
@@ -62,8 +66,8 @@ def test_a_storages_key_opens_only_its_pools_and_images_block_the_deletion(hosts
         finish(hosts, alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1&force=1"))
     assert tools(hosts).ceph("osd", "erasure-code-profile", "ls") == ["default"]
     assert alpha.get(f"{CEPH}/rules") == [{"name": "replicated_rule"}]
-    assert "quire.ec" not in str(tools(hosts).ceph("auth", "ls"))
-    finish(hosts, alpha.delete(f"{CEPH}/pool/vms?remove_storages=1"))
+    alpha.delete("/storage/vms")
+    assert not [each["entity"] for each in tools(hosts).ceph("auth", "ls")["auth_dump"] if "quire" in each["entity"]]
 
 
 def test_risky_sizes_are_applied_with_a_warning(hosts):
@@ -75,20 +79,37 @@ def test_risky_sizes_are_applied_with_a_warning(hosts):
     finish(hosts, alpha.delete(f"{CEPH}/pool/risky"))
 
 
-def test_a_file_system_with_data_is_deleted_only_by_force(hosts):
+def restart_with_two_ranks(hosts):
+    alpha = hosts.first
+    tools(hosts).ceph("fs", "set", "files", "max_mds", 2)
+    finish(hosts, hosts["beta"].post("/nodes/beta/ceph/mds/beta"))
+    eventually("two ranks", lambda: {each["state"] for each in alpha.get(f"{CEPH}/mds")} == {"up:active"}, SOON_S, 1)
+    finish(hosts, upid := alpha.post("/cluster/ceph/restart-bulk", force=1, timeout=120, **{"service-type": "mds"}))
+    assert {"files: max_mds = 1", "files: allow_standby_replay = false"} <= set(alpha.task_log(upid))
+    mds_map = tools(hosts).ceph("fs", "get", "files")["mdsmap"]
+    assert mds_map["max_mds"] == 2 and mds_map["flags"] & 32
+
+
+def test_a_file_system_keeps_its_settings_in_a_restart_and_its_data_unless_forced(hosts):
     alpha = hosts.first
     finish(hosts, alpha.post(f"{CEPH}/mds/alpha", hotstandby=1))
     finish(hosts, alpha.post(f"{CEPH}/fs/files", pg_num=8))
     alpha.post("/storage", type="cephfs", storage="files", disable=1, **{"fs-name": "files"})
     assert [(each["state"], each["fs_name"]) for each in alpha.get(f"{CEPH}/mds")] == [("up:active", "files")]
     write_with_key_of(hosts, "files", alpha.get(f"{CEPH}/fs")[0]["data_pool"])
+    restart_with_two_ranks(hosts)
     status = f"{CEPH}/pool/files_data/status"
     eventually("the object counts", lambda: alpha.get(status, verbose=1)["statistics"].get("objects"), SOON_S, 1)
     with pytest.raises(Refused, match="contains data"):
         alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1")
     finish(hosts, alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1&force=1"))
     assert "files" not in str(tools(hosts).ceph("osd", "pool", "ls"))
-    finish(hosts, alpha.delete(f"{CEPH}/mds/alpha"))
+
+
+def test_the_address_of_a_running_osd_is_found(hosts):
+    code = "from cluster.node.host.ceph_daemons import listening_addresses; print(*listening_addresses())"
+    found = hosts["gamma"].command("env", f"PYTHONPATH={ROOT}", sys.executable, "-c", code)
+    assert lab_of(hosts).address("gamma", LINK) in found.stdout.split(), found.stderr
 
 
 def test_every_report_works_and_has_no_key(hosts):

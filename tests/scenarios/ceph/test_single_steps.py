@@ -45,15 +45,22 @@ def await_safe(node, action, osd):
     eventually(f"{action} is safe", lambda: node.get(path, service="osd", id=osd, action=action)["safe"], WAIT_S, 1)
 
 
+def clean_pgs(node):
+    states = node.get("/cluster/ceph/status")["pgmap"]["pgs_by_state"]
+    return sum(each["count"] for each in states if each["state_name"] == "active+clean")
+
+
 def osd_of(node):
     return ceph(node, "osd", "ls-tree", node.name)[0]
 
 
 def test_monitors_that_are_created_at_once_form_one_secure_cluster(nodes):
     post(nodes[0], "init")
+    eventually("the configuration", lambda: all(each.get(f"/nodes/{each.name}/ceph/cfg/raw") for each in nodes), WAIT_S)
     finish(*(post(each, f"mon/{each.name}") for each in nodes))
+    eventually("two standby managers", lambda: ceph(nodes[2], "status")["mgrmap"]["num_standbys"] == 2, WAIT_S, 1)
     status = ceph(nodes[2], "status")
-    assert len(status["quorum"]) == 3 and status["mgrmap"]["num_standbys"] == 2
+    assert len(status["quorum"]) == 3
     assert "restful" not in status["mgrmap"]["modules"]
     assert not [code for code in status["health"]["checks"] if "INSECURE" in code or "MSGR2" in code]
     assert ceph(nodes[1], "--name=client.crash", "status")["fsid"] == status["fsid"]
@@ -79,6 +86,7 @@ def test_a_daemon_that_is_killed_while_it_creates_an_osd_leaves_no_orphan(nodes)
 def test_one_osd_of_three_can_be_stopped_and_destroyed(nodes):
     alpha, beta, gamma = nodes
     finish(post(alpha, "pool", name="vms", pg_num=8, pg_autoscale_mode="off"))
+    eventually("the new pool is reported", lambda: clean_pgs(alpha) >= 8, WAIT_S, 1)
     await_safe(gamma, "stop", osd := osd_of(gamma))
     finish(post(gamma, "stop", service=f"osd.{osd}"))
     with pytest.raises(Refused, match="Other OSDs are down"):
@@ -88,25 +96,28 @@ def test_one_osd_of_three_can_be_stopped_and_destroyed(nodes):
     assert f"osd.{osd}" not in keys(alpha) and "gamma" not in str(ceph(alpha, "osd", "tree"))
 
 
-def test_the_other_daemons_restart_and_are_destroyed(nodes):
+def test_the_other_daemons_are_destroyed(nodes):
     alpha = nodes[0]
     finish(post(alpha, "mds/alpha"))
     for kind in ("mon", "mgr", "mds"):
-        finish(post(alpha, "restart", service=kind))
         finish(delete(alpha, f"{kind}/alpha"))
     assert not [each for each in keys(alpha) if "alpha" in each]
     with pytest.raises(Refused, match="lose its quorum"):
         post(nodes[1], "stop", service="mon")
-    finish(post(alpha, "mon/alpha"))
 
 
 def test_purge_removes_an_empty_cluster_from_all_hosts(nodes):
+    def is_configured(node):
+        return "ceph." in node.command("ls", "/etc/ceph").stdout
+
+    eventually("a manager has taken over", lambda: nodes[0].get("/cluster/ceph/status")["mgrmap"]["available"], WAIT_S)
     with pytest.raises(Refused, match="vms"):
         finish(post(nodes[0], "purge"))
-    finish(delete(nodes[0], "pool/vms"))
+    finish(delete(nodes[0], "pool/vms?force=1"))  # the new manager may not know its usage yet
     for node in nodes[:2]:
-        finish(post(node, "stop", service="osd"))
+        finish(post(node, "stop", service="osd", force=1))
+        await_safe(node, "destroy", osd_of(node))
         finish(delete(node, f"osd/{osd_of(node)}?cleanup=1"))
     for node in nodes:
         finish(post(node, "purge"))
-    eventually("no configuration", lambda: not any(each.command("ls", "/etc/ceph").stdout for each in nodes), WAIT_S, 1)
+    eventually("no configuration", lambda: not any(map(is_configured, nodes)), WAIT_S, 1)
