@@ -16,6 +16,7 @@ from cluster.message import Message, listed
 
 NEARFULL_RATIO = 0.85
 NAMES_MAX = 5
+PAUSED = Message("All reads and writes are stopped, because the pause flag is set.")
 
 
 class Resilience(Struct, frozen=True, kw_only=True):
@@ -51,6 +52,7 @@ class Impact(Struct, frozen=True, kw_only=True):
     """The worst case of a sudden failure, together with whatever is down already. Pools are given by name."""
 
     has_quorum: bool
+    is_paused: bool
     degraded: tuple[str, ...]  # they lack a copy
     blocked: tuple[str, ...]  # their I/O stops
     lost: tuple[str, ...]  # some of their data is only on the failed disks
@@ -68,7 +70,8 @@ def resilience(
 ) -> Resilience:
     """Of a replicated pool. `host_sizes` has the total size of each host's OSDs."""
     sizes = sorted(filter(None, host_sizes.values()), reverse=True)
-    fitting, copies = usable(sizes, size), min(size, len(sizes))
+    copies = min(size, len(sizes))
+    fitting = usable(sizes, copies)
     return Resilience(
         raw=sum(sizes),
         usable=int(fitting * ratio),
@@ -120,33 +123,48 @@ def fullness(maps: Maps, hosts: Collection[str] = (), osds: Collection[int] = ()
     return fill + max(overhead, 0) / max(sum(each.size for each in maps.osds), 1)
 
 
-def impact(maps: Maps, hosts: Collection[str] = (), osds: Collection[int] = ()) -> Impact:
-    monitors = sum(each.is_up and each.host not in hosts for each in maps.monitors)
-    has_quorum = 2 * monitors > len(maps.monitors)
+def copies_left(maps: Maps, pool: Pool, hosts: Collection[str] = (), osds: Collection[int] = ()) -> int:
+    """Of the pool's worst placement group, without these hosts and OSDs and those that are down."""
     # An OSD that is out still counts until its copies are restored elsewhere.
     is_degraded = any("degraded" in each or "undersized" in each for each in maps.pg_states)
     holding = [each for each in maps.osds if each.is_in or (each.pgs if each.is_up else is_degraded)]
     failed = [each for each in holding if not each.is_up or each.host in hosts or each.id in osds]
-    left = {pool: min(pool.size, len(_domains(holding, pool))) - len(_domains(failed, pool)) for pool in maps.pools}
+    return max(min(pool.size, len(_domains(holding, pool))) - len(_domains(failed, pool)), 0)
+
+
+def copies_needed(pool: Pool) -> int:
+    """To restore the data. The number of an erasure code's data chunks is at most min_size."""
+    return pool.min_size if pool.is_erasure else 1
+
+
+def impact(maps: Maps, hosts: Collection[str] = (), osds: Collection[int] = ()) -> Impact:
+    monitors = sum(each.is_up and each.host not in hosts for each in maps.monitors)
+    has_quorum = 2 * monitors > len(maps.monitors)
+    left = {pool: copies_left(maps, pool, hosts, osds) for pool in maps.pools}
     return Impact(
         has_quorum=has_quorum,
+        is_paused="pause" in maps.flags,
         degraded=tuple(pool.name for pool, count in left.items() if count < pool.size),
         blocked=tuple(pool.name for pool, count in left.items() if count < pool.min_size or not has_quorum),
-        # The number of an erasure code's data chunks is at most min_size.
-        lost=tuple(pool.name for pool, count in left.items() if count < (pool.min_size if pool.is_erasure else 1)),
+        lost=tuple(pool.name for pool, count in left.items() if count < copies_needed(pool)),
         shortage=shortage(maps, hosts, osds),
     )
 
 
 def tolerance(maps: Maps) -> str:
-    """Whether the storage would stay available if one more host failed now. Empty without pools."""
-    if not maps.pools:
+    """Whether the storage would stay available if one more host failed now. Empty without pools, and in an outage."""
+    now = impact(maps)
+    if now.is_paused:
+        return PAUSED
+    if not maps.pools or (now.blocked and not maps.is_active):
         return ""
-    hosts = sorted({each.host for each in maps.osds} | {each.host for each in maps.monitors})
-    if critical := [host for host in hosts if host and impact(maps, (host,)).blocked]:
+    mds_hosts = {each.host for each in maps.metadata_servers if each.is_up and maps.file_systems}
+    hosts = mds_hosts | {one.host for one in maps.osds if one.is_up} | {one.host for one in maps.monitors if one.is_up}
+    if critical := [host for host in sorted(hosts) if host and (mds_hosts == {host} or impact(maps, (host,)).blocked)]:
         names = listed(critical, NAMES_MAX)
         return Message("The storage can become unavailable if one of these nodes fails: {names}.", names=names)
-    return Message("The storage stays available if any one node fails.") if maps.is_clean else ""
+    is_intact = maps.is_clean and all(each.is_active for each in maps.file_systems)
+    return Message("The storage stays available if any one node fails.") if is_intact else ""
 
 
 def _of_class(osds: Iterable[Osd], device_class: str) -> list[Osd]:

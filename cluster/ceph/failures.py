@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 
-from cluster.ceph.capacity import Impact
+from cluster.ceph.capacity import PAUSED, Impact
 from cluster.ceph.maps import Maps
 from cluster.ceph.safety import names
 from cluster.message import Message, joined
@@ -21,6 +21,8 @@ def verdict(impact: Impact, blocked_storages: Collection[str]) -> tuple[str, str
     """The level and the headline."""
     if not impact.has_quorum:
         return "bad", Message("Ceph would lose its quorum, and all I/O on its storages would stop.")
+    if impact.is_paused:
+        return "bad", PAUSED
     if impact.blocked or blocked_storages:
         return "bad", Message("Some of Ceph's data would be unavailable.")
     if impact.degraded:

@@ -54,7 +54,7 @@ def deploy(
         *(Step(5, node, "verify", FILE_SYSTEM) for node in everywhere if cephfs),
     ]
     check.check_memory(steps)
-    check.estimate(selected, len(monitors), copies=(size, min_size))
+    check.estimate(steps, copies=(size, min_size))
     setup = Setup(
         network=network,
         cluster_network=cluster_network,
@@ -123,8 +123,7 @@ def _extend(
         *(Step(3, node, "verify", storage) for node, storage in survey.storages if node in new),
     )
     check.check_memory(steps)
-    monitors = sum(step.daemon is not None and step.daemon.kind == "mon" for step in services)
-    check.estimate(selected, len(survey.maps.monitors) + monitors)
+    check.estimate(steps)
     return steps
 
 

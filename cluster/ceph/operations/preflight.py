@@ -8,6 +8,7 @@ from dataclasses import dataclass, field
 
 from cluster.ceph import capacity, networks, releases, safety
 from cluster.ceph.disks import Disk, OsdSpec
+from cluster.ceph.operations import outlook
 from cluster.ceph.operations.record import Step
 from cluster.ceph.operations.survey import NodeFacts, Survey, disk_id
 from cluster.message import Message
@@ -61,7 +62,9 @@ class Preflight:
             self.refuse(Message("Select at most {count} disks.", count=DISKS_MAX))
             return selected
         for each in dict.fromkeys(ids):
-            if (node := self.node(each.partition(":")[0])) and (disk := self._disk(node, each)):
+            if ":" not in each or "/" in each:
+                self.refuse(Message("{disk} is not a disk ID. List the IDs with 'pveceph disks'.", disk=each[:80]))
+            elif (node := self.node(each.partition(":")[0])) and (disk := self._disk(node, each)):
                 selected.setdefault(node.name, []).append(disk)
         return dict(sorted(selected.items()))
 
@@ -111,15 +114,24 @@ class Preflight:
             self.warnings.append(Message("HDDs and SSDs are mixed. A pool that uses both is as slow as its HDDs."))
 
     def estimate(
-        self, added: Selection, monitors: int, *, without: Sequence[int] = (), copies: tuple[int, int] | None = None
+        self,
+        steps: Sequence[Step],
+        *,
+        without: Sequence[int] = (),
+        leaving: str = "",
+        copies: tuple[int, int] | None = None,
     ) -> None:
-        """The capacity afterwards. By default, it is for the `size` and `min_size` of the largest replicated pool."""
-        maps = self.survey.maps
-        sizes = Counter(capacity.host_sizes(each for each in maps.osds if each.id not in without))
-        sizes.update({node: sum(disk.size for disk in disks) for node, disks in added.items()})
-        pools = sorted((each for each in safety.data_pools(maps) if not each.is_erasure), key=lambda each: -each.stored)
-        size, min_size = copies or next(((each.size, each.min_size) for each in pools), (3, 2))
-        self.resilience = found = capacity.resilience(sizes, monitors, size, min_size, maps.nearfull_ratio)
+        """The capacity and the tolerated failures afterwards."""
+        maps = outlook.after(self.survey.maps, steps, without, leaving)
+        self.resilience = found = outlook.resilience(maps, copies)
+        down = [f"mon.{each.name}" for each in maps.monitors if not each.is_up]
+        down += [f"osd.{each.id}" for each in maps.osds if not each.is_up]
+        if down:
+            self.summary.append(
+                Message(
+                    "Ceph tolerates fewer failures while these daemons are down: {daemons}.", daemons=safety.names(down)
+                )
+            )
         if found.usable and found.stranded > found.raw / 10:
             self.warnings.append(
                 Message(

@@ -35,7 +35,7 @@ def replace_disk(check: Preflight, *, osdid: int, disk: str, encrypted: bool | N
             Step(0, host, "create-osd", spec=spec),
             Step(0, host, "recover", osds=(old,)),
         ]
-    check.estimate(selected, len(maps.monitors), without=[osdid])
+    check.estimate(steps, without=[osdid])
     title = Message("Replace the disk of osd.{id}", id=osdid)
     return Plan(kind="replace-disk", title=title, subject=str(osdid), steps=tuple(steps))
 

@@ -31,7 +31,7 @@ def retire_node(check: Preflight, *, name: str, dead: bool, degraded: bool) -> P
         text = Message("Fewer than three monitors would remain, so Ceph would stop if one of them fails. Add a node.")
         (check.warnings.append if dead else check.refuse)(text)
     steps = _dead(check, name, osds, successors, degraded) if dead else _alive(check, name, osds, successors)
-    check.estimate({}, monitors, without=[each.id for each in osds])
+    check.estimate(successors, without=[each.id for each in osds], leaving=name)
     title = Message("Retire {node} from Ceph", node=name)
     return Plan(kind="retire-node", title=title, subject=name, steps=tuple(sorted(steps, key=lambda step: step.stage)))
 
