@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
 from cluster.ceph.maps import Activity, Check, FileSystem, Maps, Osd, Pool, Service
@@ -158,13 +158,19 @@ def _disk(metadata: Row) -> tuple[str, str]:
     return (f"/dev/{name}", ids.get(name, "").rpartition("_")[2]) if name else ("", "")
 
 
+def rule_placement(steps: Sequence[Row]) -> tuple[str, str]:
+    """The failure domain and the device class of a CRUSH rule."""
+    classes = {each.get("item_name", "").partition("~")[2] for each in steps if each["op"] == "take"}
+    domains = [each["type"] for each in steps if each["op"].startswith("choose")]
+    return domains[-1] if domains else "host", classes.pop() if len(classes) == 1 else ""
+
+
 def _pools(answers: Answers) -> Iterator[Pool]:
     usage = {each["id"]: each.get("stats", {}) for each in answers.get("df", {}).get("pools", ())}
     rules = {each["rule_id"]: each.get("steps", ()) for each in answers.get("osd crush rule dump", ())}
     for row in answers.get("osd dump", {}).get("pools", ()):
-        stats, steps = usage.get(row["pool"], {}), rules.get(row.get("crush_rule"), ())
-        classes = {each.get("item_name", "").partition("~")[2] for each in steps if each["op"] == "take"}
-        domains = [each["type"] for each in steps if each["op"].startswith("choose")]
+        stats = usage.get(row["pool"], {})
+        failure_domain, device_class = rule_placement(rules.get(row.get("crush_rule"), ()))
         stored, available = stats.get("stored", 0), stats.get("max_avail", 0)
         if quota := row.get("quota_max_bytes"):
             available = min(available, max(quota - stored, 0))
@@ -175,8 +181,8 @@ def _pools(answers: Answers) -> Iterator[Pool]:
             min_size=row["min_size"],
             pg_num=row.get("pg_num", 0),
             is_erasure=row.get("type") == _ERASURE,
-            failure_domain=domains[-1] if domains else "host",
-            device_class=classes.pop() if len(classes) == 1 else "",
+            failure_domain=failure_domain,
+            device_class=device_class,
             applications=tuple(row.get("application_metadata", ())),
             stored=stored,
             used=stats.get("bytes_used", 0),

@@ -8,7 +8,7 @@ from typing import Any
 
 from msgspec.structs import asdict, replace
 
-from cluster.ceph import pools
+from cluster.ceph import capacity, parsing, pools
 from cluster.ceph.maps import Maps, Pool
 from cluster.ceph.pools import ErasureCoding, PoolSettings, PoolSpec
 from cluster.errors import Conflict, NotFound, Unavailable, wrong_field
@@ -100,12 +100,8 @@ class Pools:
         size, pgs = settings.size or now["size"], settings.pg_num or now["pg_num"]
         pools.check_settings(replace(settings, size=size, pg_num=pgs, pg_num_min=lowest))
         await self._check_rule(settings)
-        maps = await self.client.maps()
-        count = pools.places(find(maps, name), maps)
-        if not settings.crush_rule and (settings.min_size or 0) > max(count, now["min_size"]):
-            raise wrong_field(
-                "min_size", Message("would stop all I/O: only {count} replicas can be placed", count=count)
-            )
+        if settings.min_size and settings.min_size > now["min_size"]:
+            await self._check_minimum(name, size, settings.min_size, settings.crush_rule)
 
     async def change(self, name: str, settings: PoolSettings, log: Log, warn: Log) -> None:
         await self._apply(name, settings, log)
@@ -220,6 +216,17 @@ class Pools:
             with contextlib.suppress(Unavailable):
                 return await self.client.init_rbd_pool(name)
         return await self.client.init_rbd_pool(name)
+
+    async def _check_minimum(self, name: str, size: int, minimum: int, rule: str | None) -> None:
+        maps = await self.client.maps()
+        pool = replace(find(maps, name), size=size)
+        for each in await self.client.command("osd crush rule dump"):
+            if each["rule_name"] == rule:
+                domain, device_class = parsing.rule_placement(each["steps"])
+                pool = replace(pool, failure_domain=domain, device_class=device_class)
+        if (count := min(pools.places(pool, maps), capacity.copies_left(maps, pool))) < minimum:
+            reason = Message("would stop all I/O: only {count} replicas can be placed", count=count)
+            raise wrong_field("min_size", reason)
 
     async def _check_rule(self, settings: PoolSettings) -> None:
         if settings.crush_rule and settings.crush_rule not in (await self.rules()).values():
