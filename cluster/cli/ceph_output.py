@@ -35,6 +35,8 @@ def status_lines(status: Values) -> Iterator[str]:
 
 
 def review_lines(review: Values) -> Iterator[str]:
+    if review["raw"] and not review["errors"]:
+        yield f"Usable capacity: {_size(review['usable'])} ({_size(review['raw'])} raw)"
     yield from review["summary"]
     for node in review["nodes"]:
         disks = (f"OSD on {each['path']} ({_size(each['size'])})" for each in node["disks"])

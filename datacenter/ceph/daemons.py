@@ -9,6 +9,7 @@ from typing import Any
 from django.utils.translation import gettext_noop as _
 
 from cluster.control.preview_requests import Consequence
+from cluster.message import Message
 from datacenter.api.ceph.operations import RESTART
 from datacenter.ceph.state import ON_NODE, Row, State, read
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
@@ -67,6 +68,9 @@ def controls(state: State) -> tuple[Action, ...]:
 
 
 async def check_deletion(state: State, kind: str, key: str, request: Any, params: Row) -> list[Consequence]:
+    if params["node"] not in state.online:
+        text = Message("{node} is offline. Start it, or retire it if it is permanently lost.", node=params["node"])
+        return [Consequence(level="bad", text=text)]
     return await _check(request, state, "destroy", kind, params[key])
 
 

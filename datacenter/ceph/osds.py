@@ -9,7 +9,7 @@ from operator import itemgetter
 from django.utils.translation import gettext_noop as _
 
 from cluster.ceph.summary_types import OsdRow, Summary
-from datacenter.ceph import changes, daemons
+from datacenter.ceph import changes, daemons, pools
 from datacenter.ceph.state import ON_NODE, ROOT_ONLY, Row, State, loaded
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field
@@ -77,6 +77,7 @@ def table(state: State) -> TableView:
             ApiCall("POST", f"{_OSD}/out", state.via),
             applies=lambda row: row["is_in"],
             dialog=Dialog(_("Ceph moves the data of this OSD to other OSDs.")),
+            check=partial(pools.check_out, state),
         ),
         on_osd(
             "scrub",

@@ -14,6 +14,7 @@ from cluster.ceph.pools import warnings
 from cluster.ceph.summary_types import PoolRow
 from cluster.control.preview_requests import Consequence
 from cluster.errors import wrong_field
+from cluster.message import Message
 from datacenter.cells import status_cell
 from datacenter.ceph.state import ON_NODE, Row, State, loaded, read
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog
@@ -136,13 +137,36 @@ async def _settings(state: State, request: Any, row: Values) -> Values:
 
 
 async def _risks(state: State, _request: Any, params: Row) -> list[Consequence]:
-    """The API accepts these settings, and only logs the same warnings."""
+    """The API accepts these settings."""
     try:
         size, min_size = int(params["size"]), int(params["min_size"])
     except ValueError:
         return []
-    osds = tuple(Osd(id=each["id"], host=each["host"], is_in=each["is_in"]) for each in state.summary["osds"])
-    domains = {each["name"]: each["failure_domain"] for each in state.summary["pools"]}
-    name = params["name"]
-    pool = Pool(id=0, name=name, size=size, min_size=min_size, failure_domain=domains.get(name, "host"))
-    return [Consequence(level="warning", text=each) for each in warnings(pool, Maps(fsid="", osds=osds))]
+    found = _warnings(state, params["name"], size, min_size)
+    if size == min_size > 1:
+        found.append(Message("With min_size equal to size, guests freeze whenever a disk or a node is down."))
+    return [Consequence(level="warning", text=each) for each in found]
+
+
+async def check_out(state: State, _request: Any, params: Row) -> list[Consequence]:
+    """Warns if the data of an OSD that is marked out has nowhere to go. The largest affected pool stands for all."""
+    for pool in sorted(state.summary["pools"], key=lambda each: -(each["stored"] or 0)):
+        risks = partial(_warnings, state, pool["name"], pool["size"], pool["min_size"])
+        if risks(params["osdid"]) != risks():
+            text = Message(
+                "Without this OSD, pool {pool} cannot place all of its replicas. Add a disk first.", pool=pool["name"]
+            )
+            return [Consequence(level="warning", text=text)]
+    return []
+
+
+def _warnings(state: State, name: str, size: int, min_size: int, without_osd: str = "") -> list[str]:
+    osds = tuple(
+        Osd(id=each["id"], host=each["host"], is_in=each["is_in"], device_class=each["device_class"])
+        for each in state.summary["osds"]
+        if str(each["id"]) != without_osd
+    )
+    rules = {each["name"]: (each["failure_domain"], each["device_class"]) for each in state.summary["pools"]}
+    domain, device_class = rules.get(name, ("host", ""))
+    pool = Pool(id=0, name=name, size=size, min_size=min_size, failure_domain=domain, device_class=device_class)
+    return warnings(pool, Maps(fsid="", osds=osds))

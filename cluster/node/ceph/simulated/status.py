@@ -13,7 +13,7 @@ MOVED = 0.01  # of the data, in each recovery
 
 
 def status(state: State) -> Row:
-    managers = state.running("mgr")
+    managers, stored = state.running("mgr"), sum(map(state.stored, state.pools))
     return {
         "fsid": state.fsid,
         "health": health(state),
@@ -30,6 +30,9 @@ def status(state: State) -> Row:
         "pgmap": {
             "pgs_by_state": [{"state_name": name, "count": count} for name, count in _pg_states(state).items()],
             "num_pgs": sum(_pg_states(state).values()),
+            "num_pools": len(state.pools),
+            "num_objects": stored // OBJECT_BYTES,
+            "data_bytes": stored,
             "bytes_total": state.total(),
             "bytes_used": state.used(),
             "bytes_avail": state.total() - state.used(),
