@@ -10,7 +10,7 @@ from pathlib import Path
 
 from playwright.sync_api import Browser, Locator, Page, ViewportSize, expect
 
-from demo import dialog_pictures, pages
+from demo import ceph, dialog_pictures, pages
 from demo.availability import runs_on
 from demo.browser import chromium, visitor_context
 from demo.visitor import Visit, Visited, eventually, visit
@@ -36,6 +36,35 @@ def take_all(into: Path, first_address: str) -> Iterator[Path]:
                 yield from _fail_over(page, cluster, into)
         with _demo(first_address, "--showcase") as cluster:
             yield from _showcase(browser, cluster.first, into)
+    yield from take_ceph(into, first_address)
+
+
+def take_ceph(into: Path, first_address: str) -> Iterator[Path]:
+    """It needs a demo of its own, because the showcase has Ceph already."""
+    with chromium() as browser, _demo(first_address, "--nodes", "3") as cluster:
+        cluster.form()
+        node = cluster.first
+        with _signed_in(browser, node) as page:
+            page.goto(f"{node.url}/datacenter/ceph")
+            pages.await_live(page)
+            dialog = pages.open_dialog(page, "Deploy Ceph")
+            forward = dialog.get_by_role("button", name="Continue")
+            forward.click()
+            for disk in dialog.locator("[data-path='/dev/sdc'], [data-path='/dev/sdd']").all():
+                disk.check()
+            forward.click()
+            forward.click()
+            expect(submit := dialog.get_by_role("button", name="Deploy Ceph")).to_be_enabled()
+            yield _take(dialog, into / "deploy-ceph.png")
+            submit.click()
+            expect(dialog).to_have_count(0)
+            ceph.finish_operation(node)
+        node.task_end(node.post(f"/nodes/{node.name}/qemu", vmid=100, name="web", scsi0="ceph:2048", start=1))
+        with _signed_in(browser, node) as page:
+            page.set_viewport_size(ViewportSize(width=WIDTH, height=960))
+            page.goto(f"{node.url}/datacenter/ceph")
+            page.wait_for_timeout(SETTLE_S * 1000)  # for samples in the charts
+            yield _take(page, into / "ceph.png")
 
 
 def take_dialogs(into: Path, first_address: str, only: str) -> Iterator[Path]:
