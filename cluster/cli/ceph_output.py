@@ -38,7 +38,7 @@ def review_lines(review: Values) -> Iterator[str]:
     if review["raw"] and not review["errors"]:
         yield f"Usable capacity: {_size(review['usable'])} ({_size(review['raw'])} raw)"
     yield from review["summary"]
-    for node in review["nodes"]:
+    for node in (each for each in review["nodes"] if each["services"] or each["disks"]):
         disks = (f"OSD on {each['path']} ({_size(each['size'])})" for each in node["disks"])
         yield f"{node['node']}: {', '.join([*node['services'], *disks])}"
 
