@@ -55,6 +55,7 @@ osd_pool_default_size = 1
 osd_pool_default_pg_autoscale_mode = off
 osd_crush_chooseleaf_type = 0
 mon_warn_on_pool_no_redundancy = false
+mon_allow_pool_delete = true
 mon_data_avail_warn = 1
 mon_data_avail_crit = 0
 paxos_propose_interval = 0.05

@@ -25,8 +25,11 @@ class CephClient(Protocol):
     async def maps(self) -> Maps:
         """Read now, never from a cache."""
 
-    async def images(self, pool: str) -> list[str]:
-        """The RBD images in all namespaces of a pool, including its trash."""
+    async def images(self, pool: str, data_pool: int | None = None) -> list[str]:
+        """The RBD images in all namespaces of a pool, including its trash. Optionally, those with this data pool."""
+
+    async def has_objects(self, pool: str) -> bool:
+        """Whether the pool has more than RBD's own bookkeeping. Unlike its statistics, this is never outdated."""
 
     async def init_rbd_pool(self, pool: str) -> None:
         """As `rbd pool init`. It succeeds only if the pool accepts a write."""

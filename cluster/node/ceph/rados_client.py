@@ -62,8 +62,11 @@ class RadosClient(RadosCommands):
 
         return located(await read_maps(self.command), placement.all_daemons(self._store.tree))
 
-    async def images(self, pool: str) -> list[str]:
-        return list(await self._call("images", "rbd ls", pool=pool))
+    async def images(self, pool: str, data_pool: int | None = None) -> list[str]:
+        return list(await self._call("images", "rbd ls", pool=pool, data_pool=data_pool))
+
+    async def has_objects(self, pool: str) -> bool:
+        return bool(await self._call("has_objects", "rados ls", pool=pool))
 
     async def init_rbd_pool(self, pool: str) -> None:
         await self._call("init_rbd_pool", "rbd pool init", pool=pool)

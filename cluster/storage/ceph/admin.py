@@ -7,6 +7,7 @@ import errno
 import json
 import re
 import tempfile
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -15,6 +16,8 @@ from cluster.message import Message
 from cluster.process import blocking
 from cluster.process.base import SYSTEM_ENVIRONMENT
 from cluster.storage.ceph.connection import binding, connected, decoded, disconnect, translated_errors
+from cluster.storage.ceph.credentials import OSD_S
+from cluster.storage.ceph.headers import data_pool_of
 from cluster.storage.definition import Storage
 
 COMMAND_S = 15  # outlasts an election of the monitors
@@ -26,6 +29,8 @@ _OF_MANAGER = (*_MANAGER_READS, "osd scrub", "osd deep-scrub", "pg dump", "pg ls
 # The monitors fail to forward these. When they are confirmed, the manager would only send the `-actual` command back.
 _REMOVALS = ("osd purge", "osd destroy")
 _KEY = re.compile(r"[A-Za-z0-9+/]{38,}={1,2}|[A-Za-z0-9+/]{56,}")
+_WRITE_TEST = "quire_write_test"
+_BOOKKEEPING = re.compile(rf"rbd_[a-z_]+|{_WRITE_TEST}")  # such as rbd_directory; an image's objects have a dot
 _NO_MANAGER = Message("No Ceph manager is responding. Start or create a manager.")
 
 
@@ -72,21 +77,35 @@ def _open(cluster: Any, pool: str) -> Any:
         raise _Refused(f"pool '{pool}' does not exist", errno.ENOENT) from None
 
 
-def _images(cluster: Any, pool: str) -> list[str]:
+def _images(cluster: Any, pool: str, data_pool: int | None) -> list[str]:
     rbd = binding("rbd").RBD()
     names: list[str] = []
     with _open(cluster, pool) as context:
         for namespace in ("", *rbd.namespace_list(context)):
             context.set_namespace(namespace)
-            names += (*rbd.list(context), *(each["name"] for each in rbd.trash_list(context)))
+            for each in (*rbd.list2(context), *rbd.trash_list(context)):
+                if data_pool is None or data_pool_of(context, each["id"]) == data_pool:
+                    names.append(each["name"])
     return sorted(names)
+
+
+def _has_objects(cluster: Any, pool: str) -> bool:
+    rados = binding("rados")
+    with _open(cluster, pool) as context:
+        context.set_namespace(rados.LIBRADOS_ALL_NSPACES)
+        began_s = time.monotonic()
+        if any(not _BOOKKEEPING.fullmatch(each.key) for each in context.list_objects()):
+            return True
+    if time.monotonic() - began_s >= OSD_S:  # the binding reports a timeout as the end of the list
+        raise rados.OSError("rados ls", errno=errno.ETIMEDOUT)
+    return False
 
 
 def _init_rbd_pool(cluster: Any, pool: str) -> None:
     with _open(cluster, pool) as context:
         binding("rbd").RBD().pool_init(context, False)
-        context.write_full("quire_write_test", b"")  # a repeated initialization writes nothing
-        context.remove_object("quire_write_test")
+        context.write_full(_WRITE_TEST, b"")  # a repeated initialization writes nothing
+        context.remove_object(_WRITE_TEST)
 
 
 def _crush_text(cluster: Any) -> str:
@@ -100,6 +119,7 @@ def _crush_text(cluster: Any) -> str:
 _CALLS: dict[str, Callable[..., Any]] = {
     "command": _command,
     "images": _images,
+    "has_objects": _has_objects,
     "init_rbd_pool": _init_rbd_pool,
     "crush_text": _crush_text,
 }

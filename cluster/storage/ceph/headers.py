@@ -35,6 +35,15 @@ def entries(pool: Any, names: Mapping[str, str]) -> Iterator[Entry]:
                 yield Entry(names[image_id], size, None, made_s, names.get(_parent(replies["parent_get"]), ""))
 
 
+def data_pool_of(pool: Any, image_id: str) -> int:
+    """The ID of the image's separate data pool, or -1."""
+    try:
+        _, reply = pool.execute(header_of(image_id), "rbd", "get_data_pool", b"")
+    except binding("rados").ObjectNotFound:  # it has format 1, or has just been deleted
+        return -1
+    return int(struct.unpack("<q", reply)[0])
+
+
 def _read(pool: Any, ids: list[str]) -> dict[str, dict[str, bytes]]:
     replies: dict[str, dict[str, bytes]] = {each: {} for each in ids}
 

@@ -8,8 +8,9 @@ import pytest
 
 from cluster.ceph import config, placement
 from cluster.control.ceph_status_requests import CephSummary
-from cluster.errors import Unavailable
+from cluster.errors import Conflict, Unavailable
 from cluster.node.ceph.client import CephRefusal
+from cluster.node.ceph.components.pools import Pools
 from cluster.node.ceph.rados_client import RadosClient
 from cluster.replica.operations import Mkdir
 from cluster.storage.ceph.connection import binding
@@ -59,6 +60,27 @@ async def test_maps_images_and_the_crush_map_are_read(client, node, ceph):
         rbd.trash_move(context, "trashed")
     assert await client.images(POOL) == ["plain", "trashed"]
     assert "device 0 osd.0" in await client.crush_text()
+
+
+@pytest.mark.exhaustive
+async def test_a_pool_with_one_new_object_or_an_image_of_another_pool_is_not_empty(client, node, ceph):
+    pools, rbd = Pools(client, node.daemon.ceph.storages), binding("rbd").RBD()
+    ceph.add_pool("data")
+    try:
+        await client.init_rbd_pool("data")
+        with ceph.open_pool("data") as data, ceph.open_pool() as images:
+            data.set_namespace("tenant")
+            data.write_full("note", b"x")
+            with pytest.raises(Conflict, match="contains data"):
+                await pools.check_destroy("data", "")
+            data.remove_object("note")
+            rbd.create(images, "split", 1 << 20, data_pool="data")
+            with pytest.raises(Conflict, match=r"disk images \(1\)"):
+                await pools.check_destroy("data", "")
+            rbd.remove(images, "split")
+        await pools.check_destroy("data", "")
+    finally:
+        await pools.delete("data", print)
 
 
 async def test_commands_take_input_and_refusals_hide_keys(client, ceph):

@@ -19,6 +19,7 @@ from cluster.node.ceph.host.interface import Log
 from cluster.storage.definition import Storage
 
 ACTIVE_S, POLL_S = 180.0, 0.5
+METADATA_PGS_MIN = 16  # `fs new` sets this pg_num_min
 CONTENT = "backup,iso,vztmpl"
 
 
@@ -52,7 +53,7 @@ class FileSystems:
         if all(each.name != name for each in (await self.client.maps()).file_systems):
             # `fs new` sets their application, with the tag that the storage's key refers to.
             await self.pools.ensure(data, PoolSettings(pg_num=pg_num), log)
-            await self.pools.ensure(metadata, PoolSettings(pg_num=max(pg_num // 4, 8)), log)
+            await self.pools.ensure(metadata, PoolSettings(pg_num=max(pg_num // 4, METADATA_PGS_MIN)), log)
             await self.client.command("fs new", fs_name=name, metadata=metadata, data=data)
             log(f"created file system {name}")
         if any(HOT_STANDBY in each for each in config.sections(self.storages.tree).values()):
@@ -68,6 +69,7 @@ class FileSystems:
         maps = await self.client.maps()
         file_system, storages = _find(maps, name), await self._storages(name)
         self.storages.check_no_guests(name, storages, user)
+        await self.storages.check_removed("cephfs", name, user)
         for pool in () if force else file_system.data_pools:
             await self.pools.check_empty(find(maps, pool), maps, user)
         if storages and not remove_storages:

@@ -124,6 +124,7 @@ class Pools:
                 )
                 raise Conflict(text)
         self.storages.check_no_guests(name, storages, user)
+        await self.storages.check_removed("rbd", name, user)
         if not force:
             await self.check_empty(pool, maps, user)
             if storages and not remove_storages:
@@ -133,24 +134,21 @@ class Pools:
         """Raises Conflict, or Unavailable if its content is unknown."""
         if not maps.osds:
             return
-        holders = {pool.name, *(each.properties.get("pool", "rbd") for each in self.storages.on_pool(pool.name))}
-        for each in maps.pools:
-            may_have_images = each.name in holders and not each.is_erasure and "cephfs" not in each.applications
-            if may_have_images and (images := await self.client.images(each.name)):
-                self.storages.check_no_guests(pool.name, (), user, images)
-                raise Conflict(
-                    Message(
-                        "Pool {pool} still has disk images ({count}). Delete them and empty the trash first.",
-                        pool=pool.name,
-                        count=len(images),
-                    )
+        if images := await self._images_using(pool, maps):
+            self.storages.check_no_guests(pool.name, (), user, images)
+            raise Conflict(
+                Message(
+                    "Pool {pool} still has disk images ({count}). Delete them and empty the trash first.",
+                    pool=pool.name,
+                    count=len(images),
                 )
+            )
         is_listed = pool.applications == ("rbd",) and not pool.is_erasure
         if not maps.has_manager or ("unknown" in maps.pg_states and not is_listed):
             raise Unavailable(
                 Message("The usage of pool {pool} is unknown. Check Ceph's managers and OSDs.", pool=pool.name)
             )
-        if pools.has_data(pool):
+        if pools.has_data(pool) or (_can_respond(pool, maps) and await self.client.has_objects(pool.name)):
             raise Conflict(Message("Pool {pool} still contains data. Delete the data first.", pool=pool.name))
 
     async def destroy(
@@ -181,6 +179,17 @@ class Pools:
                     await self.client.command("osd erasure-code-profile rm", name=profile)
             except CephRefusal as refusal:  # another pool uses it
                 log(f"kept erasure code profile {profile}: {refusal.message}")
+
+    async def _images_using(self, pool: Pool, maps: Maps) -> list[str]:
+        """Including those of other pools that have only their data in it."""
+        holders = {pool.name, *(each.properties.get("pool", "rbd") for each in self.storages.on_pool(pool.name))}
+        images: list[str] = []
+        for each in (each for each in maps.pools if not each.is_erasure):
+            if each.name in holders and each.applications != ("cephfs",):
+                images += await self.client.images(each.name)
+            elif "rbd" in each.applications and _can_respond(each, maps):
+                images += await self.client.images(each.name, data_pool=pool.id)
+        return images
 
     async def _ensure_erasure_coded(
         self, spec: PoolSpec, erasure: ErasureCoding, settings: PoolSettings, log: Log
@@ -237,6 +246,11 @@ def find(maps: Maps, name: str) -> Pool:
     if (pool := next((each for each in maps.pools if each.name == name), None)) is None:
         raise _missing(name)
     return pool
+
+
+def _can_respond(pool: Pool, maps: Maps) -> bool:
+    """A pool that was created with too few hosts never becomes active, and must still be deletable."""
+    return maps.is_active or pools.places(pool, maps) >= pool.min_size
 
 
 def _missing(name: str) -> NotFound:

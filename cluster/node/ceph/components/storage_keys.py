@@ -74,6 +74,15 @@ class StorageKeys(NodeService):
         """Includes removed storages that guests still refer to."""
         return {name for each in self._read().values() for name in each.storages}
 
+    async def grants(self, storage: str) -> set[str]:
+        """The words in the OSD capabilities of the keys that the storage has used, such as `pool=vms`."""
+        words: set[str] = set()
+        for user, key in self._read().items():
+            if storage in key.storages and await self._exists(user):
+                (entry,) = await self._client.command("auth get", entity=f"client.{user}")
+                words.update(entry["caps"].get("osd", "").replace(",", " ").split())
+        return words
+
     async def _revoke(self, user: str, removed: Sequence[Storage]) -> None:
         def confirmed(keys: Keys) -> bool:
             if is_due := user in self._review(keys, removed):

@@ -125,9 +125,15 @@ class CephStorages:
     def check_unused(self, user: str) -> None:
         """Raises Conflict if a guest or a storage refers to the cluster. Reads only the store."""
         own = {each.name for each in self.all()}
-        removed = self.keys.storages() - {each.name for each in definition.storages(self._config())}
-        self._check_no_guests("Ceph", own | removed, user, ())
+        self._check_no_guests("Ceph", own | self._removed(), user, ())
         safety.refuse(safety.storage_obstacle(sorted(own)))
+
+    async def check_removed(self, kind: str, name: str, user: str) -> None:
+        """Raises Conflict if a guest refers to a removed storage on this pool or file system, as its key shows."""
+        targets = {f"pool={name}"} if kind == "rbd" else {f"data={name}", "data=*"}
+        for storage in sorted(self._removed()):
+            if targets & await self.keys.grants(storage):
+                self._check_no_guests(name, [storage], user, ())
 
     def check_no_guests(self, name: str, storages: Sequence[Storage], user: str, images: Sequence[str] = ()) -> None:
         """Raises Conflict if a guest refers to one of the storages, or owns one of the images."""
@@ -155,6 +161,9 @@ class CephStorages:
         if not names:
             return Message("one or more guests")
         return listed(names + [""] * (len(ids) - len(names)), len(names))
+
+    def _removed(self) -> set[str]:
+        return self.keys.storages() - {each.name for each in definition.storages(self._config())}
 
     def _config(self) -> bytes:
         return self.directory.read(definition.PATH) or b""

@@ -36,9 +36,12 @@ class SimulatedCephClient:
     async def maps(self) -> Maps:
         return await read_maps(self.command)
 
-    async def images(self, pool: str) -> list[str]:
+    async def images(self, pool: str, data_pool: int | None = None) -> list[str]:
         with self._files.cluster() as state:
-            return list(state.contents.get(pool, Contents()).kept)
+            return list(state.contents.get(pool, Contents()).kept) if data_pool is None else []
+
+    async def has_objects(self, pool: str) -> bool:
+        return bool(await self.images(pool))
 
     async def init_rbd_pool(self, pool: str) -> None:
         await self.command("osd pool application enable", pool=pool, app="rbd")
