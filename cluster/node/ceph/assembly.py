@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import time
+from collections.abc import Callable
 
 from cluster.alerts.condition import Condition
 from cluster.node.access.assembly import Access
@@ -46,8 +47,10 @@ class Ceph:
         access: Access,
         storages: StorageWatch,
         guest_files: GuestFiles,
+        removal_notice: Callable[[], str],
     ) -> None:
-        self.host, self.client = host, client
+        self.host, self.client, self.removal_notice = host, client, removal_notice
+        self.has_quorum: Callable[[], bool] = lambda: store.is_open and store.replica.writable
         self.watch = CephWatch(options, store, host, client, storages, publisher)
         self.storages = CephStorages(self.client, access.directory, guest_files, access.rights)
         self.pools = Pools(self.client, self.storages)
@@ -83,7 +86,7 @@ class Ceph:
             self.configuration,
             self.control,
             {"mon": self.monitors.recover, "mgr": service, "mds": service, "osd": self.osds.recover},
-            has_quorum=lambda: store.is_open and store.replica.writable,
+            has_quorum=self.has_quorum,
             latest=self.watch.latest,
         )
         self.context.changed.connect(self.recovery.step_ended)

@@ -24,7 +24,17 @@ def prepare(node: ProtectionServices, system: System) -> Callable[[], CephSubsys
 
 def _construct(node: ProtectionServices, system: System, host: CephHost, client: CephClient) -> CephSubsystem:
     options, store, publisher = node.options, node.local_store, node.publisher
-    ceph = Ceph(options, host, client, store, publisher, node.access, node.storages, node.guests.files)
+    ceph = Ceph(
+        options,
+        host,
+        client,
+        store,
+        publisher,
+        node.access,
+        node.storages,
+        node.guests.files,
+        lambda: node.removed.sentence,
+    )
     environment = OperationEnvironment(
         options=options,
         store=store,

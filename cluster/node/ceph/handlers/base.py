@@ -6,8 +6,8 @@ from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 from typing import Any
 
-from cluster.ceph import config
-from cluster.errors import Conflict, Unavailable
+from cluster.ceph import config, safety
+from cluster.errors import Conflict, NoQuorum, Unavailable
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -37,6 +37,17 @@ class CephHandlers:
         if not config.check_deployed(self.tree).is_established:
             raise Conflict(Message("Ceph has no monitor yet. Create one first."))
         return self.ceph.client
+
+    def client_for_change(self) -> CephClient:
+        """A removed node still has Ceph's key, but its users and permissions are no longer updated."""
+        safety.refuse(self.ceph.removal_notice())
+        return self.client()
+
+    def check_quorum(self) -> None:
+        """For changes that depend on the current storages and guests. Repairs, such as flags, need no quorum."""
+        self.client_for_change()
+        if not self.ceph.has_quorum():
+            raise NoQuorum(Message("The cluster has no quorum."))
 
     async def optional(self, prefix: str) -> Any:
         """None if the manager or its module is missing."""

@@ -57,7 +57,7 @@ class OsdHandlers(CephHandlers):
 
     @handles(requests.ChangeCephOsd, may_modify)
     async def change(self, request: requests.ChangeCephOsd) -> None:
-        client = self.client()
+        client = self.client_for_change()
         if request.action == "in":
             await self.ceph.osds.mark_in(request.osdid)
         elif request.action == "out":

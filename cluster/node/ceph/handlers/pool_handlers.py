@@ -66,7 +66,7 @@ class CephPoolHandlers(CephHandlers):
 
     @handles(requests.CreateCephPool, _may_create_pool)
     async def create(self, request: requests.CreateCephPool) -> str:
-        self.client()
+        self.check_quorum()
         pools, pgs = self.ceph.pools, request.pg_num or max(PG_NUM, request.pg_num_min or 0)
         settings = replace(
             _settings(request), pg_num=pgs, pg_autoscale_mode=request.pg_autoscale_mode or AUTOSCALE_MODE
@@ -92,7 +92,7 @@ class CephPoolHandlers(CephHandlers):
 
     @handles(requests.ChangeCephPool, may_modify)
     async def change(self, request: requests.ChangeCephPool) -> str:
-        self.client()
+        self.client_for_change()
         pools, name, settings = self.ceph.pools, request.name, _settings(request)
         await pools.check_change(name, settings)
         return self.start(
@@ -101,7 +101,7 @@ class CephPoolHandlers(CephHandlers):
 
     @handles(requests.DestroyCephPool, _may_destroy)
     async def destroy(self, request: requests.DestroyCephPool) -> str:
-        self.client()
+        self.check_quorum()
         pools, options = self.ceph.pools, {"force": request.force, "remove_storages": request.remove_storages}
         await pools.check_destroy(request.name, request.user, **options)
 
@@ -114,7 +114,7 @@ class CephPoolHandlers(CephHandlers):
 
     @handles(requests.CreateCephFs, _may_create_fs)
     async def create_fs(self, request: requests.CreateCephFs) -> str:
-        self.client()
+        self.check_quorum()
         systems, name, add_storage = self.ceph.file_systems, request.name, request.add_storage
         await systems.check_new(name, add_storage=add_storage)
 
@@ -134,7 +134,7 @@ class CephPoolHandlers(CephHandlers):
 
     @handles(requests.DestroyCephFs, _may_destroy)
     async def destroy_fs(self, request: requests.DestroyCephFs) -> str:
-        self.client()
+        self.check_quorum()
         systems, options = self.ceph.file_systems, {"force": request.force, "remove_storages": request.remove_storages}
         await systems.check_destroy(request.name, request.user, **options)
 

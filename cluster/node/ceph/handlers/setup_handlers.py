@@ -58,12 +58,12 @@ class SetupHandlers(CephHandlers):
 
     @handles(requests.SetCephFlag, may_modify)
     async def set_flag(self, request: requests.SetCephFlag) -> None:
-        await self.client().command("osd set" if request.value else "osd unset", key=request.flag)
+        await self.client_for_change().command("osd set" if request.value else "osd unset", key=request.flag)
         self.ceph.watch.refresh_soon()
 
     @handles(requests.SetCephFlags, may_modify)
     async def set_flags(self, request: requests.SetCephFlags) -> str:
-        client = self.client()
+        client = self.client_for_change()
 
         async def work(task: TaskContext) -> None:
             current = (await client.command("osd dump"))["flags"].split(",")
