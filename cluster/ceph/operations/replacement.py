@@ -81,6 +81,7 @@ def _fits(check: Preflight, old: Osd, new: Disk) -> bool:
 def _spec(check: Preflight, node: NodeFacts, old: Osd, new: Disk, encrypted: bool | None) -> OsdSpec:
     survey = check.survey
     local = next((each for each in node.osds if each.uuid == old.uuid), None)
+    block = _extra_device(node, local, "block")
     if encrypted is None:  # a dead disk no longer reports it
         known = [local] if local and local.volumes else [osd for each in survey.nodes.values() for osd in each.osds]
         encrypted = any(each.encrypted and each.fsid == survey.maps.fsid for each in known)
@@ -90,7 +91,7 @@ def _spec(check: Preflight, node: NodeFacts, old: Osd, new: Disk, encrypted: boo
             id=old.id,
             disk=new.path,
             node=node.name,
-            serial=old.serial or Message("unknown"),
+            serial=(block.disk.serial if block else "") or old.serial or Message("unknown"),
         )
     )
     if encrypted:

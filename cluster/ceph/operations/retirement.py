@@ -24,7 +24,7 @@ def retire_node(check: Preflight, *, name: str, dead: bool, degraded: bool) -> P
     successors = _successors(check, name)
     leaving = [each for each in daemons if each.kind == "mon"]
     arriving = sum(step.daemon is not None and step.daemon.kind == "mon" for step in successors)
-    monitors = len(maps.monitors) - len(leaving) + arriving
+    monitors = sum(Daemon("mon", each.name) not in leaving for each in maps.monitors) + arriving
     for each in leaving if dead or not arriving else ():
         check.refuse(safety.monitor_removal_obstacle(maps, each.id))
     if leaving and monitors < MONITORS_MIN:

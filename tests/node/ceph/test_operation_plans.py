@@ -132,6 +132,26 @@ def test_the_replacement_of_a_missing_disk_is_encrypted_like_the_others():
     assert replacement.replace_disk(check, osdid=2, disk=disk_id("gamma", DISK), encrypted=None).steps[0].spec.encrypted
 
 
+def test_a_lost_monitor_that_was_removed_by_hand_is_not_subtracted_again():
+    check = preflight(running())
+    check.survey.recorded[Daemon("mon", "lost")] = "lost"
+    retirement.retire_node(check, name="lost", dead=True, degraded=False)
+    assert (check.errors, check.warnings) == ([], [])
+
+
+def test_a_replacement_names_a_serial_number_that_only_the_node_knows():
+    old = LocalOsd(
+        id=2,
+        uuid="gamma",
+        fsid="f",
+        encrypted=False,
+        volumes=(OsdVolume(role="block", devices=("/dev/sdc",), size=TIB),),
+    )
+    check = preflight(running(), disks=(DISK, replace(DISK, path="/dev/sdc", serial="Z9")), osds=(old,))
+    replacement.replace_disk(check, osdid=2, disk=disk_id("gamma", DISK), encrypted=None)
+    assert "serial number: Z9" in check.summary[0]
+
+
 def test_a_replacement_keeps_the_database_device_and_the_encryption():
     fast, volume = replace(DISK, path="/dev/nvme0n1"), OsdVolume(role="db", devices=("/dev/nvme0n1",), size=GIB)
     old = LocalOsd(id=2, uuid="gamma", fsid="f", encrypted=True, volumes=(volume,))
