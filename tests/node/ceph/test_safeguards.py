@@ -59,6 +59,8 @@ async def ha_simulation(rig):
     alpha = rig["alpha"]
     await create_vm(rig, 100)
     await rig.ask(ChangeResource("100", "add"))
+    # No failover is predicted between taking the lease and arming the watchdog.
+    await rig.until(lambda: alpha.availability.report.inputs().agent("alpha").watchdog_s)
     await rig.until(
         lambda: any(each["target"] and each["starts"] for each in alpha.availability.report.simulate_failure({"alpha"}))
     )
