@@ -79,6 +79,11 @@ def heartbeat(node):
     return tuple(map(int, words.split()))
 
 
+def wait_for_second_boot(node):
+    wait_for("the guest runs", lambda: node.guests()[VMID] == ("alpha", "running"))
+    wait_for("the guest has counted its second boot", lambda: heartbeat(node)[0] == 2)
+
+
 def deployment_survives_a_killed_daemon(nodes):
     """gamma's OSD then has a volume group, an ID, keys and an open encrypted device."""
     alpha, _, gamma = nodes
@@ -114,8 +119,7 @@ def everything_returns_after_a_power_loss(nodes):
     for node in nodes:
         node.power_on()
     assert in_parallel(Node.wait_until_booted, nodes) == ["running"] * 3, [node.failed_units() for node in nodes]
-    wait_for("the guest runs", lambda: nodes[0].guests()[VMID] == ("alpha", "running"))
-    wait_for("the guest has counted its second boot", lambda: heartbeat(nodes[0])[0] == 2)
+    wait_for_second_boot(nodes[0])
     wait_until_healthy(nodes[0])
 
 
@@ -159,3 +163,4 @@ def test_a_single_node_runs_a_guest_on_its_own_ceph(lab):
     single_node_gets_a_pool(node)
     guest_writes_to_the_pool([node])
     ceph_stops_after_the_guests([node])
+    wait_for_second_boot(node)
