@@ -15,6 +15,7 @@ from cluster.node.ceph.lock import CephLock
 
 PAUSE_S = 6.0  # OSDs report their placement groups every five seconds
 REPORT_TRIES = 5
+PEERING = {"peering", "activating"}
 
 
 class StopApproval:
@@ -103,16 +104,20 @@ class StopApproval:
         return isinstance(report, dict) and int(osd.id) in report.get("safe_to_destroy", ())
 
     async def _await_reports(self, osd: Daemon) -> None:
-        """A placement group that still lists a stopped OSD has not reported whether it is active without it."""
+        """After an OSD has stopped, its placement groups still list it, and are then inactive while they peer."""
         for _ in range(REPORT_TRIES):
             report = await self._client.command("pg dump", dumpcontents=["pgs_brief"])  # ls-by-osd needs it up
-            if not any(int(osd.id) in each["acting"] for each in report.get("pg_stats", ())):
+            groups = report.get("pg_stats", ())
+            is_listed = any(int(osd.id) in each["acting"] for each in groups)
+            is_peering = any(PEERING.intersection(each.get("state", "").split("+")) for each in groups)
+            if not (is_listed or is_peering or await self.destroy_obstacle(osd)):
                 return
             await asyncio.sleep(self._pause_s)
-        safety.refuse(
-            await self.destroy_obstacle(osd)
-            or Message("Ceph has not confirmed that all data is available without {osd}. Try again.", osd=osd)
-        )
+        if is_listed:
+            safety.refuse(
+                await self.destroy_obstacle(osd)
+                or Message("Ceph has not confirmed that all data is available without {osd}. Try again.", osd=osd)
+            )
 
 
 def _unconfirmed(daemons: Collection[Daemon], reason: str) -> str:

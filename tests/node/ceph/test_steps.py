@@ -122,6 +122,17 @@ async def test_outdated_answers_approve_nothing(tmp_path):
             await beta.osds.destroy(1, print)
 
 
+async def test_a_deletion_right_after_the_stop_waits_for_peering(tmp_path):
+    async with hosts(tmp_path, monitors=1, osds=3) as (_, beta, _):
+        await beta.control.stop([OSDS[1]], print)
+        status = await beta.client.command("status")
+        peering = status | {"pgmap": status["pgmap"] | {"pgs_by_state": [{"state_name": "peering", "count": 32}]}}
+        answering(beta, "status", *[peering] * 3)
+        async with beta.lock.held("", "Delete") as owner:
+            await beta.approval.approve_destroy(OSDS[1], owner)
+        assert (await beta.client.maps()).is_active
+
+
 async def test_an_osd_that_runs_or_is_needed_is_not_destroyed(tmp_path):
     async with hosts(tmp_path, monitors=1, osds=3) as (alpha, beta, _):
         with pytest.raises(Conflict, match="still running"):
