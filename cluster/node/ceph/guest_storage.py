@@ -11,6 +11,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.requirements import requirements
 from cluster.message import Message
 from cluster.model import ClusterState, NodeState
+from cluster.node.ceph import usage
 from cluster.node.ceph.assembly import Ceph
 from cluster.node.guests.config.files import GuestFiles
 from cluster.storage.definition import Storage
@@ -42,7 +43,7 @@ class GuestStorage:
     def running_on(self, node: NodeState, storages: set[str]) -> list[int]:
         """The node's running guests that use one of the storages."""
         running = (each.guest_id for each in node.machines if storages and self._files.kind(each.guest_id))
-        return [each for each in running if _used(GuestConfig(main=self._files.settings(each)), storages)]
+        return [each for each in running if self._used(GuestConfig(main=self._files.settings(each)), storages)]
 
     def stranded(self, guest_ids: Collection[int], failed: Collection[str]) -> dict[int, str]:
         """The guests that no node could start after the failure of these nodes, each with the reason."""
@@ -53,12 +54,12 @@ class GuestStorage:
         else:
             blocked = self.blocked(maps, failed)
         guests = filter(self._files.kind, guest_ids)
-        affected = (each for each in guests if _used(GuestConfig(main=self._files.settings(each)), blocked))
+        affected = (each for each in guests if self._used(GuestConfig(main=self._files.settings(each)), blocked))
         return dict.fromkeys(affected, Message("The guest's Ceph storage would be unavailable."))
 
     def outage(self, guest: GuestConfig) -> str:
         """Why Ceph cannot serve the guest on any node, if so."""
-        if not (used := _used(guest, self.storages())):
+        if not (used := self._used(guest, self.storages())):
             return ""
         if (maps := self._ceph.watch.latest()) is None:
             if any(all((its := node.storage(each)) and its.active for each in used) for node in self._others()):
@@ -88,9 +89,12 @@ class GuestStorage:
     def _others(self) -> list[NodeState]:
         return [each for each in state.nodes if each.online and not each.local] if (state := self._state()) else []
 
-
-def _used(guest: GuestConfig, storages: set[str]) -> set[str]:
-    return storages and storages.intersection(requirements(guest).storages)
+    def _used(self, guest: GuestConfig, storages: set[str]) -> set[str]:
+        if not storages:
+            return set()
+        needed = requirements(guest)
+        volumes = [*needed.paths, *(f"{each}:" for each in needed.storages)]
+        return {each for each in storages if usage.any_below(volumes, self._ceph.storages.prefixes(each))}
 
 
 def _pools(storage: Storage, maps: Maps) -> set[str]:

@@ -71,7 +71,14 @@ class CephLoader(NodeService):
         return await (await self.load()).operations.respond(call)
 
     async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]:
-        return await self.loaded.ceph.storages.with_key(kind, name, settings) if self.loaded else dict(settings)
+        if not self.loaded:
+            return dict(settings)
+        await self.loaded.ceph.storages.check_location(kind, settings)
+        return await self.loaded.ceph.storages.with_key(kind, name, settings)
+
+    async def check_data_pool(self, storage: Storage, pool: str) -> None:
+        if self.loaded:
+            await self.loaded.ceph.storages.check_data_pool(storage, pool)
 
     async def follow_change(self, name: str) -> None:
         if self.loaded:

@@ -39,6 +39,8 @@ class CephKeys(Protocol):
 
     async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]: ...
 
+    async def check_data_pool(self, storage: Storage, pool: str) -> None: ...
+
     async def follow_change(self, name: str) -> None: ...
 
     async def follow_removal(self, removed: Sequence[Storage]) -> None: ...
@@ -92,8 +94,10 @@ class StorageHandlers:
             _read(draft, request.digest)
             drafts.change(draft, self.storages.one(request.storage), request.settings, request.delete)
 
+        if data_pool := request.settings.get("data-pool"):
+            await self.ceph_keys.check_data_pool(self.storages.one(request.storage), data_pool)
         await self.directory.change(edit, user=request.user)
-        if request.settings.get("data-pool"):
+        if data_pool:
             await self.ceph_keys.follow_change(request.storage)
         return {"type": self.storages.one(request.storage).kind}
 

@@ -96,6 +96,10 @@ class ScanHandlers:
     async def report(self, request: CephReport) -> dict[str, object] | list[dict[str, object]]:
         here = (each for each in self._storages.all() if each.is_for(self._options.name) and not each.disabled)
         name = next((each.name for each in here if each.kind in CEPH and request.storage in ("", each.name)), None)
+        if name is None and not request.storage:
+            raise NotFound(
+                Message("Ceph is not deployed, and {node} has no enabled Ceph storage.", node=self._options.name)
+            )
         if name is None:
             raise NotFound(Message("Node {node} has no such Ceph storage.", node=self._options.name))
         self._check("rbd")

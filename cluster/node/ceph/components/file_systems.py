@@ -70,8 +70,9 @@ class FileSystems:
         file_system, storages = _find(maps, name), await self._storages(name)
         self.storages.check_no_guests(name, storages, user)
         await self.storages.check_removed("cephfs", name, user)
-        for pool in () if force else file_system.data_pools:
-            await self.pools.check_empty(find(maps, pool), maps, user)
+        check = self.pools.check_unattached if force else self.pools.check_empty
+        for pool in file_system.data_pools:
+            await check(find(maps, pool), maps, user)
         if storages and not remove_storages:
             raise has_storage(name, storages)
         for each in storages:

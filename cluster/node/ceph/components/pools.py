@@ -125,16 +125,23 @@ class Pools:
                 raise Conflict(text)
         self.storages.check_no_guests(name, storages, user)
         await self.storages.check_removed("rbd", name, user)
-        if not force:
+        if force:
+            await self.check_unattached(pool, maps, user)
+        else:
             await self.check_empty(pool, maps, user)
             if storages and not remove_storages:
                 raise has_storage(name, storages)
+
+    async def check_unattached(self, pool: Pool, maps: Maps, user: str) -> None:
+        """Finds the guests whose storage no longer names the pool. The listing would hang while data is unavailable."""
+        if maps.osds and maps.is_active and "pause" not in maps.flags:
+            self.storages.check_unattached(pool.name, await self._images_using(pool, maps), user)
 
     async def check_empty(self, pool: Pool, maps: Maps, user: str) -> None:
         """Raises Conflict, or Unavailable if its content is unknown."""
         if not maps.osds:
             return
-        if images := await self._images_using(pool, maps):
+        if images := [name for names in (await self._images_using(pool, maps)).values() for name in names]:
             self.storages.check_no_guests(pool.name, (), user, images)
             raise Conflict(
                 Message(
@@ -180,15 +187,15 @@ class Pools:
             except CephRefusal as refusal:  # another pool uses it
                 log(f"kept erasure code profile {profile}: {refusal.message}")
 
-    async def _images_using(self, pool: Pool, maps: Maps) -> list[str]:
-        """Including those of other pools that have only their data in it."""
+    async def _images_using(self, pool: Pool, maps: Maps) -> dict[str, list[str]]:
+        """By pool, including those of other pools that have only their data in it."""
         holders = {pool.name, *(each.properties.get("pool", "rbd") for each in self.storages.on_pool(pool.name))}
-        images: list[str] = []
+        images: dict[str, list[str]] = {}
         for each in (each for each in maps.pools if not each.is_erasure):
             if each.name in holders and each.applications != ("cephfs",):
-                images += await self.client.images(each.name)
+                images[each.name] = await self.client.images(each.name)
             elif "rbd" in each.applications and _can_respond(each, maps):
-                images += await self.client.images(each.name, data_pool=pool.id)
+                images[each.name] = await self.client.images(each.name, data_pool=pool.id)
         return images
 
     async def _ensure_erasure_coded(

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import re
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from cluster.ceph import config, placement, safety
 from cluster.ceph.maps import RESTART_ORDER, Maps
@@ -74,9 +74,18 @@ class Removal:
         return maps
 
     async def purge(
-        self, log: Log, *, logs: bool = False, crashes: bool = False, owner: str = "", force: bool = False
+        self,
+        log: Log,
+        *,
+        logs: bool = False,
+        crashes: bool = False,
+        owner: str = "",
+        force: bool = False,
+        connected_nodes: Callable[[], Awaitable[list[str]]] | None = None,
     ) -> None:
-        """Deletes this node's daemons. With the last monitor, or without a quorum, Ceph is deleted on all nodes."""
+        """Deletes this node's daemons. With the last monitor, or without a quorum, Ceph is deleted on all nodes.
+
+        `connected_nodes` returns the other nodes that reach Ceph, because this one may just be cut off."""
         ceph = self._ceph
         async with ceph.lock.held(owner, Message("Purge Ceph")) as owner:
             deployed, configured = config.deployment(ceph.store.tree), await self._configuration.configured_fsid()
@@ -85,6 +94,12 @@ class Removal:
                 with contextlib.suppress(Unavailable):  # an election must not count as a lost quorum
                     await ceph.wait.command("status")
                     force = False
+                if force and connected_nodes and (nodes := safety.names(await connected_nodes())):
+                    raise Conflict(
+                        Message(
+                            "Ceph still responds on {nodes}. Check this node's network and Ceph packages.", nodes=nodes
+                        )
+                    )
             maps = await self.check_purge(owner=owner, force=force)
             if maps and self._has_other_monitors(maps):
                 await self.remove_node(ceph.node, log, owner=owner)

@@ -6,15 +6,17 @@ import errno
 import re
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass
-from functools import cached_property
+from functools import cached_property, lru_cache
 
 from cluster.ceph import config, safety
-from cluster.errors import Conflict
+from cluster.errors import Conflict, wrong_field
 from cluster.formats import ceph_monitors
 from cluster.guests import ownership
+from cluster.guests.requirements import snippets
 from cluster.message import Message, listed
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
+from cluster.node.ceph import usage
 from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.components.storage_keys import StorageKeys
 from cluster.node.ceph.host.interface import Log
@@ -82,13 +84,37 @@ class CephStorages:
 
     async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]:
         """The settings of a new storage. One on the deployed cluster gets a key, unless it has a user or a key."""
-        has_login = any(map(settings.get, ("monhost", secrets.KEYRING))) or secrets.ceph_user(settings) != "admin"
-        if kind not in KINDS or has_login or not config.is_deployed(self.tree):
+        if not self._needs_key(kind, settings):
             return dict(settings)
         settings = {key: value for key, value in settings.items() if value}
         defined = definition.storages(edits.added(self._config(), kind, name, settings))
         key = await self._authorize(next(each for each in defined if each.name == name))
         return {**settings, "username": user_of(name), secrets.KEYRING: key}
+
+    async def check_location(self, kind: str, settings: Mapping[str, str]) -> None:
+        """Raises InvalidInput if a new storage would get a key for a pool or file system that does not exist."""
+        if not self._needs_key(kind, settings):
+            return
+        if kind == "rbd":
+            await self._check_pools({"pool": settings.get("pool") or "rbd", "data-pool": settings.get("data-pool", "")})
+        elif not any(settings.get("fs-name", "") in ("", each["name"]) for each in await self.client.command("fs ls")):
+            raise wrong_field("fs-name", Message("must be an existing Ceph file system"))
+
+    async def check_data_pool(self, storage: Storage, pool: str) -> None:
+        """Before a change. Raises InvalidInput."""
+        is_own = storage.kind == "rbd" and not storage.properties.get("monhost") and config.is_deployed(self.tree)
+        if is_own and pool != storage.properties.get("data-pool"):
+            await self._check_pools({"data-pool": pool})
+
+    async def _check_pools(self, settings: Mapping[str, str]) -> None:
+        existing = {each["pool_name"] for each in (await self.client.command("osd dump"))["pools"]}
+        for key, pool in settings.items():
+            if pool and pool not in existing:
+                raise wrong_field(key, Message("must be an existing Ceph pool"))
+
+    def _needs_key(self, kind: str, settings: Mapping[str, str]) -> bool:
+        has_login = any(map(settings.get, ("monhost", secrets.KEYRING))) or secrets.ceph_user(settings) != "admin"
+        return kind in KINDS and not has_login and config.is_deployed(self.tree)
 
     async def follow_change(self, name: str) -> None:
         """Lets the storage's key use its new data pool."""
@@ -141,11 +167,31 @@ class CephStorages:
 
     def _check_no_guests(self, name: str, storages: Iterable[str], user: str, images: Sequence[str]) -> None:
         ids = {int(found[1]) for each in images if (found := _OWNER.search(each))} & self.guests.ids().keys()
-        for prefix in (f"{each}:" for each in storages):
-            for vmid in self.guests.containing(prefix.lower(), own_only=False):
-                references = ownership.references(self.guests.find(vmid).config, vmid)
-                if any(each.volume.startswith(prefix) for each in references):
-                    ids.add(vmid)
+        for prefix in {each for storage in storages for each in self.prefixes(storage)}:
+            candidates = self.guests.containing(prefix.lower().rstrip("/"), own_only=False)
+            ids.update(each for each in candidates if usage.any_below(self._volumes(each), (prefix,)))
+        self._refuse_for(name, ids, user)
+
+    def check_unattached(self, name: str, images: Mapping[str, Sequence[str]], user: str) -> None:
+        """Raises Conflict if a guest has one of the images, which are by pool. A removed storage may be on any pool."""
+        defined = definition.storages(self._config())
+        pools = {each.name: _pools(each.properties)[:1] if each.kind == "rbd" else [] for each in defined}
+
+        def is_listed(volume: str) -> bool:
+            storage, _, image = volume.partition(":")
+            return any(image.rpartition("/")[2] in images.get(each, ()) for each in pools.get(storage, list(images)))
+
+        guests = self.guests.ids() if any(images.values()) else ()
+        self._refuse_for(name, {each for each in guests if any(map(is_listed, self._volumes(each)))}, user)
+
+    def prefixes(self, storage: str) -> tuple[str, ...]:
+        return _prefixes(storage, self._config())
+
+    def _volumes(self, vmid: int) -> list[str]:
+        guest = self.guests.find(vmid).config
+        return [*(each.volume for each in ownership.references(guest, vmid)), *snippets(guest.main)]
+
+    def _refuse_for(self, name: str, ids: set[int], user: str) -> None:
         if ids:
             guests = self._named(sorted(ids), user)
             raise Conflict(
@@ -172,6 +218,11 @@ class CephStorages:
 def has_storage(name: str, storages: Sequence[Storage]) -> Conflict:
     names = listed([each.name for each in storages], NAMED_MAX)
     return Conflict(Message("{name} is used by the storage {names}. Remove the storage first.", name=name, names=names))
+
+
+@lru_cache(maxsize=64)  # the failure simulator needs them for every guest
+def _prefixes(storage: str, storage_cfg: bytes) -> tuple[str, ...]:
+    return usage.prefixes(storage, definition.storages(storage_cfg))
 
 
 def _hosts(text: str) -> set[str]:

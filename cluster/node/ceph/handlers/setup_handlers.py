@@ -2,6 +2,9 @@
 
 from __future__ import annotations
 
+from collections.abc import Awaitable, Callable
+from dataclasses import dataclass
+
 from cluster.ceph import config, flags, releases
 from cluster.control import ceph_requests as requests
 from cluster.errors import wrong_field
@@ -12,7 +15,10 @@ from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext
 
 
+@dataclass(frozen=True)
 class SetupHandlers(CephHandlers):
+    connected_nodes: Callable[[], Awaitable[list[str]]]
+
     @handles(requests.InstallCeph, require.root)
     async def install(self, request: requests.InstallCeph) -> str:
         host = self.ceph.host
@@ -43,7 +49,13 @@ class SetupHandlers(CephHandlers):
             "cephpurge",
             "",
             request.user,
-            lambda task: removal.purge(task.log, logs=request.logs, crashes=request.crash, force=request.force),
+            lambda task: removal.purge(
+                task.log,
+                logs=request.logs,
+                crashes=request.crash,
+                force=request.force,
+                connected_nodes=self.connected_nodes,
+            ),
         )
 
     @handles(requests.ReadCephFlags, require.audit)

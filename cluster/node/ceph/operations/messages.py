@@ -23,4 +23,8 @@ class CheckCephDisk(msgspec.Struct, frozen=True, tag="ceph-check-disk"):
     spec: OsdSpec
 
 
-CephCall = DescribeCephHost | ProbeCephNetwork | CheckCephDisk
+class ReachCeph(msgspec.Struct, frozen=True, tag="ceph-reach"):
+    """Fails unless Ceph's monitors respond to the called node."""
+
+
+CephCall = DescribeCephHost | ProbeCephNetwork | CheckCephDisk | ReachCeph

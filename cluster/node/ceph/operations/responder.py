@@ -12,7 +12,7 @@ from msgspec.structs import replace
 from cluster.ceph.operations.survey import NodeFacts
 from cluster.network.probes.model import FULL, Attachment
 from cluster.node.ceph.operations.environment import OperationEnvironment
-from cluster.node.ceph.operations.messages import CephCall, DescribeCephHost, ProbeCephNetwork
+from cluster.node.ceph.operations.messages import CephCall, DescribeCephHost, ProbeCephNetwork, ReachCeph
 from cluster.node.host.memory import read_memory
 from cluster.node.network_test.pings import ping
 
@@ -36,7 +36,10 @@ class Responder:
             return await self._describe(call)
         if isinstance(call, ProbeCephNetwork):
             return await self._probe(call.addresses)
-        await self._host.check_osd(call.spec)
+        if isinstance(call, ReachCeph):
+            await self._env.ceph.client.command("status")
+        else:
+            await self._host.check_osd(call.spec)
         return None
 
     async def _describe(self, call: DescribeCephHost) -> NodeFacts:

@@ -60,6 +60,9 @@ class CephOperations(NodeService):
             return ""
         return await (await self.commands()).finish_upgrade(user, stale)
 
+    async def connected_nodes(self) -> list[str]:
+        return await (await self.commands()).surveyor.connected_nodes()
+
     async def respond(self, call: CephCall) -> object:
         return await (await self.commands()).surveyor.responder.respond(call)
 

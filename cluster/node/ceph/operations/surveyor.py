@@ -25,7 +25,7 @@ from cluster.model import NodeState
 from cluster.network.probes.diagnosis import diagnose
 from cluster.network.probes.model import Facts
 from cluster.node.ceph.operations.environment import OperationEnvironment
-from cluster.node.ceph.operations.messages import CephCall, CheckCephDisk, DescribeCephHost, ProbeCephNetwork
+from cluster.node.ceph.operations.messages import CephCall, CheckCephDisk, DescribeCephHost, ProbeCephNetwork, ReachCeph
 from cluster.node.ceph.operations.responder import Probed, Responder
 from cluster.node.firewall.files import CLUSTER, path_of
 from cluster.node.migration.calls import call
@@ -58,6 +58,13 @@ class Surveyor:
     async def nodes(self, names: Collection[str], *, disks: bool) -> list[NodeFacts]:
         wanted = sorted((each for each in self._env.cluster().nodes if each.name in names), key=lambda each: each.name)
         return list(await asyncio.gather(*(self._describe(each, disks) for each in wanted)))
+
+    async def connected_nodes(self) -> list[str]:
+        """The other nodes to which Ceph responds."""
+        names = sorted(self._env.online() - {self._env.node})
+        calls = (self._ask(each, ReachCeph(), type(None)) for each in names)
+        errors = await asyncio.gather(*calls, return_exceptions=True)
+        return [name for name, error in zip(names, errors, strict=True) if error is None]
 
     async def examine(self, check: Preflight, plan: Plan) -> None:
         """Tests the networks, and on each node whether it supports the options of its new OSDs."""

@@ -17,5 +17,6 @@ def build_handlers(node: Services) -> list[object]:
     return [
         CephOperationHandlers(node.ceph_operations, node.access.rights),
         ReportHandlers(node.ceph, node.tasks, scans.report, node.options.simulates_ceph),
-        *(kind(node.ceph, node.tasks) for kind in (SetupHandlers, DaemonHandlers, OsdHandlers, CephPoolHandlers)),
+        SetupHandlers(node.ceph, node.tasks, node.ceph_operations.connected_nodes),
+        *(kind(node.ceph, node.tasks) for kind in (DaemonHandlers, OsdHandlers, CephPoolHandlers)),
     ]

@@ -72,6 +72,9 @@ async def verify(run: Run) -> None:
     storages, name = run.env.storages, run.step.target
 
     async def works() -> None:
+        if all(each.name != name for each in storages.enabled()):
+            run.log(f"Storage {name} was not checked, because it is no longer enabled on this node")
+            return
         storage = storages.here(name)
         if storages.state(name) is None or not (await run.ceph.client.maps()).is_active:
             raise Unavailable(Message("Storage {storage} is not active yet.", storage=name))
