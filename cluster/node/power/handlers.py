@@ -92,7 +92,7 @@ class HostPowerHandlers:
 
     async def _ceph_obstacle(self) -> str:
         if self.ceph.daemons():
-            return await self.ceph.obstacle(lock_owner(self.node))
+            return await self.ceph.power_obstacle(lock_owner(self.node))
         return await ceph_daemons.obstacle(await self.system.ceph_daemons())
 
     def _affected(self, guest_id: int, command: str) -> AffectedGuest:

@@ -8,7 +8,7 @@ from __future__ import annotations
 from collections.abc import Collection
 from typing import TYPE_CHECKING
 
-from cluster.ceph import config, placement, releases, safety
+from cluster.ceph import config, placement, safety
 from cluster.ceph.maps import Daemon, Osd, Service
 from cluster.errors import Conflict, QuireError, Unavailable
 from cluster.message import Message
@@ -77,18 +77,13 @@ class CephUpdate:
 
     async def reboot_deferral(self) -> str:
         """A reboot would start this node's daemons with a new release before all monitors run it."""
-        if not self._daemons():
+        if not self._daemons() or not (kind := await self._downtime.upgrade_prerequisite()):
             return ""
-        if await self._downtime.would_mix_metadata_servers():
+        if kind == "mds":
             return Message(
                 "The node was not rebooted: Ceph's metadata servers must be upgraded first. "
                 "Start another update afterwards."
             )
-        installed = releases.major_of(await self._ceph.host.installed_version())
-        if not any(
-            0 < releases.major_of(each.version) < installed for each in (await self._ceph.client.maps()).monitors
-        ):
-            return ""
         return Message(
             "The node was not rebooted: Ceph's monitors must be upgraded first. Start another update afterwards."
         )

@@ -59,7 +59,9 @@ class CephStartParameters(OfCephNode, kw_only=True):
 
 
 class CephStopParameters(CephStartParameters, kw_only=True):
-    """Without `force`, it is refused if data would become unavailable or Ceph would lose its quorum."""
+    """Without `force`, it is refused if data would become unavailable or Ceph would lose its quorum.
+
+    So is a restart that would break Ceph's upgrade order."""
 
     force: bool = False
 

@@ -29,7 +29,9 @@ class PowerParameters(NodeParameters, kw_only=True):
 
 
 class PowerActionParameters(PowerParameters, kw_only=True):
-    """With `force`, the node goes down even if Ceph cannot spare it. That is the default for a shutdown."""
+    """With `force`, the node goes down even if Ceph cannot spare it, or must be upgraded first.
+
+    That is the default for a shutdown."""
 
     force: bool | None = None
 

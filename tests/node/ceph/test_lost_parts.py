@@ -8,6 +8,7 @@ from msgspec.structs import replace
 from cluster.ceph import config, placement
 from cluster.ceph.maps import Daemon
 from cluster.control.ceph_operation_requests import ReplaceDisk, RetireNode
+from cluster.control.ceph_requests import ControlCephDaemons
 from cluster.control.membership_requests import LeaveCluster, RemovalPlan, RemoveNode
 from cluster.control.update_requests import StartUpdate
 from cluster.errors import Conflict
@@ -17,7 +18,7 @@ from cluster.node.host import simulated_system
 from cluster.node.updates import assembly
 from cluster.replica.operations import Remove, Write
 from tests.node.ceph.guests import run
-from tests.node.ceph.rig import cluster
+from tests.node.ceph.rig import ROOT, cluster
 from tests.node.ceph.steps import ADDRESSES, assert_consistent, hosts
 
 
@@ -102,3 +103,14 @@ async def test_the_only_surviving_node_leaves_by_force_and_keeps_managing_ceph(r
     assert not (await rig.ask(RemovalPlan(node="alpha"))).ceph
     assert (await run(rig, LeaveCluster(force=True))).startswith("WARNINGS")
     assert alpha.local_store.replica.writable and list(map(alpha.local_store.tree.read, paths)) == before
+
+
+async def test_starting_daemons_whose_data_is_lost_fails_after_starting_the_others(rig):
+    ceph = rig["alpha"].ceph
+    await rig.until(lambda: not ceph.lock.holder())
+    await ceph.host.remove(Daemon("mgr", "alpha"))
+    await ceph.host.stop(Daemon("mon", "alpha"))
+    for action, service in (("start", ""), ("restart", "mgr")):
+        upid = await rig.ask(ControlCephDaemons(user=ROOT, action=action, service=service))
+        assert "no data of mgr.alpha" in await rig.finish(upid)
+    assert all((await ceph.host.daemons()).values())

@@ -1,11 +1,14 @@
 """The steps of Ceph's upgrade notes, other than the order of the restarts."""
 
 import errno
+from functools import partial
 from unittest.mock import AsyncMock
 
 import pytest
 
 from cluster.control.ceph_operation_requests import ControlCephOperation, RestartCephDaemons
+from cluster.control.ceph_requests import ControlCephDaemons
+from cluster.control.host_requests import HostPower, PlanHostPower
 from cluster.errors import Conflict, TaskFailed
 from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.operations.steps.table import ACTIONS
@@ -62,3 +65,17 @@ async def test_a_refused_osd_release_fails_at_once_with_the_reason(made_trio, tm
         monkeypatch.setattr(SimulatedCephClient, "command", refusing_once)
         upid = await rig.ask(RestartCephDaemons("all", ROOT, only_outdated=True))
         assert "not all mons are reef" in await rig.finish(upid)
+
+
+async def test_a_manual_reboot_or_restart_keeps_the_upgrade_order(made_trio, tmp_path, monkeypatch):
+    async with cluster(made_trio, tmp_path) as rig:
+        await rig.deploy()
+        await rig.until(lambda: not rig["alpha"].ceph.lock.holder())
+        monkeypatch.setattr(rig["alpha"].ceph.host, "installed_version", AsyncMock(return_value="19.2.3"))
+        restart = partial(ControlCephDaemons, user=ROOT, action="restart")
+        for request in (HostPower("reboot"), HostPower("shutdown", force=False), restart(service="osd")):
+            with pytest.raises(Conflict, match="monitors must be upgraded first"):
+                await rig.ask(request)
+        assert "monitors must be upgraded first" in str((await rig.ask(PlanHostPower("reboot")))["warnings"])
+        for request in (restart(service="mon"), restart(service="osd", force=True)):
+            assert await rig.finish(await rig.ask(request)) == "OK"

@@ -31,14 +31,26 @@ class DaemonControl:
     async def select(self, service: str = "") -> list[Daemon]:
         """The local daemons that Proxmox VE's parameter names: `ceph.target`, `osd` or `osd.3`. Raises NotFound."""
         config.check_deployed(self._ceph.store.tree)
-        found = _SERVICE.fullmatch(service or "ceph")
-        if found is None:
-            raise wrong_field("service", Message("must be ceph.target, a type such as osd, or a daemon such as osd.3"))
+        kind, name = _parsed(service)
         local = placement.in_order(await self._ceph.host.daemons())
-        selected = [each for each in local if found[1] in (None, each.kind) and found[2] in (None, each.id)]
-        if found[2] and not selected:
+        selected = [each for each in local if kind in (None, each.kind) and name in (None, each.id)]
+        if name and not selected:
             raise NotFound(Message("{daemon} does not exist on {node}.", daemon=service, node=self._ceph.node))
         return selected
+
+    async def check_present(self, service: str) -> None:
+        """Raises NotFound if `select` omits a recorded daemon, as it does on a reinstalled node."""
+        ceph, (kind, name) = self._ceph, _parsed(service)
+        recorded = [each.daemon for each in placement.entries_of(ceph.store.tree, ceph.node) if each.state == "ready"]
+        wanted = {each for each in recorded if kind in (None, each.kind) and name in (None, each.id)}
+        if missing := safety.names(placement.in_order(wanted.difference(await ceph.host.daemons()))):
+            raise NotFound(
+                Message(
+                    "{node} has no data of {daemons}. Delete these daemons and create them again.",
+                    node=ceph.node,
+                    daemons=missing,
+                )
+            )
 
     async def start(self, daemons: Collection[Daemon], log: Log) -> None:
         """Returns when all are up in Ceph's maps. Needs neither the lock nor Quire's quorum."""
@@ -132,3 +144,10 @@ class DaemonControl:
                 await self._ceph.wait.retrying(self._ceph.approval.refresh_quorum)
                 await self._ceph.wait.up(daemon)
         self._ceph.changed.emit()
+
+
+def _parsed(service: str) -> tuple[str | None, str | None]:
+    """The type and the ID. None stands for all."""
+    if (found := _SERVICE.fullmatch(service or "ceph")) is None:
+        raise wrong_field("service", Message("must be ceph.target, a type such as osd, or a daemon such as osd.3"))
+    return found[1], found[2]

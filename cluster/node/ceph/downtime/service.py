@@ -12,11 +12,12 @@ from collections.abc import AsyncIterator, Callable
 from functools import partial
 
 from cluster.availability.files import Files
-from cluster.ceph import config, downtime, file_systems, placement, safety
-from cluster.ceph.maps import Daemon
+from cluster.ceph import config, downtime, placement, safety
+from cluster.ceph.maps import Daemon, Kind
 from cluster.deadline import time_limit, wait_for_event
 from cluster.errors import QuireError
 from cluster.message import Message
+from cluster.node.ceph import upgrade_order
 from cluster.node.ceph.components.context import Context
 from cluster.node.ceph.downtime import reasons
 from cluster.node.ceph.downtime.absences import Absences, lock_owner
@@ -71,6 +72,13 @@ class CephDowntime(NodeService):
             return error.message
         return await self.context.approval.obstacle(daemons)
 
+    async def power_obstacle(self, owner: str = "") -> str:
+        """Like `obstacle`, for a reboot or shutdown, after which the daemons run the installed version."""
+        return await self.obstacle(owner) or await upgrade_order.obstacle(self.context, self.daemons())
+
+    async def upgrade_prerequisite(self) -> Kind | None:
+        return await upgrade_order.prerequisite(self.context, self.daemons())
+
     async def begin_update(self) -> None:
         """Takes the lock, sets `noout` and gets the approval. Raises Conflict and Unavailable."""
         await self.context.lock.acquire(self.update_owner, UPDATE)
@@ -94,7 +102,7 @@ class CephDowntime(NodeService):
                 if force:
                     await self._announce()
                 else:
-                    safety.refuse(await self.obstacle(owner))
+                    safety.refuse(await self.power_obstacle(owner))
                     async with self.context.lock.held(owner, POWER):
                         await self.approve(owner)
                         await self.absences.begin()
@@ -122,7 +130,7 @@ class CephDowntime(NodeService):
             task.warn(Message("Ceph's noout flag will be changed later: {reason}", reason=error.message))
             return
         task.log(f"Ceph's noout flag is {'set' if self.noout.state(self._node) else 'no longer needed'} for this node.")
-        if is_entering and (obstacle := await self.obstacle()):
+        if is_entering and (obstacle := await self.power_obstacle()):
             task.warn(Message("Do not reboot or shut down the node yet. {reason}", reason=obstacle))
 
     async def watch(self) -> None:
@@ -182,12 +190,3 @@ class CephDowntime(NodeService):
         except TimeoutError:
             return Message("The request timed out.")
         return ""
-
-    async def would_mix_metadata_servers(self) -> bool:
-        """Whether a reboot would start a new version beside the old one on the same file system."""
-        ceph = self.context
-        if all(each.kind != "mds" for each in self.daemons()):
-            return False
-        running = {each.version for each in (await ceph.client.maps()).metadata_servers if each.is_up}
-        outdated = running - {"", await ceph.host.installed_version()}
-        return bool(outdated and file_systems.cooperative_settings(await ceph.client.command("fs dump")))

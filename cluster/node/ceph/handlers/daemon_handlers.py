@@ -8,6 +8,7 @@ from cluster.control import ceph_requests as requests
 from cluster.errors import NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.access import require
+from cluster.node.ceph import upgrade_order
 from cluster.node.ceph.handlers.base import CephHandlers, may_modify
 from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext
@@ -53,6 +54,8 @@ class DaemonHandlers(CephHandlers):
         daemons = await control.select(request.service)
         if request.action != "start":
             await control.check_stop(daemons, force=request.force)
+        if request.action == "restart" and not request.force:
+            safety.refuse(await upgrade_order.obstacle(self.ceph.context, daemons))
 
         async def work(task: TaskContext) -> None:
             if request.action == "start":
@@ -60,6 +63,8 @@ class DaemonHandlers(CephHandlers):
             else:
                 halt = control.stop if request.action == "stop" else control.restart
                 await halt(daemons, task.log, force=request.force)
+            if request.action != "stop":
+                await control.check_present(request.service)
 
         return self.start(f"srv{request.action}", request.service or "ceph", request.user, work)
 
