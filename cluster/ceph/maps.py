@@ -105,6 +105,7 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
     metadata_servers: tuple[Service, ...] = ()
     osds: tuple[Osd, ...] = ()
     pools: tuple[Pool, ...] = ()
+    creating_pools: tuple[int, ...] = ()  # some of their first placement groups have never peered
     file_systems: tuple[FileSystem, ...] = ()
     flags: tuple[str, ...] = ()
     noout_hosts: tuple[str, ...] = ()

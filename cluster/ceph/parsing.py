@@ -43,6 +43,9 @@ def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
         osds=tuple(_osds(answers)),
         pools=pools,
         file_systems=tuple(_file_systems(answers, {each.id: each.name for each in pools})),
+        creating_pools=tuple(
+            each["pool"] for each in osd_map.get("pools", ()) if "creating" in each.get("flags_names", "")
+        ),
         flags=tuple(sorted(flags - _ALWAYS_SET)),
         noout_hosts=tuple(sorted(name for name, its in osd_map.get("crush_node_flags", {}).items() if "noout" in its)),
         pg_states={each["state_name"]: each["count"] for each in pgs.get("pgs_by_state", ())},

@@ -105,6 +105,16 @@ def warnings(pool: Pool, maps: Maps) -> list[str]:
     return found
 
 
+def is_unplaceable_and_empty(pool: Pool, maps: Maps) -> bool:
+    """Such a pool cannot be listed. Its object count is also 0 while the OSDs that have its data are missing."""
+    has_places = pool.failure_domain in ("host", "osd") and places(pool, maps) >= pool.min_size
+    if has_places or maps.is_active or pool.objects or not maps.has_manager:
+        return False
+    states = [set(each.split("+")) for each in maps.pg_states]
+    is_counted = bool(states) and all(each & {"active", "peered"} and "stale" not in each for each in states)
+    return pool.id in maps.creating_pools or is_counted
+
+
 def has_data(pool: Pool) -> bool:
     if pool.applications == ("rbd",) and not pool.is_erasure:
         return pool.objects > _RBD_OBJECTS or pool.stored > _RBD_BYTES

@@ -639,7 +639,7 @@ ENDPOINTS = {
     "DELETE /nodes/{node}/ceph/pool/{name}": ("Delete an empty pool. Adding or removing a storage also requires Datastore.Allocate on /storage.", "node name force:boolean remove_storages:boolean remove_ecprofile:boolean"),
     "GET /nodes/{node}/ceph/fs": ("List the CephFS file systems.", "node"),
     "POST /nodes/{node}/ceph/fs/{name}": ("Create a CephFS file system. Adding or removing a storage also requires Datastore.Allocate on /storage.", "node name pg_num:integer add-storage:boolean"),
-    "DELETE /nodes/{node}/ceph/fs/{name}": ("Delete an empty file system. Adding or removing a storage also requires Datastore.Allocate on /storage.", "node name force:boolean remove-storages:boolean remove-pools:boolean"),
+    "DELETE /nodes/{node}/ceph/fs/{name}": ("Delete an empty file system. Adding or removing a storage also requires Datastore.Allocate on /storage.", "node name remove-storages:boolean remove-pools:boolean"),
     "GET /cluster/ceph/candidates": ("List the networks and disks of all nodes that Ceph can use.", ""),
     "POST /cluster/ceph/deploy": ("Deploy Ceph, with a pool and its storage.", "network disks:list cluster-network pool size:integer min_size:integer cephfs:boolean encrypted:boolean"),
     "POST /cluster/ceph/deploy/review": ("Check a Ceph deployment without changing anything.", "network disks:list cluster-network pool size:integer min_size:integer cephfs:boolean encrypted:boolean"),

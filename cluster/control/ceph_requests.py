@@ -215,6 +215,5 @@ class CreateCephFs(Request[str], tag="ceph.fs.create"):
 class DestroyCephFs(Request[str], tag="ceph.fs.destroy"):
     user: str
     name: str
-    force: bool = False
     remove_storages: bool = False
     remove_pools: bool = False

@@ -49,7 +49,7 @@ class CephNewPoolParameters(CephPoolParameters, kw_only=True):
 
 
 class CephPoolDestroyParameters(OfCephPool, kw_only=True):
-    """`force` deletes it despite data or a storage, but never while a guest's configuration refers to the storage."""
+    """`force` deletes it despite a storage or other objects, but never while it may contain disk images."""
 
     force: bool = False
     remove_storages: bool = False
@@ -62,9 +62,8 @@ class CephFsParameters(OfCephPool, kw_only=True):
 
 
 class CephFsDestroyParameters(OfCephPool, kw_only=True, rename="kebab"):
-    """`force` deletes it despite its files. Its storages must be disabled."""
+    """Its files must be deleted, and its storages disabled."""
 
-    force: bool = False
     remove_storages: bool = False
     remove_pools: bool = False
 

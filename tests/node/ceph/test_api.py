@@ -84,10 +84,11 @@ async def deletion(site):
     await site.append("user.cfg", f"role:changer:Sys.Modify:\nacl:1:/:{OWNER}:changer:\n")
     assert "volumes of one or more guests" in await refusal(site, "DELETE", "pool/vms", OWNER)
     await site.as_root("DELETE", "/nodes/alpha/qemu/300", {})
-    assert "empty the trash" in await refusal(site, "DELETE", "pool/vms", remove_storages=1)
+    assert "empty the trash" in await refusal(site, "DELETE", "pool/vms", remove_storages=1, force=1)
     assert "storage second" in await refusal(site, "DELETE", "pool/item")
     await task_log(site, "DELETE", "pool/item", remove_storages=1)
-    await task_log(site, "DELETE", "pool/vms", remove_storages=1, force=1)
+    await site.as_root("DELETE", "/nodes/alpha/deleted-guests/300", {})
+    await task_log(site, "DELETE", "pool/vms", remove_storages=1)
     assert not {"item", "vms"} & await pools(site)
     assert "second" not in site.text("storage.cfg") and not site.text("priv/ceph/second.keyring")
 

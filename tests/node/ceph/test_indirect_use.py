@@ -70,12 +70,14 @@ async def mounts(rig, ceph):
     nested = "\ndir: nested\n\tpath /mnt/pve/cephfs/disks\n\tdisable 1\n"
     await write(ceph, "storage.cfg", config.text(ceph.storages.tree, "storage.cfg") + nested)
     await write(ceph, CONTAINER, "mp0: /mnt/pve/cephfs2,mp=/data\n")
-    await ceph.file_systems.check_destroy("cephfs", ROOT, force=True, remove_storages=True)
+    await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)
+    with patch.object(ceph.client, "has_objects", return_value=True), pytest.raises(Conflict, match="contains data"):
+        await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)  # the path may be a symlink
     await rig.until(ceph.watch.latest)
     for line in ("rootfs: nested:101/vm-101-disk-0.raw", "hookscript: cephfs:snippets/a", "mp0: /mnt/pve/cephfs,mp=/a"):
         await write(ceph, CONTAINER, f"{line}\n")
         with pytest.raises(Conflict, match="101"):
-            await ceph.file_systems.check_destroy("cephfs", ROOT, force=True, remove_storages=True)
+            await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)
         assert rig["alpha"].ceph_loader.stranded([101], ["beta", "gamma"])
 
 
@@ -98,9 +100,6 @@ async def former_pools(rig, ceph):
         await ceph.pools.check_destroy("ceph", ROOT, force=True)
     with patch.object(ceph.client, "images", images), pytest.raises(Conflict, match=r"web \(100\)"):
         await ceph.pools.check_destroy("data", ROOT, force=True)
-    await rig.ask(StorageAdd(storage="moved", type="rbd", settings={"pool": "data"}, user=ROOT))
-    await write(ceph, VM, "scsi0: moved:vm-100-disk-0\n")
-    await ceph.pools.check_destroy("ceph", ROOT, force=True)
 
 
 async def cut_off_purge(rig, ceph):

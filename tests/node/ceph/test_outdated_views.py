@@ -12,7 +12,7 @@ from tests.node.ceph.rig import ROOT, cluster
 pytestmark = pytest.mark.slow
 
 GUEST = {"nodes/beta/qemu-server/100.conf": b"name: web\nscsi0: ceph:vm-100-disk-0\nide2: cephfs:iso/a.iso\n"}
-DELETIONS = (requests.DestroyCephPool(ROOT, "ceph", force=True), requests.DestroyCephFs(ROOT, "cephfs", force=True))
+DELETIONS = (requests.DestroyCephPool(ROOT, "ceph", force=True), requests.DestroyCephFs(ROOT, "cephfs"))
 CREATIONS = (requests.CreateCephPool(ROOT, "new"), requests.CreateCephFs(ROOT, "new"))
 REPAIRS = (
     requests.SetCephFlag(ROOT, "noout", True),

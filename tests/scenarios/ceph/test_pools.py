@@ -2,6 +2,7 @@
 
 import re
 import sys
+from functools import partial
 
 import pytest
 
@@ -62,7 +63,9 @@ def test_a_storages_key_opens_only_its_pools_and_images_block_the_deletion(hosts
     alpha.put("/storage/vms", delete="data-pool")
     for pool in ("ec-data", "ec-metadata"):
         with pytest.raises(Refused, match="disk images"):
-            alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1")
+            alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1&force=1")
+    tools(hosts).run("rbd", "rm", "ec-metadata/vm-900-disk-0")
+    for pool in ("ec-data", "ec-metadata"):
         finish(hosts, alpha.delete(f"{CEPH}/pool/{pool}?remove_storages=1&force=1"))
     assert tools(hosts).ceph("osd", "erasure-code-profile", "ls") == ["default"]
     assert alpha.get(f"{CEPH}/rules") == [{"name": "replicated_rule"}]
@@ -79,6 +82,20 @@ def test_risky_sizes_are_applied_with_a_warning(hosts):
     finish(hosts, alpha.delete(f"{CEPH}/pool/risky"))
 
 
+@pytest.mark.parametrize(
+    ("settings", "names"),
+    [({"size": 5, "min_size": 4}, ["wide"]), ({"erasure-coding": "k=4,m=2"}, ["wide-data", "wide-metadata"])],
+)
+def test_a_pool_that_cannot_be_placed_can_be_deleted(hosts, settings, names):
+    def is_deleted(name):
+        return alpha.task_end(alpha.delete(f"{CEPH}/pool/{name}"), SOON_S) == "OK"
+
+    alpha = hosts.first
+    finish(hosts, alpha.post(f"{CEPH}/pool", name="wide", add_storages=0, **settings, **SMALL), "WARNINGS: 1")
+    for name in names:
+        eventually("its placement groups are reported", partial(is_deleted, name), 90, 1)
+
+
 def restart_with_two_ranks(hosts):
     alpha = hosts.first
     tools(hosts).ceph("fs", "set", "files", "max_mds", 2)
@@ -90,7 +107,7 @@ def restart_with_two_ranks(hosts):
     assert mds_map["max_mds"] == 2 and mds_map["flags"] & 32
 
 
-def test_a_file_system_keeps_its_settings_in_a_restart_and_its_data_unless_forced(hosts):
+def test_a_file_system_keeps_its_settings_in_a_restart_and_is_deleted_only_when_empty(hosts):
     alpha = hosts.first
     finish(hosts, alpha.post(f"{CEPH}/mds/alpha", hotstandby=1))
     finish(hosts, alpha.post(f"{CEPH}/fs/files", pg_num=8))
@@ -102,7 +119,9 @@ def test_a_file_system_keeps_its_settings_in_a_restart_and_its_data_unless_force
     eventually("the object counts", lambda: alpha.get(status, verbose=1)["statistics"].get("objects"), SOON_S, 1)
     with pytest.raises(Refused, match="contains data"):
         alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1")
-    finish(hosts, alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1&force=1"))
+    tools(hosts).run("rados", "-p", "files_data", "rm", "object")
+    path = f"{CEPH}/fs/files?remove-storages=1&remove-pools=1"
+    finish(hosts, eventually("Ceph reports it as empty", lambda: alpha.delete(path), SOON_S, 1))
     assert "files" not in str(tools(hosts).ceph("osd", "pool", "ls"))
 
 

@@ -64,15 +64,15 @@ class FileSystems:
             await self.storages.add("cephfs", name, {"fs-name": name, "content": CONTENT}, user)
             log(f"added storage {name}")
 
-    async def check_destroy(self, name: str, user: str, *, force: bool = False, remove_storages: bool = False) -> None:
-        """`force` gives up the files that no guest's configuration refers to."""
+    async def check_destroy(self, name: str, user: str, *, remove_storages: bool = False) -> None:
+        """It must be empty, because a guest can reach its files by paths that no configuration shows."""
         maps = await self.client.maps()
         file_system, storages = _find(maps, name), await self._storages(name)
         self.storages.check_no_guests(name, storages, user)
         await self.storages.check_removed("cephfs", name, user)
-        check = self.pools.check_unattached if force else self.pools.check_empty
         for pool in file_system.data_pools:
-            await check(find(maps, pool), maps, user)
+            await self.pools.check_empty(find(maps, pool), maps, user)
+        await self.pools.check_no_images(find(maps, file_system.metadata_pool), maps, user)
         if storages and not remove_storages:
             raise has_storage(name, storages)
         for each in storages:
@@ -87,11 +87,10 @@ class FileSystems:
         user: str,
         log: Log,
         *,
-        force: bool = False,
         remove_storages: bool = False,
         remove_pools: bool = False,
     ) -> None:
-        await self.check_destroy(name, "", force=force, remove_storages=remove_storages)  # others read the task's log
+        await self.check_destroy(name, "", remove_storages=remove_storages)  # others read the task's log
         file_system = _find(await self.client.maps(), name)
         await self.storages.remove(await self._storages(name), user, log)
         await self.client.command("fs fail", fs_name=name)

@@ -114,7 +114,7 @@ class Pools:
         return maps
 
     async def check_destroy(self, name: str, user: str, *, force: bool = False, remove_storages: bool = False) -> None:
-        """Names the guests that `user` may see. `force` gives up only data that no guest's configuration refers to."""
+        """Names the guests that `user` may see. `force` gives up only objects that belong to no disk image."""
         maps, storages = await self.client.maps(), self.storages.on_pool(name)
         pool = find(maps, name)
         for each in maps.file_systems:
@@ -126,22 +126,15 @@ class Pools:
         self.storages.check_no_guests(name, storages, user)
         await self.storages.check_removed("rbd", name, user)
         if force:
-            await self.check_unattached(pool, maps, user)
+            await self.check_no_images(pool, maps, user)
         else:
             await self.check_empty(pool, maps, user)
             if storages and not remove_storages:
                 raise has_storage(name, storages)
 
-    async def check_unattached(self, pool: Pool, maps: Maps, user: str) -> None:
-        """Finds the guests whose storage no longer names the pool. The listing would hang while data is unavailable."""
-        if maps.osds and maps.is_active and "pause" not in maps.flags:
-            self.storages.check_unattached(pool.name, await self._images_using(pool, maps), user)
-
-    async def check_empty(self, pool: Pool, maps: Maps, user: str) -> None:
-        """Raises Conflict, or Unavailable if its content is unknown."""
-        if not maps.osds:
-            return
-        if images := [name for names in (await self._images_using(pool, maps)).values() for name in names]:
+    async def check_no_images(self, pool: Pool, maps: Maps, user: str) -> None:
+        """Any image counts, because its guest may be unknown here. Raises Conflict or Unavailable."""
+        if _may_have_data(pool, maps) and (images := await self._images_using(pool, maps)):
             self.storages.check_no_guests(pool.name, (), user, images)
             raise Conflict(
                 Message(
@@ -150,12 +143,18 @@ class Pools:
                     count=len(images),
                 )
             )
+
+    async def check_empty(self, pool: Pool, maps: Maps, user: str) -> None:
+        """Raises Conflict, or Unavailable if its content is unknown."""
+        if not _may_have_data(pool, maps):
+            return
+        await self.check_no_images(pool, maps, user)
         is_listed = pool.applications == ("rbd",) and not pool.is_erasure
         if not maps.has_manager or ("unknown" in maps.pg_states and not is_listed):
             raise Unavailable(
                 Message("The usage of pool {pool} is unknown. Check Ceph's managers and OSDs.", pool=pool.name)
             )
-        if pools.has_data(pool) or (_can_respond(pool, maps) and await self.client.has_objects(pool.name)):
+        if pools.has_data(pool) or await self.client.has_objects(pool.name):
             raise Conflict(Message("Pool {pool} still contains data. Delete the data first.", pool=pool.name))
 
     async def destroy(
@@ -187,15 +186,15 @@ class Pools:
             except CephRefusal as refusal:  # another pool uses it
                 log(f"kept erasure code profile {profile}: {refusal.message}")
 
-    async def _images_using(self, pool: Pool, maps: Maps) -> dict[str, list[str]]:
-        """By pool, including those of other pools that have only their data in it."""
+    async def _images_using(self, pool: Pool, maps: Maps) -> list[str]:
+        """Including those of other pools that have only their data in it."""
+        _check_readable(pool, maps)
         holders = {pool.name, *(each.properties.get("pool", "rbd") for each in self.storages.on_pool(pool.name))}
-        images: dict[str, list[str]] = {}
-        for each in (each for each in maps.pools if not each.is_erasure):
-            if each.name in holders and each.applications != ("cephfs",):
-                images[each.name] = await self.client.images(each.name)
-            elif "rbd" in each.applications and _can_respond(each, maps):
-                images[each.name] = await self.client.images(each.name, data_pool=pool.id)
+        images: list[str] = []
+        for each in (each for each in maps.pools if not each.is_erasure and _may_have_data(each, maps)):
+            if each.name in holders or "rbd" in each.applications:
+                _check_readable(each, maps)
+                images += await self.client.images(each.name, data_pool=None if each.name in holders else pool.id)
         return images
 
     async def _ensure_erasure_coded(
@@ -255,9 +254,20 @@ def find(maps: Maps, name: str) -> Pool:
     return pool
 
 
-def _can_respond(pool: Pool, maps: Maps) -> bool:
-    """A pool that was created with too few hosts never becomes active, and must still be deletable."""
-    return maps.is_active or pools.places(pool, maps) >= pool.min_size
+def _may_have_data(pool: Pool, maps: Maps) -> bool:
+    return bool(maps.osds) and not pools.is_unplaceable_and_empty(pool, maps)
+
+
+def _check_readable(pool: Pool, maps: Maps) -> None:
+    """Saves the wait for a listing that is certain to time out."""
+    if "pause" in maps.flags or not (maps.is_active or pools.places(pool, maps) >= pool.min_size):
+        raise Unavailable(
+            Message(
+                "Pool {pool} cannot be read, and may contain disk images. "
+                "Check Ceph's OSDs, its managers and the pause flag.",
+                pool=pool.name,
+            )
+        )
 
 
 def _missing(name: str) -> NotFound:

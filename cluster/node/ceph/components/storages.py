@@ -172,18 +172,6 @@ class CephStorages:
             ids.update(each for each in candidates if usage.any_below(self._volumes(each), (prefix,)))
         self._refuse_for(name, ids, user)
 
-    def check_unattached(self, name: str, images: Mapping[str, Sequence[str]], user: str) -> None:
-        """Raises Conflict if a guest has one of the images, which are by pool. A removed storage may be on any pool."""
-        defined = definition.storages(self._config())
-        pools = {each.name: _pools(each.properties)[:1] if each.kind == "rbd" else [] for each in defined}
-
-        def is_listed(volume: str) -> bool:
-            storage, _, image = volume.partition(":")
-            return any(image.rpartition("/")[2] in images.get(each, ()) for each in pools.get(storage, list(images)))
-
-        guests = self.guests.ids() if any(images.values()) else ()
-        self._refuse_for(name, {each for each in guests if any(map(is_listed, self._volumes(each)))}, user)
-
     def prefixes(self, storage: str) -> tuple[str, ...]:
         return _prefixes(storage, self._config())
 

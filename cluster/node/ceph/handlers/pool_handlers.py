@@ -135,7 +135,7 @@ class CephPoolHandlers(CephHandlers):
     @handles(requests.DestroyCephFs, _may_destroy)
     async def destroy_fs(self, request: requests.DestroyCephFs) -> str:
         self.check_quorum()
-        systems, options = self.ceph.file_systems, {"force": request.force, "remove_storages": request.remove_storages}
+        systems, options = self.ceph.file_systems, {"remove_storages": request.remove_storages}
         await systems.check_destroy(request.name, request.user, **options)
 
         async def work(task: TaskContext) -> None:

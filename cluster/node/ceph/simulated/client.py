@@ -38,10 +38,12 @@ class SimulatedCephClient:
 
     async def images(self, pool: str, data_pool: int | None = None) -> list[str]:
         with self._files.cluster() as state:
-            return list(state.contents.get(pool, Contents()).kept) if data_pool is None else []
+            has_files = any(pool in each for each in state.file_systems.values())
+            return list(state.contents.get(pool, Contents()).kept) if data_pool is None and not has_files else []
 
     async def has_objects(self, pool: str) -> bool:
-        return bool(await self.images(pool))
+        with self._files.cluster() as state:
+            return bool(state.contents.get(pool, Contents()).kept)
 
     async def init_rbd_pool(self, pool: str) -> None:
         await self.command("osd pool application enable", pool=pool, app="rbd")
