@@ -42,9 +42,9 @@ def _measure(here: Visit, figures: Collection[str]) -> Readings:
     if "deploy" in figures:
         yield "Ceph deployment, beside manual", ours_s / native_s, "×", 1, f"{ours_s:.1f} s and {native_s:.1f} s"
     if "idle" in figures:
-        added = [percent - before[name] for name, percent in _idle_percent(here).items()]
-        note = "added to each node's daemon and workers: " + ", ".join(f"{each:.2f}" for each in added)
-        yield "idle Ceph monitoring, busiest node", max(added), "%", 1, note
+        pairs = [(before[name], percent) for name, percent in _idle_percent(here).items()]
+        note = "each node's daemon, workers and corosync: " + ", ".join(f"{old:.2f} to {new:.2f}" for old, new in pairs)
+        yield "idle Ceph monitoring, busiest node", max(new - old for old, new in pairs), "%", 1, note
     if "page" in figures:
         yield from _page(here)
 
