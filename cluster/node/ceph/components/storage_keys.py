@@ -7,7 +7,7 @@ import errno
 import logging
 import time
 from collections.abc import Callable, Sequence
-from typing import TypeVar
+from typing import Any, TypeVar
 
 import msgspec
 
@@ -52,7 +52,7 @@ class StorageKeys(NodeService):
         def claimed(keys: Keys) -> None:
             keys.setdefault(user, Issued([storage])).unused_since = 0.0
 
-        if user in self._read() or not await self._exists(user):
+        if user in self._read() or await self._entry(user) is None:
             await self._change(claimed)
 
     async def sweep(self, removed: Sequence[Storage] = ()) -> None:
@@ -79,8 +79,7 @@ class StorageKeys(NodeService):
         """The words in the OSD capabilities of the keys that the storage has used, such as `pool=vms`."""
         words: set[str] = set()
         for user, key in self._read().items():
-            if storage in key.storages and await self._exists(user):
-                (entry,) = await self._client.command("auth get", entity=f"client.{user}")
+            if storage in key.storages and (entry := await self._entry(user)):
                 words.update(entry["caps"].get("osd", "").replace(",", " ").split())
         return words
 
@@ -90,7 +89,7 @@ class StorageKeys(NodeService):
                 keys[user].attempts += 1  # this write fails without quorum, when the store may be outdated
             return is_due
 
-        exists = await self._exists(user)
+        exists = await self._entry(user) is not None
         if await self._change(confirmed):
             if exists:
                 await self._client.command("auth rm", entity=f"client.{user}")
@@ -114,14 +113,14 @@ class StorageKeys(NodeService):
         mentions += [before + each for each in usage.prefixes(storage, defined) for before in " \t=,:"]
         return any(self._guests.containing(each.lower(), own_only=False) for each in mentions)
 
-    async def _exists(self, user: str) -> bool:
+    async def _entry(self, user: str) -> dict[str, Any] | None:
         try:
-            await self._client.command("auth get", entity=f"client.{user}")
+            (entry,) = await self._client.command("auth get", entity=f"client.{user}")
         except CephRefusal as refusal:
             if refusal.errno != errno.ENOENT:
                 raise
-            return False
-        return True
+            return None
+        return dict(entry)
 
     async def _change(self, edit: Callable[[Keys], T]) -> T:
         def changed(draft: Draft) -> T:
