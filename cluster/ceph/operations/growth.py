@@ -49,6 +49,8 @@ def deploy(
         *osds,
         *(Step(3, node, "create-daemon", daemon=metadata_server(node)) for node in monitors[:3] if cephfs),
         Step(4, first, "create-pool", pool),
+        # Each manager starts with its monitor, and loads its modules while the OSDs and the pool are created.
+        *(Step(4, node, "create-daemon", daemon=Daemon("mgr", node)) for node in monitors),
         *([Step(4, first, "create-fs", FILE_SYSTEM)] if cephfs else []),
         *(Step(5, node, "verify", pool) for node in everywhere),
         *(Step(5, node, "verify", FILE_SYSTEM) for node in everywhere if cephfs),

@@ -94,7 +94,7 @@ def test_a_deployment_is_refused(gamma, settings, error):
     ("gamma", "warning"),
     [
         ({"shared": ("192.0.2.3",)}, "corosync's only link"),
-        ({"memory": 4 * GIB}, "5 GiB of memory"),
+        ({"memory": 4 * GIB}, "6 GiB of memory"),
         ({"disks": (replace(DISK, device_class="hdd"),)}, "mixed"),
     ],
 )

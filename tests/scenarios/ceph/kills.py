@@ -65,6 +65,7 @@ MOMENTS = {
     "OSD start": started("osd"),
     "pool": step("Create pool"),
     "storage": lambda victim: victim.files("/etc/pve/priv/ceph", "*.keyring"),
+    "manager": step("Create mgr"),
     "verification": step("Check storage"),
 }
 # Only the first node creates the pool.

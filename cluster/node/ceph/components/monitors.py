@@ -49,14 +49,16 @@ class Monitors:
         if self._deployed().is_established and not entry and ceph.lock.holder() is None:
             self._check_unused(name, address, await ceph.client.maps())
 
-    async def create(self, name: str, log: Log, *, address: str = "", owner: str = "") -> None:
+    async def create(
+        self, name: str, log: Log, *, address: str = "", owner: str = "", await_manager: bool = True
+    ) -> None:
         """Repeatable. Returns when the monitor is in the quorum, and this node has a manager."""
         ceph = self._ceph
         async with contextlib.AsyncExitStack() as stack:
             if name not in self._deployed().founders:  # founders need each other for their first quorum
                 await stack.enter_async_context(ceph.lock.held(owner, Message("Create {daemon}", daemon=f"mon.{name}")))
             await stack.enter_async_context(ceph.changing("mon"))
-            await self._build(await self._intend(name, address, log), log)
+            await self._build(await self._intend(name, address, log), log, await_manager=await_manager)
 
     async def check_destroy(self, name: str, *, owner: str = "", node: str = "") -> None:
         """`node` names another node, which is dead."""
@@ -146,7 +148,7 @@ class Monitors:
         await ceph.records.put(ceph.node, entry)
         return entry
 
-    async def _build(self, entry: Entry, log: Log) -> None:
+    async def _build(self, entry: Entry, log: Log, *, await_manager: bool = True) -> None:
         ceph = self._ceph
         try:
             maps = await self._start(entry, log)
@@ -159,7 +161,7 @@ class Monitors:
         _note_redundancy(len(maps.monitors), log)
         managers = (each for each in placement.daemons_of(ceph.store.tree, ceph.node) if each.kind == "mgr")
         try:
-            await self._services.create(next(managers, Daemon("mgr", ceph.node)), log)
+            await self._services.create(next(managers, Daemon("mgr", ceph.node)), log, wait=await_manager)
         except QuireError:
             await ceph.records.put(ceph.node, replace(entry, state="ready"))
             raise

@@ -36,8 +36,8 @@ class Services:
         if node != ceph.node:
             raise Conflict(Message("{daemon} already exists on {node}.", daemon=daemon, node=node))
 
-    async def create(self, daemon: Daemon, log: Log, *, hotstandby: bool = False) -> None:
-        """Repeatable. Returns when it is active or on standby."""
+    async def create(self, daemon: Daemon, log: Log, *, hotstandby: bool = False, wait: bool = True) -> None:
+        """Repeatable. Returns when it is active or on standby, or without `wait` when it has been started."""
         ceph = self._ceph
         config.check_deployed(ceph.store.tree)
         async with ceph.changing(daemon.kind):
@@ -52,7 +52,7 @@ class Services:
             if daemon.kind == "mds":
                 settings = {"host": ceph.node} | ({HOT_STANDBY: "true"} if hotstandby else {})
                 await ceph.records.edit_conf(lambda conf: config.with_settings(conf, str(daemon), settings))
-            await self._build(entry, log)
+            await self._build(entry, log, wait=wait)
             for each in maps.file_systems if hotstandby else ():  # Ceph itself ignores the option in ceph.conf
                 await ceph.wait.command("fs set", fs_name=each.name, var="allow_standby_replay", val="true")
 
@@ -78,7 +78,7 @@ class Services:
         else:
             await self._remove(self._ceph.node, entry, log)
 
-    async def _build(self, entry: Entry, log: Log) -> None:
+    async def _build(self, entry: Entry, log: Log, *, wait: bool = True) -> None:
         ceph, daemon = self._ceph, entry.daemon
         try:
             log(f"Creating {daemon}")
@@ -87,13 +87,14 @@ class Services:
             found = await ceph.wait.command("auth get-or-create", entity=str(daemon), caps=caps)
             await ceph.host.create_service(daemon, keys.keyring(str(daemon), found[0]["key"], {}))
             await ceph.host.start(daemon)
-            await ceph.wait.up(daemon, lambda: config.check_deployed(ceph.store.tree))
+            if wait:
+                await ceph.wait.up(daemon, lambda: config.check_deployed(ceph.store.tree))
         except QuireError:
             if entry.state == "creating":
                 await try_rollback(self._remove(ceph.node, entry, log), log)
             raise
         await ceph.records.put(ceph.node, replace(entry, state="ready"))
-        log(f"{daemon} is up")
+        log(f"{daemon} is up" if wait else f"{daemon} is starting")
 
     async def _remove(self, node: str, entry: Entry, log: Log) -> None:
         ceph, daemon = self._ceph, entry.daemon

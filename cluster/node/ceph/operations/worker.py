@@ -122,7 +122,7 @@ class Worker:
         try:
             task.log(f"{self._node}: {title(step)}")
             await self._lock(operation)
-            await ACTIONS[step.action](Run(self._env, self._journal, operation, step, task.log))
+            await ACTIONS[step.action](Run(self._env, self._journal, operation, step, task.log, task.warn))
         except (NoQuorum, OutcomeUnknown) as error:
             task.log(f"The step will be repeated: {error.message}")
             await asyncio.sleep(RECHECK_S)

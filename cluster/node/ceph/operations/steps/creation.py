@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from cluster.ceph import config, releases, safety
+from cluster.ceph.maps import Daemon
 from cluster.ceph.operations.preflight import version_obstacle
 from cluster.ceph.operations.record import LOCK_OWNER
 from cluster.ceph.operations.survey import NodeFacts
@@ -38,7 +39,8 @@ async def create_daemon(run: Run) -> None:
     daemon = run.step.daemon
     assert daemon
     if daemon.kind == "mon":
-        await run.ceph.monitors.create(daemon.id, run.log, owner=LOCK_OWNER)
+        has_manager_step = any(each.daemon == Daemon("mgr", run.step.node) for each in run.operation.plan.steps)
+        await run.ceph.monitors.create(daemon.id, run.log, owner=LOCK_OWNER, await_manager=not has_manager_step)
     else:
         await run.ceph.services.create(daemon, run.log)
 
@@ -73,7 +75,7 @@ async def verify(run: Run) -> None:
 
     async def works() -> None:
         if all(each.name != name for each in storages.enabled()):
-            run.log(f"Storage {name} was not checked, because it is no longer enabled on this node")
+            run.warn(f"Storage {name} was not checked, because it is no longer enabled on this node")
             return
         storage = storages.here(name)
         if storages.state(name) is None or not (await run.ceph.client.maps()).is_active:

@@ -29,6 +29,7 @@ class Run:
     operation: Operation
     step: Step
     log: Log
+    warn: Log
 
     def __post_init__(self) -> None:
         self._began_s = time.monotonic()
