@@ -31,6 +31,9 @@ class CephClient(Protocol):
     async def has_objects(self, pool: str) -> bool:
         """Whether the pool has more than RBD's own bookkeeping. Unlike its statistics, this is never outdated."""
 
+    async def sessions(self, server: str) -> list[dict[str, Any]]:
+        """The ID and metadata of each client of an active metadata server."""
+
     async def init_rbd_pool(self, pool: str) -> None:
         """As `rbd pool init`. It succeeds only if the pool accepts a write."""
 

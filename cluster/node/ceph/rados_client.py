@@ -68,6 +68,9 @@ class RadosClient(RadosCommands):
     async def has_objects(self, pool: str) -> bool:
         return bool(await self._call("has_objects", "rados ls", pool=pool))
 
+    async def sessions(self, server: str) -> list[dict[str, Any]]:
+        return list(await self._call("sessions", "session ls", server=server))
+
     async def init_rbd_pool(self, pool: str) -> None:
         await self._call("init_rbd_pool", "rbd pool init", pool=pool)
 

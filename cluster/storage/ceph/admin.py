@@ -101,6 +101,21 @@ def _has_objects(cluster: Any, pool: str) -> bool:
     return False
 
 
+def _sessions(cluster: Any, server: str) -> Any:
+    cephfs = binding("cephfs")
+    client = cephfs.LibCephFS(rados_inst=cluster)
+    try:
+        client.init()
+        status, output, text = client.mds_command(server, json.dumps({"prefix": "session ls", "format": "json"}), b"")
+    except cephfs.Error as error:
+        raise _Refused(str(error)[:TEXT_MAX], errno.EIO) from None
+    finally:
+        client.shutdown()
+    if status < 0:
+        raise _Refused(text[:TEXT_MAX], -status)
+    return [{"id": each["id"], **each.get("client_metadata", {})} for each in decoded(output)]
+
+
 def _init_rbd_pool(cluster: Any, pool: str) -> None:
     with _open(cluster, pool) as context:
         binding("rbd").RBD().pool_init(context, False)
@@ -120,6 +135,7 @@ _CALLS: dict[str, Callable[..., Any]] = {
     "command": _command,
     "images": _images,
     "has_objects": _has_objects,
+    "sessions": _sessions,
     "init_rbd_pool": _init_rbd_pool,
     "crush_text": _crush_text,
 }

@@ -29,7 +29,7 @@ _connection: dict[tuple[str | None, ...], Any] = {}  # at most one, by the setti
 
 @cache
 def binding(name: str) -> Any:
-    """`rados` or `rbd`. Raises Unavailable."""
+    """`rados`, `rbd` or `cephfs`. Raises Unavailable."""
     sys.path.append(DEBIAN_PACKAGES)
     try:
         return importlib.import_module(name)

@@ -45,7 +45,7 @@ async def retry(rig, _ceph):
     with patch.dict(ACTIONS, verify=AsyncMock(side_effect=TaskFailed("no mount"))), pytest.raises(AssertionError):
         await rig.deploy(cephfs=True)
     await change(rig, "cephfs", {"disable": "1"})
-    assert await rig.finish(await rig.ask(ControlCephOperation(command="retry", user=ROOT))) == "OK"
+    assert await rig.finish(await rig.ask(ControlCephOperation(command="retry", user=ROOT))) == "WARNINGS: 1"
 
 
 async def missing_pools(rig, ceph):
@@ -73,6 +73,10 @@ async def mounts(rig, ceph):
     await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)
     with patch.object(ceph.client, "has_objects", return_value=True), pytest.raises(Conflict, match="contains data"):
         await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)  # the path may be a symlink
+    sessions = [{"id": 7, "entity_id": "alpha", "hostname": "alpha"}, {"id": 8, "hostname": "laptop"}, {"id": 9}]
+    refusal = pytest.raises(Conflict, match=r"mounted on client\.9 and laptop\.")  # not by the manager on alpha
+    with patch.object(ceph.client, "sessions", return_value=sessions), refusal:
+        await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)
     await rig.until(ceph.watch.latest)
     for line in ("rootfs: nested:101/vm-101-disk-0.raw", "hookscript: cephfs:snippets/a", "mp0: /mnt/pve/cephfs,mp=/a"):
         await write(ceph, CONTAINER, f"{line}\n")

@@ -107,7 +107,7 @@ def restart_with_two_ranks(hosts):
     assert mds_map["max_mds"] == 2 and mds_map["flags"] & 32
 
 
-def test_a_file_system_keeps_its_settings_in_a_restart_and_is_deleted_only_when_empty(hosts):
+def test_a_file_system_keeps_its_settings_in_a_restart_and_is_deleted_only_when_unused(hosts):
     alpha = hosts.first
     finish(hosts, alpha.post(f"{CEPH}/mds/alpha", hotstandby=1))
     finish(hosts, alpha.post(f"{CEPH}/fs/files", pg_num=8))
@@ -121,7 +121,13 @@ def test_a_file_system_keeps_its_settings_in_a_restart_and_is_deleted_only_when_
         alpha.delete(f"{CEPH}/fs/files?remove-storages=1&remove-pools=1")
     tools(hosts).run("rados", "-p", "files_data", "rm", "object")
     path = f"{CEPH}/fs/files?remove-storages=1&remove-pools=1"
-    finish(hosts, eventually("Ceph reports it as empty", lambda: alpha.delete(path), SOON_S, 1))
+    eventually("it is empty", lambda: not alpha.get(status, verbose=1)["statistics"].get("objects"), SOON_S, 1)
+    tools(hosts).run("sh", "-ec", "mkdir /run/files; ceph-fuse --client_fs files /run/files >/dev/null 2>&1")
+    tools(hosts).ceph("fs", "subvolume", "ls", "files")  # the manager on alpha opens a session, which does not count
+    with pytest.raises(Refused, match=r"still mounted on beta\. "):
+        alpha.delete(path)
+    tools(hosts).run("umount", "/run/files")
+    finish(hosts, eventually("the session is closed", lambda: alpha.delete(path), 30, 1))
     assert "files" not in str(tools(hosts).ceph("osd", "pool", "ls"))
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import asyncio
 from dataclasses import dataclass
 
-from cluster.ceph import config
+from cluster.ceph import config, file_systems, safety
 from cluster.ceph.maps import FileSystem, Maps
 from cluster.ceph.pools import PoolSettings, check_name
 from cluster.deadline import time_limit
@@ -70,6 +70,7 @@ class FileSystems:
         file_system, storages = _find(maps, name), await self._storages(name)
         self.storages.check_no_guests(name, storages, user)
         await self.storages.check_removed("cephfs", name, user)
+        clients = await self._clients(name, maps)  # first, because a client writes its cached data when it unmounts
         for pool in file_system.data_pools:
             await self.pools.check_empty(find(maps, pool), maps, user)
         await self.pools.check_no_images(find(maps, file_system.metadata_pool), maps, user)
@@ -80,6 +81,10 @@ class FileSystems:
                 raise Conflict(
                     Message("Disable the storage {name} first, so that the nodes unmount it.", name=each.name)
                 )
+        if clients:
+            raise Conflict(
+                Message("{name} is still mounted on {hosts}. Unmount it first.", name=name, hosts=safety.names(clients))
+            )
 
     async def destroy(
         self,
@@ -101,6 +106,16 @@ class FileSystems:
                 log(f"kept pool {pool}, which an RBD storage also uses")
             else:
                 await self.pools.delete(pool, log)
+
+    async def _clients(self, name: str, maps: Maps) -> list[str]:
+        """Empty if all its metadata servers are stopped, as they are in Proxmox VE's procedure for the deletion."""
+        servers = file_systems.rank_holders(await self.client.command("fs dump"), name)
+        # A file system whose pools cannot be placed stays in `creating`, and has never had a client.
+        if set(servers.values()) - {"up:active", "up:creating"}:
+            raise Conflict(Message("The metadata servers of {name} are not ready. Try again shortly.", name=name))
+        active = (server for server, state in servers.items() if state == "up:active")
+        sessions = [each for server in active for each in await self.client.sessions(server)]
+        return sorted(file_systems.client_hosts(sessions, [each.name for each in maps.managers]))
 
     async def _storages(self, name: str) -> list[Storage]:
         dump = await self.client.command("fs dump")

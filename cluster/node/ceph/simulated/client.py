@@ -45,6 +45,10 @@ class SimulatedCephClient:
         with self._files.cluster() as state:
             return bool(state.contents.get(pool, Contents()).kept)
 
+    async def sessions(self, server: str) -> list[dict[str, Any]]:
+        """A simulated file system cannot be mounted."""
+        return []
+
     async def init_rbd_pool(self, pool: str) -> None:
         await self.command("osd pool application enable", pool=pool, app="rbd")
 
