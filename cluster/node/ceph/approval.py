@@ -14,8 +14,7 @@ from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.lock import CephLock
 
 PAUSE_S = 6.0  # OSDs report their placement groups every five seconds
-REPORT_TRIES = 5
-PEERING = {"peering", "activating"}
+REPORT_POLLS, POLLS_PER_PAUSE = 30, 6
 
 
 class StopApproval:
@@ -59,9 +58,28 @@ class StopApproval:
 
     async def approve_destroy(self, daemon: Daemon, owner: str) -> None:
         """Raises Conflict or Unavailable."""
-        if daemon.kind == "osd" and safety.data_pools(await self._client.maps()):
-            await self._await_reports(daemon)
+        if not await self.await_reports([daemon]):
+            safety.refuse(
+                await self.destroy_obstacle(daemon)
+                or Message("Ceph has not confirmed that all data is available without {osd}. Try again.", osd=daemon)
+            )
         await self._twice(lambda: self.destroy_obstacle(daemon), [daemon], owner)
+
+    async def await_reports(self, stopped: Collection[Daemon]) -> bool:
+        """Returns False if placement groups still list one of these OSDs. Raises CephRefusal and Unavailable.
+
+        At first they always do. Then they are inactive while they peer, which the monitors report even later."""
+        osds = {int(each.id) for each in stopped if each.kind == "osd"}
+        if not osds or not safety.data_pools(await self._client.maps()):
+            return True
+        for _ in range(REPORT_POLLS):
+            report = await self._client.command("pg dump", dumpcontents=["pgs_brief"])  # ls-by-osd needs it up
+            groups, maps = report.get("pg_stats", ()), await self._client.maps()
+            is_listed = any(osds.intersection(each["acting"]) for each in groups)
+            if not is_listed and maps.is_active and all(each["state"] in maps.pg_states for each in groups):
+                break
+            await asyncio.sleep(self._pause_s / POLLS_PER_PAUSE)
+        return not is_listed
 
     async def pause(self) -> None:
         """Until Ceph's reports include what has happened so far."""
@@ -102,22 +120,6 @@ class StopApproval:
             return False
         # With JSON output, the command succeeds even if the OSD is not safe.
         return isinstance(report, dict) and int(osd.id) in report.get("safe_to_destroy", ())
-
-    async def _await_reports(self, osd: Daemon) -> None:
-        """After an OSD has stopped, its placement groups still list it, and are then inactive while they peer."""
-        for _ in range(REPORT_TRIES):
-            report = await self._client.command("pg dump", dumpcontents=["pgs_brief"])  # ls-by-osd needs it up
-            groups = report.get("pg_stats", ())
-            is_listed = any(int(osd.id) in each["acting"] for each in groups)
-            is_peering = any(PEERING.intersection(each.get("state", "").split("+")) for each in groups)
-            if not (is_listed or is_peering or await self.destroy_obstacle(osd)):
-                return
-            await asyncio.sleep(self._pause_s)
-        if is_listed:
-            safety.refuse(
-                await self.destroy_obstacle(osd)
-                or Message("Ceph has not confirmed that all data is available without {osd}. Try again.", osd=osd)
-            )
 
 
 def _unconfirmed(daemons: Collection[Daemon], reason: str) -> str:

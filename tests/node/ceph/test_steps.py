@@ -4,6 +4,7 @@ import asyncio
 import errno
 
 import pytest
+from msgspec.structs import replace
 
 from cluster.ceph import config, placement
 from cluster.ceph.maps import Daemon
@@ -117,9 +118,27 @@ async def test_outdated_answers_approve_nothing(tmp_path):
         with pytest.raises(Conflict, match="lock"):
             await beta.approval.approve([OSDS[1]], "an owner without the lock")
         await beta.control.stop([OSDS[1]], print)
-        answering(beta, "pg dump", *[{"pg_stats": [{"acting": [0, 1, 2]}]}] * 9)
+        answering(beta, "pg dump", *[{"pg_stats": [{"acting": [0, 1, 2], "state": "active+clean"}]}] * 99)
         with pytest.raises(Conflict, match="has not confirmed"):
             await beta.osds.destroy(1, print)
+
+
+async def test_a_stop_ends_when_the_monitors_report_its_result(tmp_path):
+    """They lag behind the manager, and first repeat the state from before the stop."""
+    async with hosts(tmp_path, monitors=1, osds=3) as (_, beta, _):
+        read_maps, states = beta.client.maps, ["active+clean"] * 2 + ["stale+active+clean", "peering"]
+
+        async def lagging():
+            maps = await read_maps()
+            if maps.osd(1).is_up:
+                return maps
+            return replace(maps, pg_states={states.pop(0) if states else "active+undersized": 32})
+
+        beta.client.maps = lagging
+        answering(beta, "pg dump", *[{"pg_stats": [{"acting": [0, 2], "state": "active+undersized"}]}] * 99)
+        await beta.control.stop([OSDS[1]], print)
+        for _ in range(3):
+            assert await beta.approval.destroy_obstacle(OSDS[1]) == ""
 
 
 async def test_a_deletion_right_after_the_stop_waits_for_peering(tmp_path):

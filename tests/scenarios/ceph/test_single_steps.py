@@ -91,7 +91,6 @@ def test_one_osd_of_three_can_be_stopped_and_destroyed(nodes):
     finish(post(gamma, "stop", service=f"osd.{osd}"))
     with pytest.raises(Refused, match="Other OSDs are down"):
         post(beta, "stop", service="osd")
-    await_safe(gamma, "destroy", osd)
     finish(delete(gamma, f"osd/{osd}?cleanup=1"))
     assert f"osd.{osd}" not in keys(alpha) and "gamma" not in str(ceph(alpha, "osd", "tree"))
 

@@ -10,8 +10,9 @@ from pathlib import Path
 
 from cluster.ceph import config, placement, safety
 from cluster.ceph.maps import Daemon
-from cluster.errors import NotFound, QuireError, wrong_field
+from cluster.errors import NotFound, QuireError, Unavailable, wrong_field
 from cluster.message import Message
+from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.components.context import Context
 from cluster.node.ceph.components.services import mark_down
 from cluster.node.ceph.host.interface import Log
@@ -71,6 +72,9 @@ class DaemonControl:
             await self._halt(daemons, log)
             for daemon in () if force else daemons:
                 await self._ceph.wait.down(daemon)
+        if not force:  # otherwise a script's next call would be refused because of outdated reports
+            with contextlib.suppress(CephRefusal, Unavailable):
+                await self._ceph.approval.await_reports(daemons)
 
     async def restart(self, daemons: Collection[Daemon], log: Log, *, owner: str = "", force: bool = False) -> None:
         """Restarts them together, and returns when all are up again."""
