@@ -7,6 +7,7 @@ import pytest
 from cluster.ceph import config
 from cluster.ceph.maps import Daemon
 from tests.node.ceph.steps import Killed, assert_consistent, hosts
+from tests.node.ceph.test_steps import answering
 
 OSD, MDS = Daemon("osd", "2"), Daemon("mds", "gamma")
 
@@ -91,6 +92,20 @@ async def test_an_osd_that_has_been_up_is_kept_even_if_it_is_down_now(tmp_path):
         await gamma.restart()
         assert "osd.2" in await assert_consistent(nodes)
         assert await gamma.osds.create(spec, print) == 2
+
+
+async def test_an_osd_that_comes_up_during_its_rollback_is_kept(tmp_path):
+    async with hosts(tmp_path, monitors=1, osds=2) as nodes:
+        gamma = nodes[2]
+        spec, gamma.changes_left = await gamma.spec(), 3
+        with pytest.raises(Killed):
+            await gamma.osds.create(spec, print)
+        gamma.changes_left = 100
+        booting = await gamma.client.command("osd dump")
+        booting["osds"][2] |= {"up": 0, "up_from": 0}
+        answering(gamma, "osd dump", booting)
+        assert await gamma.osds.create(spec, print) == 2
+        assert "osd.2" in await assert_consistent(nodes)
 
 
 async def test_an_interrupted_restart_leaves_no_daemon_stopped(tmp_path):

@@ -16,6 +16,7 @@ from cluster.message import Message
 from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context, try_rollback
+from cluster.node.ceph.components.services import mark_down
 from cluster.node.ceph.host.interface import Log
 
 
@@ -141,18 +142,29 @@ class Osds:
     async def _keep_or_roll_back(self, entry: Entry, log: Log) -> None:
         ceph = self._ceph
         found = await self._registered(entry.uuid)
-        if found and (found["up"] or found["up_from"] > entry.up_from):
+        if found and not _has_been_up(found, entry):
+            await self._interrupt_boot(Daemon("osd", str(found["osd"])))
+            found = await self._registered(entry.uuid)
+        if found and _has_been_up(found, entry):
             log(f"osd.{found['osd']} is kept, because it has been up and may hold data")
             await self._finish(entry, found["osd"])
             await ceph.host.start(Daemon("osd", str(found["osd"])))
             return
         log("Rolling back the incomplete OSD")
-        if found:  # first, because Ceph refuses if the OSD has just come up, and afterwards it cannot come up
+        if found:  # first, because Ceph refuses if the OSD has just come up, and afterwards it cannot start
             await self._unregister(found["osd"], log, keep_id=bool(entry.id))
         await ceph.host.remove_osd(entry.uuid, log, wipe=True)
         if found := await self._registered(entry.uuid):  # by a ceph-volume that had outlived the daemon
             await self._unregister(found["osd"], log, keep_id=bool(entry.id))
         await ceph.records.drop(ceph.node, entry)
+
+    async def _interrupt_boot(self, osd: Daemon) -> None:
+        """An OSD that is connected to a monitor would add itself to the map again, even after it was purged."""
+        ceph = self._ceph
+        if osd in await ceph.host.daemons():
+            await ceph.host.stop(osd)
+            await ceph.approval.pause()  # the monitors may not have committed its last message yet
+            await mark_down(ceph.client, osd)
 
     async def _unregister(self, osd_id: int, log: Log, *, keep_id: bool) -> None:
         """Both commands also delete the OSD's keys, including those for its encryption."""
@@ -181,3 +193,7 @@ class Osds:
 
     async def _dump(self) -> list[dict[str, Any]]:
         return list((await self._ceph.wait.command("osd dump"))["osds"])
+
+
+def _has_been_up(osd: dict[str, Any], entry: Entry) -> bool:
+    return bool(osd["up"] or osd["up_from"] > entry.up_from)
