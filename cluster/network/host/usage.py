@@ -53,6 +53,7 @@ def problems(change: Change, usage: Usage) -> list[Problem]:
         *validation.new_problems(change, usage.links, usage.vnets),
         *_lost_vlans(change, usage),
         *_lost_addresses(change, usage),
+        *_narrowed_ceph_subnets(change, usage),
         *_unsafe_bonds(change, usage),
     ]
 
@@ -70,8 +71,7 @@ def warnings(change: Change, usage: Usage) -> Iterator[str]:
         yield Message(
             "The node will forward packets between all its networks. Restrict that with forward rules in the firewall."
         )
-    if _addresses_in(before, usage.ceph) and not _addresses_in(after, usage.ceph):
-        yield Message("The node will have no address in Ceph's network, so its guests may lose their Ceph disks.")
+    yield from _ceph_warnings(change, usage)
     for destination in sorted(_routes(before) - _routes(after)):
         yield Message("The route to {destination} will be removed.", destination=destination)
     for name in change.names:
@@ -178,6 +178,23 @@ def _diverted_vlans(layout: Layout, bridge: str) -> dict[int, str]:
 
 def _addresses_in(layout: Layout, networks: tuple[str, ...]) -> list[str]:
     return [each for each in holders(layout) if any(is_in_network(each, network) for network in networks)]
+
+
+def _narrowed_ceph_subnets(change: Change, usage: Usage) -> Iterator[Problem]:
+    if addresses := _addresses_in(change.before, usage.ceph_in_use):
+        from cluster.network.host import ceph
+
+        yield from ceph.narrowed_subnets(change, addresses, usage.ceph)
+
+
+def _ceph_warnings(change: Change, usage: Usage) -> Iterator[str]:
+    if addresses := _addresses_in(change.before, usage.ceph):
+        from cluster.network.host import ceph
+
+        if not _addresses_in(change.after, usage.ceph):
+            yield Message("The node will have no address in Ceph's network, so its guests may lose their Ceph disks.")
+        yield from dict.fromkeys(each.reason for each in ceph.narrowed_subnets(change, addresses, usage.ceph))
+        yield from ceph.mtu_warnings(change, addresses)
 
 
 def _needed_addresses(layout: Layout, usage: Usage) -> Iterator[tuple[str, str]]:
