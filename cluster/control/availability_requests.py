@@ -157,6 +157,7 @@ class SimulateFailure(Request[list[Failover]], tag="ha.foresee"):
 
     nodes: list[str]
     user: str = "root@pam"
+    cut_off: tuple[str, ...] = ()  # nodes that keep running, but lose their connection to Ceph
 
 
 class Decision(TypedDict):

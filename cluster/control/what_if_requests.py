@@ -36,7 +36,7 @@ class BlockedGuest(TypedDict):
 class CephOutcome(TypedDict):
     """The effect on Ceph, together with the daemons that are down now. `quorate` and `fits` are null while Ceph does
     not respond. `fits` indicates that all copies could be restored. `guests` run now, and would lose access to a disk;
-    only those that the user may view are listed."""
+    only those that the user may view are listed. The `cut_off` nodes would keep running, but could not reach Ceph."""
 
     level: str
     sentence: str
@@ -44,6 +44,7 @@ class CephOutcome(TypedDict):
     quorate: bool | None
     fits: bool | None
     inactive_pools: list[str]
+    cut_off: list[str]
     guests: list[BlockedGuest]
 
 

@@ -4,11 +4,10 @@ from __future__ import annotations
 
 from typing import Any
 
-from cluster import codec
+from cluster.control.availability_requests import SimulateFailure
 from cluster.control.what_if_requests import Simulation
-from cluster.message import Message
 from cluster.model import ClusterState
-from datacenter.api import internal_call
+from datacenter import gateway
 
 
 async def fates(request: Any, cluster: ClusterState, result: Simulation) -> list[dict[str, Any]]:
@@ -16,11 +15,5 @@ async def fates(request: Any, cluster: ClusterState, result: Simulation) -> list
     lost = [*result["off"], *(node for side in result["sides"] if not side["writable"] for node in side["nodes"])]
     if cluster.availability is None or not lost:
         return []
-    rows = await internal_call.ask(request, "GET", "/cluster/ha/what-if", {"off": ",".join(lost)})
-    ceph = result.get("ceph")
-    blocked = {str(each["vmid"]) for each in ceph["guests"]} if ceph and ceph["level"] == "bad" else set()
-    stuck = {"target": "", "copy_s": 0, "reason": Message("The guest's Ceph storage would be unavailable.")}
-    return [
-        each | stuck if each["target"] and each["sid"].partition(":")[2] in blocked else each
-        for each in codec.to_builtins(rows)
-    ]
+    cut_off = tuple(result["ceph"]["cut_off"]) if "ceph" in result else ()
+    return [dict(each) for each in await gateway.call(SimulateFailure(lost, request.quire_user.username, cut_off))]

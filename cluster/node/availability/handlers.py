@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Literal
 
@@ -32,7 +32,6 @@ class AvailabilityHandlers:
     ha: Availability
     cluster_log: ClusterLog
     rights: Rights
-    stranded: Callable[[Collection[int], Collection[str]], Mapping[int, str]]  # by a failure of Ceph
 
     @handles(requests.Resources, require.audit)
     async def resources(self, request: requests.Resources) -> requests.ConfigFile:
@@ -108,10 +107,7 @@ class AvailabilityHandlers:
 
     @handles(requests.SimulateFailure, require.audit)
     async def simulate(self, request: requests.SimulateFailure) -> list[requests.Failover]:
-        failovers = self.ha.report.simulate_failure(set(map(self._require_node, request.nodes)))
-        moved = {guest_of(each["sid"]): each for each in failovers if each["target"] and each["starts"]}
-        for guest_id, reason in self.stranded(moved, request.nodes).items():
-            moved[guest_id].update({"target": "", "copy_s": 0, "reason": reason})
+        failovers = self.ha.report.simulate_failure(set(map(self._require_node, request.nodes)), request.cut_off)
         self._hide_names(request.user, failovers)
         return failovers
 

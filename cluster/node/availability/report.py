@@ -3,7 +3,8 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Set
+from collections.abc import AsyncIterator, Callable, Collection, Mapping, Set
+from dataclasses import replace
 
 from cluster import codec
 from cluster.alerts.condition import Condition
@@ -25,6 +26,9 @@ from cluster.node.availability.status_lines import status_lines
 from cluster.node.availability.watchdog import clock_s
 from cluster.node.guests.config.files import GuestFiles
 from cluster.replica.operations import digest_of
+
+# Returns those of the guests whose shared storage would be unavailable without the nodes, each with the reason.
+StorageCheck = Callable[[Collection[int], Collection[str]], Mapping[int, str]]
 
 
 def display_state(files: Files, sid: str) -> str:
@@ -54,6 +58,7 @@ def is_stuck(inputs: Inputs, service: Service) -> bool:
 class Report:
     def __init__(self, name: str, files: Files, guests: GuestFiles, driver: Driver, membership: Membership) -> None:
         self._name, self._files, self._guests, self._driver, self._membership = name, files, guests, driver, membership
+        self.storage_checks: list[StorageCheck] = []
 
     def inputs(self) -> Inputs:
         return self._driver.manager.master_role.inputs(self._driver.observe())
@@ -137,8 +142,8 @@ class Report:
         states = {sid: display_state(self._files, sid) for sid in self._files.resources}
         return list(status_lines(self.inputs(), states, quorate=self._driver.observe().writable))
 
-    def simulate_failure(self, failed: Set[str]) -> list[Failover]:
-        failovers: list[Failover] = codec.to_builtins(self.predict(self.inputs(), failed))
+    def simulate_failure(self, failed: Set[str], cut_off: Collection[str] = ()) -> list[Failover]:
+        failovers: list[Failover] = codec.to_builtins(self._predict_with_storage(self.inputs(), failed, cut_off))
         return [each | {"name": self._name_of(each["sid"])} for each in failovers]
 
     def summary(self, wall_s: float) -> AvailabilityState | None:
@@ -177,11 +182,22 @@ class Report:
     async def _predict_each_node(self, inputs: Inputs) -> list[Prediction]:
         found = []
         for node in sorted({guest.node for guest in inputs.guests.values()}):
-            found += self.predict(inputs, {node})
+            found += self._predict_with_storage(inputs, {node})
             await asyncio.sleep(0)  # with thousands of guests all nodes together take a second
         return found
 
+    def _predict_with_storage(
+        self, inputs: Inputs, failed: Set[str], cut_off: Collection[str] = ()
+    ) -> list[Prediction]:
+        found = self.predict(inputs, failed)
+        for check in self.storage_checks:
+            moved = {resources.guest_of(each.sid): at for at, each in enumerate(found) if each.target and each.starts}
+            for guest_id, reason in check(moved, {*failed, *cut_off}).items():
+                found[moved[guest_id]] = replace(found[moved[guest_id]], target="", copy_s=0, reason=reason)
+        return found
+
     def predict(self, inputs: Inputs, failed: Set[str]) -> list[Prediction]:
+        """Without `storage_checks`, which read the stored configs: `inputs` may describe a proposed one."""
         has_majority = self._membership.has_majority_without(failed)
         return predict(inputs, failed, self._driver.fenceable(), has_majority=has_majority)
 

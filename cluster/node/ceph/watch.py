@@ -63,6 +63,10 @@ class CephWatch(NodeService):
     def latest(self) -> Maps | None:
         """None without Ceph, and while it does not respond. Includes the stopped managers and metadata servers."""
         self._note_use()
+        return self.peek()
+
+    def peek(self) -> Maps | None:
+        """Like `latest`, for periodic readers, which must not keep an idle cluster at the full polling rate."""
         return self._deployed.observer.maps if self._deployed else None
 
     def refresh_soon(self) -> None:
@@ -131,7 +135,7 @@ class CephWatch(NodeService):
         return await self._external.summary(storage)
 
     def _is_idle(self) -> bool:
-        maps = self._deployed.observer.maps if self._deployed else None
+        maps = self.peek()
         if maps is None or time.monotonic() - self._used_s < IDLE_AFTER_S:
             return False
         are_up = all(each.is_up for each in maps.monitors) and all(each.is_up for each in maps.osds if each.is_in)

@@ -26,6 +26,7 @@ UNKNOWN = CephOutcome(
     quorate=None,
     fits=None,
     inactive_pools=[],
+    cut_off=[],
     guests=[],
 )
 
@@ -58,6 +59,7 @@ class CephSimulator:
             "quorate": impact.has_quorum,
             "fits": not impact.shortage,
             "inactive_pools": list(impact.blocked),
+            "cut_off": sorted(cut_off),
             "guests": [
                 {"vmid": vmid, "name": guest_name(tree, vmid), "node": node.name}
                 for node in state.nodes

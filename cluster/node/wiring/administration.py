@@ -29,6 +29,7 @@ class AdministrationServices(MembershipServices):
         is_real = options.engine == "corosync" and not options.simulated_system
         self.system: System = RealSystem(options.state_dir) if is_real else SimulatedSystem(options.state_dir)
         self.ceph_loader = CephLoader(options, store, self._prepare_ceph)
+        self.availability.report.storage_checks.append(self.ceph_loader.stranded)
         self.updates = Updates(
             options=options,
             ceph=CephUpdate(self.ceph_loader, self.system),

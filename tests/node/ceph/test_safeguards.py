@@ -11,8 +11,9 @@ import pytest
 from cluster.ceph import config
 from cluster.ceph.downtime import Absence
 from cluster.ceph.maps import Daemon
-from cluster.control.availability_requests import ChangeResource, SimulateFailure
+from cluster.control.availability_requests import ChangeResource, GetHaStatus, SimulateFailure
 from cluster.control.ceph_status_requests import CephSummary
+from cluster.control.what_if_requests import WhatIf
 from cluster.errors import Conflict, Unavailable
 from cluster.node.ceph.downtime import record
 from cluster.node.host import ceph_daemons
@@ -52,9 +53,12 @@ async def test_a_ceph_without_quorum_is_purged_only_by_force_on_a_monitors_node(
 
 
 async def ha_simulation(rig):
-    async def failover():
-        (found,) = await rig.ask(SimulateFailure(["alpha"], ROOT))
+    async def failover(*cut_off):
+        (found,) = await rig.ask(SimulateFailure(["alpha"], ROOT, cut_off))
         return found
+
+    async def alerts():
+        return [each async for each in master.availability.report.conditions()]
 
     alpha = rig["alpha"]
     await create_vm(rig, 100)
@@ -65,10 +69,19 @@ async def ha_simulation(rig):
         lambda: any(each["target"] and each["starts"] for each in alpha.availability.report.simulate_failure({"alpha"}))
     )
     assert (await failover())["target"]
+    master = rig[alpha.ha_files.status.master_node]
+    await rig.until(alpha.ceph.watch.latest)
+    cut_off = (await rig.ask(WhatIf(split="beta")))["ceph"]["cut_off"]
+    assert cut_off == ["beta"] and "Ceph storage" in (await failover(*cut_off))["reason"]
     await rig["beta"].ceph.host.stop(Daemon("mon", "beta"))
     alpha.ceph.watch.refresh_soon()
     await rig.until(lambda: not all(each.is_up for each in alpha.ceph.watch.latest().monitors))
     assert not (await failover())["target"] and "Ceph storage would be unavailable" in (await failover())["reason"]
+    (service,) = (await rig.ask(GetHaStatus(foreseen=True)))["services"]
+    assert not service["fate"]["target"] and "Ceph storage" in service["fate"]["reason"]
+    master.ceph.watch.refresh_soon()
+    await rig.until(lambda: "Ceph storage" in str(master.availability.report.simulate_failure({"alpha"})))
+    assert "Ceph storage would be unavailable" in str(await alerts())
 
 
 async def used_addresses(rig, monkeypatch):

@@ -36,5 +36,5 @@ def build_handlers(node: Services) -> list[object]:
         RepositoryHandlers(backups.repositories),
         JobHandlers(node.jobs, guest_files, rights, node.publisher.current),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
-        AvailabilityHandlers(node.availability, node.cluster_log, rights, node.ceph_loader.stranded),
+        AvailabilityHandlers(node.availability, node.cluster_log, rights),
     ]
