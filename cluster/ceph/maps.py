@@ -56,6 +56,7 @@ class Pool(Struct, frozen=True, kw_only=True, omit_defaults=True):
     pg_num: int = 0
     is_erasure: bool = False
     failure_domain: str = "host"
+    buckets: int | None = None  # the usable ones of a failure domain such as rack; None for host and osd
     device_class: str = ""
     applications: tuple[str, ...] = ()
     stored: int = 0

@@ -30,7 +30,8 @@ _ACTIVITY = {
 def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
     status, osd_map = answers["status"], answers.get("osd dump", {})
     health, pgs = answers.get("health") or status["health"], status.get("pgmap", {})
-    pools = tuple(_pools(answers))
+    osds = tuple(_osds(answers))
+    pools = tuple(_pools(answers, osds))
     # `osd set pause` sets two flags.
     flags = {"pause" if each.startswith("pause") else each for each in osd_map.get("flags", "").split(",") if each}
     return Maps(
@@ -40,7 +41,7 @@ def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
         monitors=tuple(_monitors(answers)),
         managers=tuple(_managers(answers, manager_responds)),
         metadata_servers=tuple(_metadata_servers(answers)),
-        osds=tuple(_osds(answers)),
+        osds=osds,
         pools=pools,
         file_systems=tuple(_file_systems(answers, {each.id: each.name for each in pools})),
         creating_pools=tuple(
@@ -168,12 +169,23 @@ def rule_placement(steps: Sequence[Row]) -> tuple[str, str]:
     return domains[-1] if domains else "host", classes.pop() if len(classes) == 1 else ""
 
 
-def _pools(answers: Answers) -> Iterator[Pool]:
+def rule_buckets(steps: Sequence[Row], osd_tree: Row, osds: Sequence[Osd]) -> int | None:
+    """`Pool.buckets` for a CRUSH rule. A bucket counts if it is below the rule's root and has a suitable OSD."""
+    domain, device_class = rule_placement(steps)
+    if domain in ("host", "osd") or not (tree := _by_id(osd_tree)):
+        return None
+    usable = {each.id for each in osds if each.is_in and device_class in ("", each.device_class)}
+    roots = {each.get("item_name", "").partition("~")[0] for each in steps if each["op"] == "take"}
+    usable &= {osd for each in tree.values() if each.get("name") in roots for osd in _below(each, tree)}
+    return sum(not usable.isdisjoint(_below(each, tree)) for each in tree.values() if each.get("type") == domain)
+
+
+def _pools(answers: Answers, osds: Sequence[Osd]) -> Iterator[Pool]:
     usage = {each["id"]: each.get("stats", {}) for each in answers.get("df", {}).get("pools", ())}
     rules = {each["rule_id"]: each.get("steps", ()) for each in answers.get("osd crush rule dump", ())}
     for row in answers.get("osd dump", {}).get("pools", ()):
-        stats = usage.get(row["pool"], {})
-        failure_domain, device_class = rule_placement(rules.get(row.get("crush_rule"), ()))
+        stats, steps = usage.get(row["pool"], {}), rules.get(row.get("crush_rule"), ())
+        failure_domain, device_class = rule_placement(steps)
         stored, available = stats.get("stored", 0), stats.get("max_avail", 0)
         if quota := row.get("quota_max_bytes"):
             available = min(available, max(quota - stored, 0))
@@ -185,6 +197,7 @@ def _pools(answers: Answers) -> Iterator[Pool]:
             pg_num=row.get("pg_num", 0),
             is_erasure=row.get("type") == _ERASURE,
             failure_domain=failure_domain,
+            buckets=rule_buckets(steps, answers.get("osd tree", {}), osds),
             device_class=device_class,
             applications=tuple(row.get("application_metadata", ())),
             stored=stored,

@@ -80,7 +80,9 @@ def parse_erasure_coding(text: str) -> ErasureCoding:
 
 
 def places(pool: Pool, maps: Maps) -> int:
-    """The hosts that can hold a copy, or the OSDs if the pool's rule lets copies share a host."""
+    """The failure domains that can hold a copy: OSDs, hosts, or other CRUSH buckets such as racks."""
+    if pool.buckets is not None:
+        return pool.buckets
     osds = [each for each in maps.osds if each.is_in and pool.device_class in ("", each.device_class)]
     return len(osds) if pool.failure_domain == "osd" else len({each.host for each in osds})
 
@@ -93,7 +95,20 @@ def warnings(pool: Pool, maps: Maps) -> list[str]:
         found.append(
             Message("Pool {pool} has min_size 1. Writes to a single copy are lost if its disk fails.", pool=pool.name)
         )
-    if (count := places(pool, maps)) < pool.size:
+    elif pool.min_size == pool.size:
+        found.append(Message("With min_size equal to size, guests freeze whenever a disk or a node is down."))
+    if pool.buckets is not None and pool.buckets < pool.size:
+        found.append(
+            Message(
+                "Pool {pool} can place only {count} of its {size} replicas, because its CRUSH rule needs a separate "
+                "bucket of type {type} for each. Add such buckets with OSDs, or select another rule.",
+                pool=pool.name,
+                count=pool.buckets,
+                size=pool.size,
+                type=pool.failure_domain,
+            )
+        )
+    elif (count := places(pool, maps)) < pool.size:
         found.append(
             Message(
                 "Pool {pool} can place only {count} of its {size} replicas. Add OSDs on more hosts.",

@@ -57,6 +57,7 @@ class PoolRow(TypedDict):
     pg_num: int
     is_erasure: bool
     failure_domain: str
+    buckets: int | None
     device_class: str
     applications: list[str]
     stored: int | None

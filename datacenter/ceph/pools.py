@@ -142,10 +142,7 @@ async def _risks(state: State, _request: Any, params: Row) -> list[Consequence]:
         size, min_size = int(params["size"]), int(params["min_size"])
     except ValueError:
         return []
-    found = _warnings(state, params["name"], size, min_size)
-    if size == min_size > 1:
-        found.append(Message("With min_size equal to size, guests freeze whenever a disk or a node is down."))
-    return [Consequence(level="warning", text=each) for each in found]
+    return [Consequence(level="warning", text=each) for each in _warnings(state, params["name"], size, min_size)]
 
 
 async def check_out(state: State, _request: Any, params: Row) -> list[Consequence]:

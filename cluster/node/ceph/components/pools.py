@@ -238,7 +238,8 @@ class Pools:
         for each in await self.client.command("osd crush rule dump"):
             if each["rule_name"] == rule:
                 domain, device_class = parsing.rule_placement(each["steps"])
-                pool = replace(pool, failure_domain=domain, device_class=device_class)
+                buckets = parsing.rule_buckets(each["steps"], await self.client.command("osd tree"), maps.osds)
+                pool = replace(pool, failure_domain=domain, buckets=buckets, device_class=device_class)
         if (count := min(pools.places(pool, maps), capacity.copies_left(maps, pool))) < minimum:
             reason = Message("would stop all I/O: only {count} replicas can be placed", count=count)
             raise wrong_field("min_size", reason)

@@ -30,7 +30,7 @@ def _create_pool(state: State, given: Row) -> None:
         "pool_name": given["pool"],
         "type": 3 if profile else 1,
         "size": size,
-        "min_size": int(profile["k"]) + 1 if profile else min(size, 2),
+        "min_size": min(int(profile["k"]) + 1, size - 1) if profile else min(size, 2),
         "pg_num": given.get("pg_num", 32),
         "pg_placement_num": given.get("pg_num", 32),
         "pg_autoscale_mode": given.get("autoscale_mode", "on"),
