@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from typing import Literal, TypedDict
+from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
 from cluster.secret import Secret
@@ -110,12 +110,15 @@ class AffectedGuest(TypedDict):
 
 
 class PowerPlan(TypedDict):
-    """The effect of a reboot or shutdown. `quorum` is a sentence, and is empty for a standalone node."""
+    """The effect of a reboot or shutdown. `quorum` is a sentence, and is empty for a standalone node.
+
+    `ceph` is the reason why Ceph cannot spare the node, if any. It is also one of the `warnings`."""
 
     keeps_quorum: bool
     quorum: str
     warnings: list[str]
     guests: list[AffectedGuest]
+    ceph: NotRequired[str]
 
 
 class PlanHostPower(Request[PowerPlan], tag="host.power-plan"):

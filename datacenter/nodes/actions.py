@@ -17,7 +17,7 @@ from datacenter.api import internal_call
 from datacenter.api.guests.migration import MAINTENANCE, PLACEMENT
 from datacenter.api.permission import perm
 from datacenter.machines import bulk_migration
-from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE, for_node
+from datacenter.nodes.power import REBOOT, SHUT_DOWN, WAKE, ceph_warning, for_node
 from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.sheets import forms, views
@@ -249,8 +249,9 @@ async def dialog(request: Any, name: str, action: str) -> HttpResponse:
 async def maintenance_plan(request: Any) -> HttpResponse:
     """Where each guest would migrate to, with the options that the dialog currently has."""
     options = {name: int(name in request.GET) for name in ("stopped", "restart")}
+    node = request.GET.get("node", "")
     try:
-        rows = await internal_call.ask(request, "GET", MAINTENANCE, {"node": request.GET.get("node", ""), **options})
+        rows = await internal_call.ask(request, "GET", MAINTENANCE, {"node": node, **options})
     except QuireError as error:
         return fragment(request, "nodes/_maintenance_plan.html", problem=error.message)
-    return fragment(request, "nodes/_maintenance_plan.html", rows=rows)
+    return fragment(request, "nodes/_maintenance_plan.html", rows=rows, ceph_warning=await ceph_warning(request, node))

@@ -10,10 +10,11 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from cluster.errors import QuireError
+from cluster.message import Message
 from cluster.model import NodeState
 from datacenter.api import internal_call
 from datacenter.nodes import readings, tables
-from datacenter.pages import fragment
+from datacenter.pages import fragment, load_snapshot
 from datacenter.session.page import page
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import Field
@@ -47,10 +48,26 @@ WAKE = Action(
 FORCE = Field("force", _("Continue even if Ceph cannot spare the node"), "check")
 
 
-def for_node(action: Action, node: NodeState) -> Action:
+def has_ceph(node: NodeState) -> bool:
     """Only a node with Ceph daemons reports their memory."""
-    has_ceph = readings.of(node, "cephmem") is not None
-    return replace(action, fields=(*action.fields, FORCE)) if has_ceph and action in (REBOOT, SHUT_DOWN) else action
+    return readings.of(node, "cephmem") is not None
+
+
+def for_node(action: Action, node: NodeState) -> Action:
+    may_force = has_ceph(node) and action in (REBOOT, SHUT_DOWN)
+    return replace(action, fields=(*action.fields, FORCE)) if may_force else action
+
+
+async def ceph_warning(request: Any, name: str) -> str:
+    """The warning that entering maintenance mode would log. Empty for a user who may not reboot the node."""
+    if (node := (await load_snapshot()).cluster.node(name)) is None or not has_ceph(node):
+        return ""
+    try:
+        found = await internal_call.ask(request, "GET", "/nodes/{node}/power-plan", {"node": name, "command": "reboot"})
+    except QuireError:
+        return ""
+    reason = found.get("ceph")
+    return Message("Do not reboot or shut down the node yet. {reason}", reason=reason) if reason else ""
 
 
 @require_GET

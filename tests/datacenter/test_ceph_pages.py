@@ -5,11 +5,13 @@ import json
 import re
 
 import pytest
+from django.urls import reverse
 
 from cluster.ceph.maps import Daemon
 from cluster.errors import Conflict
 from datacenter import gateway
 from datacenter.access import rights, tickets
+from datacenter.nodes.power import has_ceph
 from datacenter.tasks import receipts
 from tests.browser.walk import CEPH
 from tests.cast import ALICE
@@ -75,6 +77,8 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
     assert await finished(rig, await rig.root.post(retry, **await open_form(rig.root, cancel))) == "OK"
     await shown(rig, "", "Ceph is healthy")
 
+    await rig.until(lambda: has_ceph(rig["alpha"].publisher.current().node("alpha")))
+    assert "Do not reboot" not in await rig.root.page(reverse("maintenance-plan"), node="alpha")
     await run(rig, "flags/set?flag=noout")
     await shown(rig, "", f'href="{PAGE}/configuration">Flags')
     await run(rig, "flags/clear?flag=noout")
@@ -85,7 +89,7 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
     assert "min_size" in errors(await submit(rig.root, f"{PAGE}/pools/edit?name=ceph", size="5", min_size="4"))
     await run(rig, "pools/create", name="fast")
     await shown(rig, "/pools", "edit?name=fast")
-    await run(rig, "pools/edit?name=fast", size="2")
+    assert await finished(rig, await submit(rig.root, f"{PAGE}/pools/edit?name=fast", size="2")) == "WARNINGS: 1"
     await shown(rig, "/pools", "2 / 2")
     assert "confirm" in errors(await submit(rig.root, f"{PAGE}/pools/delete?name=fast", confirm="ceph"))
     await run(rig, "pools/delete?name=fast", confirm="fast", remove_storages="1")
@@ -99,6 +103,8 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
     await rig["beta"].ceph.host.stop(Daemon("mon", "beta"))
     await shown(rig, "/services", "Out of quorum")
     assert "note-bad" in await rig.root.page(f"{PAGE}/mon/stop", check="1", node="alpha", service="mon.alpha")
+    plan = await rig.root.page(reverse("maintenance-plan"), node="alpha")
+    assert "Do not reboot or shut down the node yet. Ceph would lose its quorum" in plan and "No guests" in plan
     await rig["alpha"].ceph.host.stop(Daemon("mon", "alpha"))
     await shown(rig, "/services", "Ceph's status is unknown")
     await run(rig, "cluster/start", node="alpha")

@@ -55,8 +55,8 @@ class HostPowerHandlers:
                 remaining=remaining,
                 required=required,
             )
-        warnings = [self.system.apt_obstacle(), await self._ceph_obstacle()]
-        warnings.append(await self.system.reboot_obstacle())
+        ceph = await self._ceph_obstacle()
+        warnings = [self.system.apt_obstacle(), ceph, await self.system.reboot_obstacle()]
         if risk and self.ha.resources and not self.ha.status.disarm:
             warnings.append(Message("Without quorum, the HA guests of all nodes are stopped. Disarm HA first."))
         if (run := rolling.read(self.ha.tree)) and run.is_working:
@@ -70,6 +70,7 @@ class HostPowerHandlers:
             "quorum": quorum,
             "warnings": list(filter(None, warnings)),
             "guests": [self._affected(each, request.command) for each in visible],
+            "ceph": ceph,
         }
 
     @handles(HostPower, require.active_user)
