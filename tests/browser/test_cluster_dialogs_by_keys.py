@@ -30,6 +30,7 @@ def test_the_dialogs_that_change_the_cluster(site: Site, visitor: Visitor) -> No
     go(page, site.url)
     invitation(keyed)
     site.do("refuse", request="Rename", field="name", sentence="There is one of that name.")
+    rename_refusal_is_shown_once(site, keyed)
     job(site, keyed, "Rename cluster", {"name": "taken"}, {"name": "works"}, "Rename")
     navigate(page, site.url, "/nodes/beta")
     job(site, keyed, "Rename$", {"name": "gamma"}, {"name": "delta"}, "Rename")
@@ -67,6 +68,19 @@ def test_a_cluster_is_joined_after_a_wrong_text_and_a_wrong_password(site: Site,
     followed(site, keyed)
     assert keyed.problems == [], "\n".join(keyed.problems)
     assert keyed.walked == {"act-title", "task-title"}
+
+
+def rename_refusal_is_shown_once(site: Site, keyed: Keyed) -> None:
+    site.do("refuse", request="Plan", field="name", sentence="The name is reserved.")
+    opener = keyed.page.get_by_role("button", name="Rename cluster", include_hidden=True).first
+    keyed.open(opener)
+    typed = keyed.fill({"name": "reserved"})
+    shown = keyed.dialog.get_by_text("The name is reserved.").locator("visible=true")
+    expect(shown).to_have_count(1)
+    assert keyed.send() == 422 and keyed.is_refused(typed), keyed.what
+    expect(shown).to_have_count(1)
+    keyed.escape(opener)
+    site.do("allow", request="Plan")
 
 
 def job(site: Site, keyed: Keyed, button: str, wrong: dict[str, str], right: dict[str, str], name: str = "") -> None:
