@@ -8,9 +8,10 @@ from cluster.ceph import networks, safety
 from cluster.ceph.maps import Daemon
 from cluster.ceph.operations.preflight import Preflight, Selection, obstacle
 from cluster.ceph.operations.record import Plan, Setup, Step
+from cluster.ceph.operations.survey import Survey
 from cluster.message import Message
 
-HOSTS_MIN, FILE_SYSTEM = 3, "cephfs"
+HOSTS_MIN, METADATA_SERVERS, FILE_SYSTEM = 3, 3, "cephfs"
 PGS_MIN, PGS_MAX, PGS_PER_OSD = 32, 1024, 60
 
 
@@ -47,7 +48,7 @@ def deploy(
         Step(1, first, "initialize"),
         *(Step(2, node, "create-daemon", daemon=Daemon("mon", node)) for node in monitors),
         *osds,
-        *(Step(3, node, "create-daemon", daemon=metadata_server(node)) for node in monitors[:3] if cephfs),
+        *(Step(3, node, "create-daemon", daemon=metadata_server(node)) for node in hosts[:METADATA_SERVERS] if cephfs),
         Step(4, first, "create-pool", pool),
         # Each manager starts with its monitor, and loads its modules while the OSDs and the pool are created.
         *(Step(4, node, "create-daemon", daemon=Daemon("mgr", node)) for node in monitors),
@@ -72,6 +73,9 @@ def add_disks(check: Preflight, *, disks: Sequence[str], encrypted: bool | None)
     selected = check.disks(disks)
     if not disks:
         check.refuse(Message("Select at least one disk."))
+    for node in selected:
+        if check.survey.has(node, "mon"):  # a node with only OSDs may just have lost its disks
+            check.refuse(_lost_daemons(check.survey, node))
     new = [node for node in selected if not check.survey.has(node, "osd")]
     return Plan(
         kind="add-disks", title=Message("Add disks to Ceph"), steps=_extend(check, selected, new, [], encrypted)
@@ -84,13 +88,16 @@ def add_node(
     survey, selected = check.survey, check.disks(disks)
     if selected.keys() - {name}:
         check.refuse(Message("Select only disks of {node}.", node=name))
-    if survey.has(name, "osd"):
+    if lost := _lost_daemons(survey, name):
+        check.refuse(lost)
+    elif survey.has(name, "osd"):
         check.refuse(Message("{node} already has OSDs. Add disks to it instead.", node=name))
     count, daemons = len(survey.maps.monitors), []
     if not survey.has(name, "mon") and ((count < HOSTS_MIN or count % 2 == 0) if monitor is None else monitor):
         daemons.append(Daemon("mon", name))
-    standbys = sum(each.is_up and "standby" in each.state for each in survey.maps.metadata_servers)
-    if survey.maps.file_systems and not standbys and not survey.has(name, "mds"):
+    servers = survey.maps.metadata_servers
+    has_enough = len(servers) >= METADATA_SERVERS and any(each.is_up and "standby" in each.state for each in servers)
+    if survey.maps.file_systems and not has_enough and not survey.has(name, "mds"):
         daemons.append(metadata_server(name))
     services = [Step(1, name, "create-daemon", daemon=each) for each in daemons]
     steps = _extend(check, selected, [name], services, encrypted)
@@ -100,6 +107,19 @@ def add_node(
 def metadata_server(node: str) -> Daemon:
     """Its name must not start with a digit."""
     return Daemon("mds", f"m{node}" if node[:1].isdigit() else node)
+
+
+def _lost_daemons(survey: Survey, name: str) -> str:
+    """The refusal for a reinstalled node, whose former daemons are still part of Ceph."""
+    node, daemons = survey.nodes.get(name), survey.daemons_on(name)
+    if not node or node.error or node.daemons or not daemons or any(safety.is_up(survey.maps, one) for one in daemons):
+        return ""
+    return Message(
+        "{node} no longer has its Ceph daemons: {daemons}. If the node was reinstalled, retire it as permanently lost, "
+        "and then add it again.",
+        node=name,
+        daemons=safety.names(sorted(daemons)),
+    )
 
 
 def _extend(
