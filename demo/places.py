@@ -219,6 +219,9 @@ class LabPlaces:
             # A host whose corosync was never configured, whatever this machine's own folder holds.
             own = ["/etc/corosync", *([OWN_STATE] if self._disk_mib else []), *self._ceph_folders]
             own += (*libvirt.PRIVATE, *containers.PRIVATE) if self._with_libvirt else ()
+            # For the storages' mount points, unless that would hide the demo's own files.
+            if not any(Path(each).resolve().is_relative_to("/mnt") for each in (self._state, __file__, sys.executable)):
+                own.append("/mnt")
             self._lab.up(links=2, management=True, private=own, disk_mib=self._disk_mib)
             record.write_text(f"{self._lab.management}\n")
             for name in self._lab.nodes if self._with_libvirt else ():

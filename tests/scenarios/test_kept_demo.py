@@ -1,5 +1,6 @@
 """A demo on real corosync that is started again from its kept state."""
 
+import subprocess
 import tempfile
 from pathlib import Path
 
@@ -46,3 +47,9 @@ def test_it_refuses_to_start_while_another_lab_has_its_network(places):
             places("first")
     finally:
         other.down()
+
+
+def test_the_mount_points_of_storages_stay_in_its_folder(places):
+    (node,) = places("mounts").all()
+    found = subprocess.check_output([*node.enter, "stat", "--format=%d:%i", "/mnt"], text=True).strip()
+    assert found in [f"{each.stat().st_dev}:{each.stat().st_ino}" for each in node.folder.parent.rglob("mnt")]
