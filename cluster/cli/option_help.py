@@ -183,6 +183,7 @@ _BY_PROGRAM = {
         "erasure-coding": "k=N,m=N, and optionally failure-domain, device-class or profile",
         "force": "Even if data becomes unavailable or Ceph loses its quorum",
         "fs create name": "Name (default: cephfs)",
+        "gone-for-good": "Take over Ceph, because the former cluster will never run again",
         "hotstandby": "Follow the active server's journal, for a faster failover",
         "logs": "Also delete the logs",
         "mds create name": "Name (default: the node's)",

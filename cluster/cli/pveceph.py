@@ -72,7 +72,7 @@ def change(call: Invocation) -> int:
 COMMANDS.derive(
     "install", f"POST {CEPH}/install", Invocation.run, option("repository", ""), flag("allow-experimental", "")
 )
-for _name in ("init", "purge", "start", "stop", "restart"):
+for _name in ("init", "purge", "unlock", "start", "stop", "restart"):
     COMMANDS.derive(_name, f"POST {CEPH}/{_name}")
 COMMANDS.derive("status", f"GET {CEPH}/status", as_lines(status_lines), FORMAT, text="Show Ceph's status.")
 for _kind, _key in {"mon": "monid", "mgr": "id", "mds": "name"}.items():

@@ -99,6 +99,11 @@ class InitCeph(Request[None], tag="ceph.init"):
     disable_cephx: bool = False
 
 
+class UnlockCeph(Request[None], tag="ceph.unlock"):
+    user: str
+    gone_for_good: bool = False
+
+
 class PurgeCeph(Request[str], tag="ceph.purge"):
     user: str
     logs: bool = False

@@ -6,7 +6,7 @@ Creating or leaving a cluster keeps the tree and starts a new log. Joining a clu
 from __future__ import annotations
 
 import time
-from collections.abc import Callable, Iterable, Iterator
+from collections.abc import Callable, Iterable, Iterator, Mapping
 from contextlib import closing, contextmanager
 from dataclasses import replace
 from itertools import groupby
@@ -40,13 +40,16 @@ def begin(path: Path, uuid: str, node_id: int, snapshot: Snapshot) -> None:
         records.reset_lineage(uuid, node_id, snapshot, blank=False, dropped=())
 
 
-def separate(path: Path, uuid: str, node_id: int, without: Callable[[str], bool]) -> None:
-    """Like `found`, but for leaving a cluster: also delete the paths that `without` selects."""
+def separate(
+    path: Path, uuid: str, node_id: int, without: Callable[[str], bool], files: Mapping[str, bytes] | None = None
+) -> None:
+    """Like `found`, but for leaving a cluster: also delete the paths that `without` selects, and write `files`."""
     with locked(path):
         machine = _committed_machine(path)
         dropped = _apply_remaining(machine)
         paths = sorted(machine.tree.path_of(entry.inode) for entry in machine.tree.walk())
-        operations = tuple(Remove(each) for each in reversed(paths) if without(each))
+        removals = (Remove(each) for each in reversed(paths) if without(each))
+        operations = (*removals, *(Write(each, data) for each, data in (files or {}).items()))
         machine.tree.apply(Command(f"separate {uuid}", node_id, int(time.time() * 1000), "", "", operations))
         _start_lineage(path, machine, uuid, node_id, 1, dropped)
 

@@ -14,6 +14,7 @@ from cluster.devices import mappings
 from cluster.network.sdn import files as sdn
 from cluster.snapshots import schedules
 from cluster.storage import secrets as storage_secrets
+from cluster.storage.ceph import lockout
 from cluster.store_files import advance_grants, guest_references, guest_rights, masks, node_references
 from cluster.store_files.declaration import Deletion, Join, Readers, Rescue, StoreFile
 from cluster.store_files.masks import Secrets
@@ -129,6 +130,7 @@ _STORAGE = (
 CEPH_FILES = (
     _copied("ceph.conf", secrets=_KEY),  # a node that leaves may still have storages that rely on it
     *(_private(path, stays_with_cluster=True) for path in ceph.KEYRINGS.values()),
+    _shared(lockout.PATH, join=Join.IGNORE),
     # Only the cluster that deployed Ceph manages it.
     _generated(ceph.DEPLOYMENT),
     _generated(ceph.STORAGE_KEYS, readers=Readers.ROOT),

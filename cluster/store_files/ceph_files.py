@@ -25,7 +25,7 @@ def mirrors_ceph(tree: Tree) -> Callable[[str], bool]:
 
 
 def kept_by_survivor(tree: Tree, node: str) -> Callable[[str], bool]:
-    """Returns a test for a path. A node that leaves a lost cluster with its Ceph daemons still manages Ceph.
+    """Returns a test for a path. A node that leaves a lost cluster with its Ceph daemons can take over Ceph.
 
     It must not revoke the storages' keys, because the other nodes may return and use them."""
     kept = [each for each in CEPH_FILES if each.rescue is Rescue.KEEP] if node in placement.nodes(tree) else []

@@ -27,7 +27,7 @@ OPEN = {
     ("POST", "/cluster/config/tokens/nodes/{node}/retire"),
 }
 ROOT_ONLY = {
-    *(("POST", f"/nodes/{{node}}/ceph/{each}") for each in ("install", "purge", "osd")),
+    *(("POST", f"/nodes/{{node}}/ceph/{each}") for each in ("install", "purge", "unlock", "osd")),
     ("DELETE", "/nodes/{node}/ceph/osd/{osdid}"),
     *(
         ("POST", f"/cluster/ceph/{each}{review}")

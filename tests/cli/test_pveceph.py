@@ -24,6 +24,10 @@ async def test_the_steps_of_proxmox_ves_manual_work(tmp_path):
         assert "mgr: alpha(active)" in status and "osd: 1 osds: 1 up, 1 in" in status
         assert "osd.0" in await sh("pveceph stop --service osd.0", fails=True)
         assert "vms" in await sh("pveceph purge", fails=True)
+        await node.daemon.host.store_write_all({"ceph-lockout": b""})
+        assert "has left" in await sh("pveceph pool destroy vms", fails=True)
+        assert "--gone-for-good" in await sh("pveceph unlock", fails=True)
+        await sh("pveceph unlock --gone-for-good")
         for line in ("pool destroy vms", "stop --service osd.0", "osd destroy 0 --cleanup", "purge"):
             await sh(f"pveceph {line}")
         assert node.daemon.local_store.tree.read("ceph.conf") is None

@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from cluster.ceph import config as ceph
 from cluster.errors import Conflict
 from cluster.guests import adoption
 from cluster.guests.config import parse
@@ -14,6 +15,7 @@ from cluster.membership.join.in_use import Taken, kind_of, storage_sections
 from cluster.message import Message
 from cluster.network.sdn import files as sdn
 from cluster.storage import secrets
+from cluster.storage.ceph import lockout
 from cluster.store_files.catalog import declaration_of, guest_of
 from cluster.store_files.declaration import Join
 
@@ -46,7 +48,7 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
     needed = {each.format(name) for each in secrets.ALL_FILES for name in named}
     needed |= {sdn.RUNNING, CLUSTER_RULES}  # not imported, but the plan names the guests that depend on them
     if any(head.startswith(("rbd:", "cephfs:")) for head in used):
-        needed.add(secrets.CEPH_CONF)
+        needed |= {secrets.CEPH_CONF, ceph.DEPLOYMENT, lockout.PATH}
     for path, data in own.items():
         rule = declaration_of(path).join
         if path in needed or rule is Join.MAPPINGS or (rule is Join.WITH_GUEST and guest_of(path) in ids):

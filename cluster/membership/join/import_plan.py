@@ -19,6 +19,7 @@ from cluster.membership.join import import_references
 from cluster.membership.join.in_use import Taken, kind_of, source_of, storage_sections, taken
 from cluster.message import Message
 from cluster.storage import definition, secrets
+from cluster.storage.ceph import lockout
 from cluster.store_files import guest_rights
 from cluster.store_files.catalog import declaration_of, guest_of, node_of
 from cluster.store_files.declaration import Join
@@ -153,6 +154,10 @@ class _Planning:
                 if (source or fresh != name) and (settings or source != source_of(storage)):
                     settings["path"] = _free(f"{definition.MOUNTS}/{fresh}", self._node, self._theirs.mounts)
                     self._report(STORAGE, head, "renamed", Message("Mounted at {path}.", path=settings["path"]))
+            if name in lockout.storages(self._own.get):
+                settings["disable"] = "1"
+                reason = Message("Disabled, because it has the data of this node's former cluster.")
+                self._report(STORAGE, head, "kept", reason)
             self._secret_paths |= {each.format(name): each.format(fresh) for each in secrets.ALL_FILES}
             section = _section(kind, fresh, lines, settings | {"nodes": self._node})
             self._sections.setdefault(STORAGE, []).append(section)

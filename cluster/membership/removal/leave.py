@@ -33,6 +33,10 @@ REMOVAL_S = 40.0
 USE_FORCE = Message("Use force to leave without updating the cluster.")
 DISSOLVE = Message("Use force to dissolve the cluster and make the node standalone.")
 KEEPS_CEPH = Message("This node keeps its Ceph daemons. Keep the lost nodes off: only one cluster may manage Ceph.")
+LOSES_CEPH = Message(
+    "This node will be locked out of Ceph and its storages. Migrate or shut down the guests that use them. If the "
+    "cluster is permanently lost, run 'pveceph unlock --gone-for-good' afterwards."
+)
 AGAIN = "Run Leave cluster again to make this node standalone."
 
 
@@ -114,6 +118,8 @@ class _Leaving:
         stored = await read_configuration(self._host)
         self._document, self._digest = conf.parse(stored.data), stored.digest
         self._cluster_name = self._document.cluster_name
+        if await ceph.is_deployed(self._host) and any(one.name != self._host.name for one in self._document.nodes()):
+            run.warn(LOSES_CEPH)
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             return f"OK, {self._cluster_name} has already removed this node"

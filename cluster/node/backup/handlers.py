@@ -115,6 +115,7 @@ class BackupHandlers:
     @handles(requests.Prune, _may_prune)
     async def prune(self, request: requests.Prune) -> TaskStarted:
         keep, storage = self._retention(request), self.storages.here(request.storage).name
+        await self.storages.check_changeable(storage)
 
         async def work(task: Task) -> None:
             with self.backups.archives.open(storage) as archive:

@@ -19,8 +19,10 @@ from cluster.node.ceph.components.pools import Pools
 from cluster.node.ceph.components.removal import Removal
 from cluster.node.ceph.components.services import Services
 from cluster.node.ceph.components.storages import CephStorages
+from cluster.node.ceph.guarded_client import GuardedClient
 from cluster.node.ceph.host.interface import CephHost
 from cluster.node.ceph.lock import CephLock
+from cluster.node.ceph.lockout import CephLockout
 from cluster.node.ceph.records import Records
 from cluster.node.ceph.recovery import Recovery
 from cluster.node.ceph.waiting import POLL_S, Waiting
@@ -47,11 +49,11 @@ class Ceph:
         access: Access,
         storages: StorageWatch,
         guest_files: GuestFiles,
-        removal_notice: Callable[[], str],
+        lockout: CephLockout,
     ) -> None:
-        self.host, self.client, self.removal_notice = host, client, removal_notice
+        self.host, self.client, self.lockout = host, GuardedClient(client, lockout.reason), lockout
         self.has_quorum: Callable[[], bool] = lambda: store.is_open and store.replica.writable
-        self.watch = CephWatch(options, store, host, client, storages, publisher)
+        self.watch = CephWatch(options, store, host, self.client, storages, publisher)
         self.storages = CephStorages(self.client, access.directory, guest_files, access.rights)
         self.pools = Pools(self.client, self.storages)
         self.file_systems = FileSystems(self.client, self.pools, self.storages)
@@ -65,7 +67,7 @@ class Ceph:
         return [*self.watch.conditions(), *self.recovery.conditions()]
 
     def _build_steps(self, options: Options, store: ApiStore, publisher: Publisher) -> None:
-        self.lock = CephLock(options.name, store, time.time)
+        self.lock = CephLock(options.name, store, time.time, self.lockout.reason)
         self.approval = StopApproval(self.client, self.lock, SIMULATED_PAUSE_S if options.simulates_ceph else PAUSE_S)
         self.wait = Waiting(self.host, self.client, SIMULATED_PAUSE_S if options.simulates_ceph else POLL_S)
         self.context = context = Context(

@@ -11,9 +11,9 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.requirements import requirements
 from cluster.message import Message
 from cluster.model import ClusterState, NodeState
-from cluster.node.ceph import usage
 from cluster.node.ceph.assembly import Ceph
 from cluster.node.guests.config.files import GuestFiles
+from cluster.storage.ceph import usage
 from cluster.storage.definition import Storage
 
 PEERING_S = 120.0  # after that, an inactive placement group may belong to another pool, or never recover
@@ -47,7 +47,7 @@ class GuestStorage:
 
     def stranded(self, guest_ids: Collection[int], failed: Collection[str]) -> dict[int, str]:
         """The guests that no node could start after the failure of these nodes, each with the reason."""
-        if (maps := self._ceph.watch.latest()) is None:
+        if (maps := self._ceph.watch.peek()) is None:
             states = (node.storage(name) for node in self._others() for name in self.storages())
             is_cut_off = any(each and each.active for each in states)  # then this node cannot judge
             blocked = set() if is_cut_off else self.storages()

@@ -16,7 +16,7 @@ import msgspec
 from msgspec.structs import replace
 
 from cluster import codec
-from cluster.ceph import config, downtime, placement
+from cluster.ceph import config, downtime, placement, safety
 from cluster.ceph.maps import Daemon
 from cluster.deadline import wait_for_event
 from cluster.errors import Conflict, QuireError
@@ -57,9 +57,12 @@ class Locked(Conflict):
 
 
 class CephLock(NodeService):
-    """An owner may take the lock again, from any node. `purpose` is shown to users, such as "Reboot"."""
+    """An owner may take the lock again, from any node. `purpose` is shown to users, such as "Reboot".
 
-    def __init__(self, node: str, store: Store, now_s: Callable[[], float]) -> None:
+    `lockout` returns why this node may not change Ceph at all, if so."""
+
+    def __init__(self, node: str, store: Store, now_s: Callable[[], float], lockout: Callable[[], str] = str) -> None:
+        self.lockout = lockout
         self._node, self._store, self._now_s = node, store, now_s
         self._steps: list[str] = []  # the owners that are inside `held`
         self._claims: list[Callable[[str], bool]] = []
@@ -75,7 +78,8 @@ class CephLock(NodeService):
             raise Locked(holder)
 
     def check_step(self, owner: str = "") -> None:
-        """Raises Locked if `held` would refuse instead of waiting."""
+        """Raises Locked if `held` would refuse instead of waiting, and Conflict on a former member."""
+        safety.refuse(self.lockout())
         if (holder := self.holder()) and holder.is_durable:
             self.check(owner)
 
@@ -150,6 +154,7 @@ class CephLock(NodeService):
 
     async def _take(self, owner: str, purpose: str, *, is_durable: bool) -> None:
         def taken(_found: Holder | None) -> Holder:
+            safety.refuse(self.lockout())
             self.check(owner)
             holder = self.holder()
             if holder is None or (is_durable and not (holder.is_durable and holder.node == self._node)):

@@ -82,6 +82,8 @@ class Recovery(NodeService):
 
     async def recover(self) -> None:
         """Raises Conflict with the first failure, after trying every entry."""
+        if self._ceph.lock.lockout():  # the cluster may have finished or canceled these changes
+            return
         problems = [await _problem_of(self._recover_entry(each)) for each in self._entries() if each.state != "ready"]
         if maps := self._latest():
             for daemon in set(maps.daemons_on(self._ceph.node)) - {each.daemon for each in self._entries()}:

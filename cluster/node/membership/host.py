@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from cluster.alerts import settings as alert_settings
+from cluster.ceph import config as ceph_config
 from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
@@ -45,6 +46,7 @@ from cluster.replica.events import DeclaredLost
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 from cluster.storage import definition
+from cluster.storage.ceph import lockout
 from cluster.store_files.ceph_files import kept_by_survivor
 
 BACKUPS_MAX = 10
@@ -214,7 +216,8 @@ class NodeHost:
         await self._local_store.separate(
             lambda path: (
                 first_start.is_the_clusters(path, self.name, others=confirmed) and (confirmed or not is_kept(path))
-            )
+            ),
+            self._ceph_lockout(),
         )
         self._former.drop()
         tree = self._local_store.tree
@@ -229,11 +232,22 @@ class NodeHost:
         await self.store_write_all(files)
         self._renew_certificate()
 
+    def _ceph_lockout(self) -> dict[str, bytes]:
+        members = [each.name for each in self._local_store.nodes()]
+        return lockout.on_leaving(self._local_store.tree.read, self.name, members)
+
+    async def _undo_join(self, backup: Path) -> None:
+        """A survivor of a lost cluster had the same Ceph before it joined."""
+        files, fsid = self._ceph_lockout(), ceph_config.setting(self._local_store.tree, "fsid")
+        await self._local_store.restore(backup)
+        if files and not self._local_store.clustered and ceph_config.setting(self._local_store.tree, "fsid") == fsid:
+            await self.store_write_all(files)
+
     async def restore_store(self, backup: str, *, keep: bool = False) -> None:
         path = self._options.backup_dir / backup
         if not path.exists():
             return
-        await self._local_store.restore(path)
+        await (self._undo_join(path) if keep else self._local_store.restore(path))
         self._former.drop()
         if not keep:
             path.unlink()

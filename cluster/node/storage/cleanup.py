@@ -43,7 +43,7 @@ class StorageCleanup(NodeService):
         await self._processes.close()
 
     async def _clean_up(self) -> None:
-        used = [each for each in self._storages.enabled() if each.is_used]
+        used = [each for each in self._storages.enabled() if each.is_used and not self._storages.locked_out(each.name)]
         await unmount_others(str(self._runtime), {each.name for each in used}, self._processes)
         remove_credentials(self._runtime, keep={each.name for each in self._storages.all()})
         for storage in (self._storages.with_secrets(each) for each in used if each.kind == "rbd"):

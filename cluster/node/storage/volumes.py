@@ -25,6 +25,11 @@ from cluster.storage.volumes import act
 
 LOOK_S, WORK_S = 25.0, 6 * 3600.0
 LOOKS_AT_ONCE, WORKS_AT_ONCE = 2, 4
+# Not `fill`: a guest that starts with lowered expected votes rewrites its own cloud-init drive and TPM state.
+_CHANGES = frozenset({
+    "allocate", "become_base", "copy", "describe", "drop_snapshots", "duplicate", "fence", "free", "hand_over", "link",
+    "resize", "snapshot", "take",
+})  # fmt: skip
 
 log = logging.getLogger(__name__)
 
@@ -74,6 +79,8 @@ class NodeVolumes(NodeService):
         await asyncio.gather(*(each.close() for each in lanes))
 
     async def _ask(self, storage: str, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:
+        if name in _CHANGES:
+            await self._storages.check_changeable(storage)
         found = self._storages.with_secrets(self._storages.here(storage))
         with self._simulation(found) as simulated:
             if simulated:

@@ -44,6 +44,14 @@ class Looks(Protocol):
     async def close(self) -> None: ...
 
 
+class Lockout(Protocol):
+    """Keeps a former member away from the storages of its cluster."""
+
+    def obstacle(self, storage: str) -> str: ...
+
+    async def confirm_membership(self, storage: str) -> None: ...
+
+
 class StorageWatch(NodeService):
     """`data` gives the committed `storage.cfg`, `local_path` is where this node has `local`.
 
@@ -59,7 +67,9 @@ class StorageWatch(NodeService):
         with_secrets: Callable[[Storage], Storage],
         history: UsageHistory,
         is_witness: Callable[[], bool],
+        lockout: Lockout | None = None,
     ) -> None:
+        self._lockout, self._had_lockout = lockout, False
         self.with_secrets, self.history, self.is_witness = with_secrets, history, is_witness
         self._node, self._local_path, self._data, self._say, self._look = node, local_path, data, say, look
         self._looks: dict[str, tuple[Storage, Looks]] = {}
@@ -98,10 +108,22 @@ class StorageWatch(NodeService):
             raise Unavailable(f"storage '{name}' is not available on node '{self._node}'")
         if not found.is_used:
             raise Unavailable(f"storage '{name}' has the unsupported type {found.kind}")
+        if reason := self.locked_out(name):
+            raise self._unavailable(name, reason)
         state = self._states.get(name)
         if state is not None and not state.active:
             raise self._unavailable(name, state.reason)
         return found
+
+    def locked_out(self, name: str) -> str:
+        """The reason, or empty."""
+        return self._lockout.obstacle(name) if self._lockout else ""
+
+    async def check_changeable(self, name: str) -> None:
+        """Before deleting or overwriting data. Raises NotFound, Unavailable."""
+        self.here(name)
+        if self._lockout:
+            await self._lockout.confirm_membership(name)
 
     async def while_responding(self, name: str, work: Callable[[], Awaitable[T]]) -> T:
         """If a client is waiting, a shared storage that has just gone silent fails the work within two seconds."""
@@ -169,9 +191,12 @@ class StorageWatch(NodeService):
     # --- measuring --------------------------------------------------------------------------------------------------
 
     def committed(self) -> None:
-        """Applies a changed `storage.cfg`, or a newly accepted restic repository, immediately."""
+        """Applies a changed `storage.cfg`, a lifted lockout, or a newly accepted restic repository, immediately."""
         repositories = (each for each, _ in self._looks.values() if definition.REPOSITORY in each.properties)
         if self._data() is not self._read or any(self.with_secrets(each) != each for each in repositories):
+            self._changed.set()
+        if self._had_lockout and not any(map(self.locked_out, self._looks)):
+            self._had_lockout = False
             self._changed.set()
 
     def tell(self) -> None:
@@ -226,6 +251,9 @@ class StorageWatch(NodeService):
         name = storage.name
         before, now_s = self._states.get(name), time.time()
         try:
+            if reason := self.locked_out(name):  # measuring would mount it
+                self._had_lockout = True
+                raise Unavailable(reason)
             usage = await look.usage()
             days = await self.history.days_until_full(name, usage, now_s)
             state = StorageState(name, True, now_s, **asdict(usage), shared=storage.shared, full_in_days=days)

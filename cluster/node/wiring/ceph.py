@@ -33,7 +33,7 @@ def _construct(node: ProtectionServices, system: System, host: CephHost, client:
         node.access,
         node.storages,
         node.guests.files,
-        lambda: node.removed.sentence,
+        node.ceph_lockout,
     )
     environment = OperationEnvironment(
         options=options,

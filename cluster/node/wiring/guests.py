@@ -5,6 +5,7 @@ from __future__ import annotations
 from cluster.availability.files import Files
 from cluster.membership import roles
 from cluster.netconfig import kernel
+from cluster.node.ceph.lockout import CephLockout
 from cluster.node.containers.assembly import make_container_host
 from cluster.node.firewall.assembly import Firewall
 from cluster.node.guest_networks.assembly import GuestNetworks
@@ -43,6 +44,7 @@ class GuestServices(CoreServices):
 
     def _build_storage(self) -> None:
         options, store = self.options, self.local_store
+        self.ceph_lockout = CephLockout(store, lambda: self.removed.sentence)
         self.storages = StorageWatch(
             options.name,
             str(options.local_storage),
@@ -55,6 +57,7 @@ class GuestServices(CoreServices):
             ),
             UsageHistory(options.state_dir / "storage-history.json"),
             is_witness=lambda: roles.is_witness(store.tree, options.name),
+            lockout=self.ceph_lockout,
         )
         store.committed.connect(lambda _changes, _whole: self.storages.committed())
         self.board.member_joined.connect(self.storages.tell)

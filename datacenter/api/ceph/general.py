@@ -69,6 +69,12 @@ class CephPurgeParameters(OfCephNode, kw_only=True):
     force: bool = False
 
 
+class CephUnlockParameters(OfCephNode, kw_only=True):
+    """`gone-for-good` declares that the former cluster will never run again. Otherwise, no storage may use its Ceph."""
+
+    gone_for_good: bool = msgspec.field(default=False, name="gone-for-good")
+
+
 class CephValueParameters(OfCephNode, kw_only=True):
     names: ConfigKeys = msgspec.field(name="config-keys")
 
@@ -218,6 +224,15 @@ ENDPOINTS = (
         "Remove an empty Ceph from the node. The configuration and keys are deleted with the last monitor.",
         requests.PurgeCeph,
         CephPurgeParameters,
+        permission=ROOT,
+    ),
+    on_node(
+        "POST",
+        "unlock",
+        "Allow a node that has left its cluster to use Ceph again.",
+        requests.UnlockCeph,
+        CephUnlockParameters,
+        None,
         permission=ROOT,
     ),
     view("cfg/raw", "Get ceph.conf, without keys and passwords.", str),

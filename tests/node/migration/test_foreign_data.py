@@ -43,7 +43,8 @@ async def test_deleting_a_volume_names_all_its_snapshots(monkeypatch, caplog):
 
     monkeypatch.setattr(worker_calls, "ask", ask)
     lines = []
-    disks = Disks(NodeVolumes(Mock(), lambda _: nullcontext()), Mock(), Mock(obstacle=lambda *_: ""), Mock(), Mock())
+    storages = Mock(check_changeable=AsyncMock())
+    disks = Disks(NodeVolumes(storages, lambda _: nullcontext()), Mock(), Mock(obstacle=lambda *_: ""), Mock(), Mock())
     await disks.free(100, [VOLUME], lines.append)
     assert SNAPSHOTS[0] in lines[0] and all(each in caplog.text for each in SNAPSHOTS)
 

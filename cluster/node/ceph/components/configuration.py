@@ -31,7 +31,7 @@ class Configuration:
     def __init__(self, context: Context, address: str, marker: Path, state: Callable[[], ClusterState | None]) -> None:
         self._node, self._store, self._host = context.node, context.store, context.host
         self._address, self._marker, self._state = address, marker, state
-        self._syncing = asyncio.Lock()
+        self._syncing, self._lockout = asyncio.Lock(), context.lock.lockout
 
     async def check_init(self, network: str = "", cluster_network: str = "", size: int = 0, min_size: int = 0) -> None:
         """Raises Conflict or InvalidInput."""
@@ -61,6 +61,7 @@ class Configuration:
 
     async def check_host(self) -> None:
         """Raises Conflict unless this node can get a new daemon."""
+        safety.refuse(self._lockout())
         tree, node = self._store.tree, self._node
         safety.refuse(config.fault(config.text(tree), config.check_deployed(tree)))
         if roles.is_witness(tree, node):
@@ -119,6 +120,7 @@ class Configuration:
         self, network: str, cluster_network: str, size: int, min_size: int
     ) -> tuple[dict[str, str], str]:
         """The given settings, and the public network for a new cluster without one."""
+        safety.refuse(self._lockout())
         safety.refuse(config.FOREIGN if config.is_foreign(self._store.tree) else "")
         for parameter, count in (("size", size), ("min_size", min_size)):
             if not 0 <= count <= SIZE_MAX:

@@ -16,8 +16,8 @@ from cluster.access.names import ROOT
 from cluster.ceph.config import STORAGE_KEYS
 from cluster.errors import QuireError
 from cluster.node.access.directory import Directory, Draft
-from cluster.node.ceph import usage
 from cluster.node.ceph.client import CephClient, CephRefusal
+from cluster.node.ceph.components.storage_users import guests_on
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.storage import definition, secrets
@@ -101,17 +101,11 @@ class StorageKeys(NodeService):
         for user, key in keys.items():
             current, former = _using(user, defined), _using(user, removed)
             key.storages = sorted({*key.storages, *current, *former})
-            is_needed = bool(current) or any(self._has_guests(each, defined) for each in key.storages)
+            is_needed = bool(current or guests_on(key.storages, defined, self._guests))
             key.unused_since = 0.0 if is_needed else key.unused_since or time.time()
             if not is_needed and (former or time.time() - key.unused_since > GRACE_S):
                 due.append(user)
         return due
-
-    def _has_guests(self, storage: str, defined: Sequence[Storage]) -> bool:
-        """Stopped guests count too, because the state of those on an offline node is unknown."""
-        mentions = [f"{definition.MOUNTS}/{storage}{after}" for after in "/, \n"]
-        mentions += [before + each for each in usage.prefixes(storage, defined) for before in " \t=,:"]
-        return any(self._guests.containing(each.lower(), own_only=False) for each in mentions)
 
     async def _entry(self, user: str) -> dict[str, Any] | None:
         try:

@@ -10,24 +10,21 @@ from functools import cached_property, lru_cache
 
 from cluster.ceph import config, safety
 from cluster.errors import Conflict, wrong_field
-from cluster.formats import ceph_monitors
-from cluster.guests import ownership
-from cluster.guests.requirements import snippets
 from cluster.message import Message, listed
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
-from cluster.node.ceph import usage
 from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.components.storage_keys import StorageKeys
+from cluster.node.ceph.components.storage_users import guests_on
 from cluster.node.ceph.host.interface import Log
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.storage import drafts
 from cluster.node.tasks.guest_names import guest_name
 from cluster.replica.tree import Tree
 from cluster.storage import definition, edits, secrets
+from cluster.storage.ceph import usage
 from cluster.storage.definition import Storage
 
-KINDS = ("rbd", "cephfs")
 NAMED_MAX = 10
 _OWNER = re.compile(r"(?:^|/)(?:vm|base)-([0-9]{3,9})-")
 _LOCATION = ("pool", "data-pool", "fs-name")
@@ -54,12 +51,8 @@ class CephStorages:
 
     def all(self) -> list[Storage]:
         """Including those that name the cluster's monitors as if it were external."""
-        own = _hosts(config.mon_host(self.tree))
-        return [
-            each
-            for each in definition.storages(self._config())
-            if each.kind in KINDS and (not (hosts := each.properties.get("monhost")) or own & _hosts(hosts))
-        ]
+        monitors, defined = config.mon_host(self.tree), definition.storages(self._config())
+        return [each for each in defined if usage.is_on_cluster(each.kind, each.properties, monitors)]
 
     def on_pool(self, pool: str) -> list[Storage]:
         return [each for each in self.all() if each.kind == "rbd" and pool in _pools(each.properties)]
@@ -92,8 +85,8 @@ class CephStorages:
         return {**settings, "username": user_of(name), secrets.KEYRING: key}
 
     async def check_location(self, kind: str, settings: Mapping[str, str]) -> None:
-        """Raises InvalidInput if a new storage would get a key for a pool or file system that does not exist."""
-        if not self._needs_key(kind, settings):
+        """Raises InvalidInput if a new storage on the deployed cluster names a missing pool or file system."""
+        if not self._is_own(kind, settings):
             return
         if kind == "rbd":
             await self._check_pools({"pool": settings.get("pool") or "rbd", "data-pool": settings.get("data-pool", "")})
@@ -102,7 +95,7 @@ class CephStorages:
 
     async def check_data_pool(self, storage: Storage, pool: str) -> None:
         """Before a change. Raises InvalidInput."""
-        is_own = storage.kind == "rbd" and not storage.properties.get("monhost") and config.is_deployed(self.tree)
+        is_own = storage.kind == "rbd" and self._is_own(storage.kind, storage.properties)
         if is_own and pool != storage.properties.get("data-pool"):
             await self._check_pools({"data-pool": pool})
 
@@ -112,9 +105,12 @@ class CephStorages:
             if pool and pool not in existing:
                 raise wrong_field(key, Message("must be an existing Ceph pool"))
 
+    def _is_own(self, kind: str, settings: Mapping[str, str]) -> bool:
+        return config.is_deployed(self.tree) and usage.is_on_cluster(kind, settings, config.mon_host(self.tree))
+
     def _needs_key(self, kind: str, settings: Mapping[str, str]) -> bool:
         has_login = any(map(settings.get, ("monhost", secrets.KEYRING))) or secrets.ceph_user(settings) != "admin"
-        return kind in KINDS and not has_login and config.is_deployed(self.tree)
+        return not has_login and self._is_own(kind, settings)
 
     async def follow_change(self, name: str) -> None:
         """Lets the storage's key use its new data pool."""
@@ -126,6 +122,9 @@ class CephStorages:
         """Returns the storage's key. An existing key also keeps its pools, because images may still use them."""
         entity = f"client.{user_of(storage.name)}"
         caps = _capabilities(storage)
+        if storage.properties.get("namespace"):  # a pool's first image would need a write outside the namespace
+            for pool in _pools(storage.properties):
+                await self.client.init_rbd_pool(pool)
         await self.keys.claim(user_of(storage.name), storage.name)
         try:
             (entry,) = await self.client.command("auth get-or-create", entity=entity, caps=_flat(caps))
@@ -167,17 +166,11 @@ class CephStorages:
 
     def _check_no_guests(self, name: str, storages: Iterable[str], user: str, images: Sequence[str]) -> None:
         ids = {int(found[1]) for each in images if (found := _OWNER.search(each))} & self.guests.ids().keys()
-        for prefix in {each for storage in storages for each in self.prefixes(storage)}:
-            candidates = self.guests.containing(prefix.lower().rstrip("/"), own_only=False)
-            ids.update(each for each in candidates if usage.any_below(self._volumes(each), (prefix,)))
+        ids |= guests_on(storages, definition.storages(self._config()), self.guests)
         self._refuse_for(name, ids, user)
 
     def prefixes(self, storage: str) -> tuple[str, ...]:
         return _prefixes(storage, self._config())
-
-    def _volumes(self, vmid: int) -> list[str]:
-        guest = self.guests.find(vmid).config
-        return [*(each.volume for each in ownership.references(guest, vmid)), *snippets(guest.main)]
 
     def _refuse_for(self, name: str, ids: set[int], user: str) -> None:
         if ids:
@@ -213,20 +206,14 @@ def _prefixes(storage: str, storage_cfg: bytes) -> tuple[str, ...]:
     return usage.prefixes(storage, definition.storages(storage_cfg))
 
 
-def _hosts(text: str) -> set[str]:
-    try:
-        return {host for host, _ in ceph_monitors.monitors(text)}
-    except ValueError:
-        return set()
-
-
 def _pools(settings: Mapping[str, str]) -> list[str]:
     return [*filter(None, (settings.get("pool", "rbd"), settings.get("data-pool")))]
 
 
 def _capabilities(storage: Storage) -> dict[str, list[str]]:
     if storage.kind == "rbd":
-        grants = [f"profile rbd pool={each}" for each in _pools(storage.properties)]
+        scope = f" namespace={namespace}" if (namespace := storage.properties.get("namespace")) else ""
+        grants = [f"profile rbd pool={each}{scope}" for each in _pools(storage.properties)]
         return {"mon": ["profile rbd"], "osd": grants, "mgr": grants}
     name = storage.properties.get("fs-name")
     only = f" fsname={name}" if name else ""

@@ -39,8 +39,8 @@ class CephHandlers:
         return self.ceph.client
 
     def client_for_change(self) -> CephClient:
-        """A removed node still has Ceph's key, but its users and permissions are no longer updated."""
-        safety.refuse(self.ceph.removal_notice())
+        """Refuses a former member before a task starts."""
+        safety.refuse(self.ceph.lockout.reason())
         return self.client()
 
     def check_quorum(self) -> None:

@@ -58,6 +58,11 @@ class SetupHandlers(CephHandlers):
             ),
         )
 
+    @handles(requests.UnlockCeph, require.root)
+    async def unlock(self, request: requests.UnlockCeph) -> None:
+        await self.ceph.lockout.lift(request.user, is_cluster_lost=request.gone_for_good)
+        self.ceph.context.changed.emit()
+
     @handles(requests.ReadCephFlags, require.audit)
     async def read_flags(self, _request: requests.ReadCephFlags) -> list[requests.CephFlag]:
         if not config.is_established(self.tree):

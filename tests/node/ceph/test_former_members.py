@@ -1,0 +1,116 @@
+"""A former member does not know the cluster's newer guests, so it must not change the cluster's Ceph data."""
+
+from unittest.mock import AsyncMock
+
+import pytest
+
+from cluster.ceph import config
+from cluster.control import ceph_requests as requests
+from cluster.control.backup_requests import Prune
+from cluster.control.guest_requests import CreateGuest, EndGuest, StartGuest
+from cluster.control.membership_requests import LeaveCluster, RemoveNode
+from cluster.control.storage_requests import StorageAdd, StorageRemove, VolumeAllocate, VolumeRemove
+from cluster.errors import Conflict, Unavailable
+from cluster.membership.join.import_content import own_files
+from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.in_use import Taken, taken
+from cluster.storage.ceph import lockout
+from tests.node.ceph.guests import create_vm, run
+from tests.node.ceph.rig import ROOT, cluster
+
+pytestmark = pytest.mark.slow
+
+DISK = "vm-100-disk-0"
+DELETE = VolumeRemove(storage="ceph", volume=DISK, user=ROOT, wait_s=30)
+ALLOCATE = VolumeAllocate(storage="ceph", vmid=101, filename="vm-101-disk-0", size=1 << 20, user=ROOT)
+DATA = (DELETE, ALLOCATE, Prune(storage="cephfs", keep="keep-last=1", user=ROOT))
+MANAGEMENT = (
+    requests.SetCephFlag(ROOT, "pause", True),
+    requests.DestroyCephPool(ROOT, "ceph", force=True),
+    requests.DestroyCephOsd(ROOT, 0),
+    requests.CreateCephService(user=ROOT, kind="mds", name="new"),
+    requests.InitCeph(ROOT),
+    requests.PurgeCeph(ROOT),
+    StorageAdd(storage="new", type="rbd", settings={"pool": "ceph"}, user=ROOT),
+)
+
+
+@pytest.fixture
+async def rig(made_trio, tmp_path):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as started:
+        await started.deploy(cephfs=True)
+        yield started
+
+
+async def assert_refused(rig, node, changes, reason):
+    for request in changes:
+        with pytest.raises((Conflict, Unavailable), match=reason):
+            await rig.ask(request, node)
+
+
+async def test_a_removed_node_is_locked_out_also_after_leaving_and_joining_another_cluster(rig):
+    await rig.join()
+    delta = rig["delta"]
+    await rig.until(lambda: delta.storages.room("ceph"))
+    await rig.ask(RemoveNode("delta"))
+    await rig.until(lambda: delta.removed.sentence)
+    await create_vm(rig, 100)
+    await assert_refused(rig, "delta", DATA, "delta was removed")
+
+    await run(rig, LeaveCluster(), "delta")
+    await assert_refused(rig, "delta", DATA, "has left")
+    assert await rig["alpha"].ceph.client.images("ceph") == [DISK]
+    own = await own_files(delta.host)
+    assert [b"disable 1" in each for each in plan_import(own, "delta", Taken()).sections["storage.cfg"]] == [True] * 2
+    assert not plan_import(own, "delta", taken(await own_files(rig["alpha"].host))).sections
+
+    for name in ("ceph", "cephfs"):
+        await assert_refused(rig, "delta", [requests.UnlockCeph(ROOT)], "gone-for-good")
+        await rig.ask(StorageRemove(storage=name, user=ROOT), "delta")
+    await rig.ask(requests.UnlockCeph(ROOT), "delta")
+    assert not delta.ceph_lockout.reason()
+
+
+async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_declared_lost(rig, monkeypatch):
+    await rig.stop("gamma")
+    await create_vm(rig, 100)
+    for name in ("alpha", "beta"):  # Ceph keeps running
+        monkeypatch.setattr(rig[name].ceph.client, "close", AsyncMock())
+        await rig.stop(name)
+    await rig.start("gamma")
+    gamma = rig["gamma"]
+    await rig.until(lambda: gamma.storages.room("ceph") and gamma.storages.room("cephfs"))
+    monkeypatch.setattr("cluster.node.ceph.lockout.QUORUM_S", 0)
+    await assert_refused(rig, "gamma", DATA, "quorum")  # it cannot tell whether it was removed or replaced
+
+    monkeypatch.setattr(gamma.host, "answering_nodes", AsyncMock(return_value={}))  # the rig has no web server
+    daemons = await gamma.ceph.host.daemons()
+    await run(rig, LeaveCluster(force=True), "gamma")
+    await assert_refused(rig, "gamma", DATA + MANAGEMENT, "has left")
+    assert await gamma.ceph.client.images("ceph") == [DISK]
+    assert await gamma.ceph.host.daemons() == daemons and config.admin_key(gamma.local_store.tree)
+    assert await rig.ask(requests.CephReport(user=ROOT, report="pool"), "gamma")
+
+    await assert_refused(rig, "gamma", [requests.UnlockCeph(ROOT)], "gone-for-good")
+    await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "gamma")
+    await rig.until(lambda: gamma.storages.room("ceph"))
+    for request in (ALLOCATE, MANAGEMENT[-1]):
+        await rig.ask(request, "gamma")
+    for request in (CreateGuest({"memory": "64", "scsi0": "ceph:1"}, 102), StartGuest(102)):
+        assert await run(rig, request, "gamma") == "OK"
+
+    await gamma.host.restore_store(await gamma.host.backup_store(), keep=True)  # as when a later join is undone
+    await assert_refused(rig, "gamma", DATA, "has left")
+    assert await run(rig, EndGuest(102, "stop"), "gamma") == "OK"
+    assert "has left" in await run(rig, StartGuest(102), "gamma")
+
+
+def test_the_lockout_spares_the_last_member_and_ceph_clusters_that_quire_did_not_deploy():
+    defined = "cephfs: fs\n\ndir: nested\n\tpath /mnt/pve/fs/a\n\n"
+    defined += "rbd: named\n\tmonhost 127.0.0.2:6789\n\nrbd: external\n\tmonhost 127.0.0.3\n"
+    foreign = {config.CONF: b"[global]\nmon_host = 127.0.0.2\n", "storage.cfg": defined.encode()}
+    assert not lockout.on_leaving(foreign.get, "alpha", ["beta"]) and not lockout.storages(foreign.get)
+    deployed = foreign | {config.DEPLOYMENT: b"{}"}
+    assert not lockout.on_leaving(deployed.get, "alpha", ["alpha"])
+    left = foreign | lockout.on_leaving(deployed.get, "alpha", ["beta"])
+    assert lockout.storages(left.get) == {"fs", "nested", "named"}
