@@ -111,6 +111,7 @@ async def cut_off_purge(rig, ceph):
     for each in ceph.storages.all():
         await rig.ask(StorageRemove(storage=each.name, user=ROOT))
     await rig.until(lambda: not ceph.lock.holder())
-    with patch.object(ceph.client, "command", AsyncMock(side_effect=Unavailable("timed out"))):
+    silent = AsyncMock(side_effect=Unavailable("timed out"))
+    with patch.multiple(ceph.client, command=silent, maps=silent):
         assert "responds on beta and gamma" in await rig.finish(await rig.ask(PurgeCeph(ROOT, force=True)))
     assert config.is_established(ceph.storages.tree)
