@@ -48,8 +48,10 @@ def separate(
         machine = _committed_machine(path)
         dropped = _apply_remaining(machine)
         paths = sorted(machine.tree.path_of(entry.inode) for entry in machine.tree.walk())
-        removals = (Remove(each) for each in reversed(paths) if without(each))
-        operations = (*removals, *(Write(each, data) for each, data in (files or {}).items()))
+        operations: tuple[Remove | Write, ...] = (
+            *(Remove(each) for each in reversed(paths) if without(each)),
+            *(Write(each, data) for each, data in (files or {}).items()),
+        )
         machine.tree.apply(Command(f"separate {uuid}", node_id, int(time.time() * 1000), "", "", operations))
         _start_lineage(path, machine, uuid, node_id, 1, dropped)
 
