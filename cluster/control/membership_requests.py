@@ -317,7 +317,7 @@ class ContentInUse(TypedDict):
     """The SHA-1 digests of files and mount points (by path), storages (by section header), mappings and VNets.
 
     `guests` are the IDs in use, and `granted` the free IDs that have permissions. `disks` has a digest of each
-    disk's location, by guest ID."""
+    disk's location, by guest ID. `ceph_fsid` is empty unless the cluster has deployed Ceph."""
 
     files: dict[str, str]
     storages: dict[str, str]
@@ -327,6 +327,7 @@ class ContentInUse(TypedDict):
     vnets: dict[str, str]
     granted: list[int]
     disks: dict[str, list[str]]
+    ceph_fsid: str
 
 
 class ContentTaken(Request[ContentInUse], tag="cluster.content-taken"):

@@ -16,7 +16,7 @@ from cluster.guests.config import parse, render
 from cluster.guests.host_resources import host_resources
 from cluster.membership import references
 from cluster.membership.join import import_references
-from cluster.membership.join.in_use import Taken, kind_of, source_of, storage_sections, taken
+from cluster.membership.join.in_use import Taken, fsid_in, kind_of, source_of, storage_sections, taken
 from cluster.message import Message
 from cluster.storage import definition, secrets
 from cluster.storage.ceph import lockout
@@ -59,6 +59,7 @@ class _Planning:
         self._storage_names: dict[str, str] = {}
         self._mapping_names: dict[str, str] = {}
         self._mine = taken(own)
+        self._has_same_ceph = bool(theirs.ceph_fsid) and theirs.ceph_fsid == fsid_in(own)
         self._numbers = self._numbered()
         self._disk_users = {disk: guest for guest, disks in theirs.disks.items() for disk in disks}
         self._warnings: list[str] = []
@@ -154,7 +155,7 @@ class _Planning:
                 if (source or fresh != name) and (settings or source != source_of(storage)):
                     settings["path"] = _free(f"{definition.MOUNTS}/{fresh}", self._node, self._theirs.mounts)
                     self._report(STORAGE, head, "renamed", Message("Mounted at {path}.", path=settings["path"]))
-            if name in lockout.storages(self._own.get):
+            if not self._has_same_ceph and name in lockout.storages(self._own.get):
                 settings["disable"] = "1"
                 reason = Message("Disabled, because it has the data of this node's former cluster.")
                 self._report(STORAGE, head, "kept", reason)
@@ -163,8 +164,10 @@ class _Planning:
             self._sections.setdefault(STORAGE, []).append(section)
 
     def _monitors(self, storage: definition.Storage) -> dict[str, str]:
-        """A Ceph storage that relies on this node's ceph.conf must not follow the cluster's."""
-        if storage.properties.get("monhost") or self._is_identical(secrets.CEPH_CONF):
+        """A Ceph storage that relies on this node's ceph.conf must not follow another Ceph cluster's.
+
+        On the same Ceph, a `monhost` would hide from the ownership check that two storages have the same volumes."""
+        if storage.properties.get("monhost") or self._has_same_ceph or self._is_identical(secrets.CEPH_CONF):
             return {}
         monitors = secrets.with_secrets(storage, self._own.get, "").properties.get("monhost")
         return {"monhost": monitors} if monitors else {}

@@ -7,7 +7,9 @@ from dataclasses import dataclass, field
 from fnmatch import fnmatchcase
 
 from cluster.access import user_cfg
+from cluster.ceph import config as ceph
 from cluster.devices import mappings
+from cluster.formats import ceph_conf
 from cluster.guests import ownership
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
@@ -34,6 +36,7 @@ class Taken:
     vnets: Mapping[str, str] = field(default_factory=dict)
     granted: frozenset[int] = frozenset()  # free guest IDs that have ACL entries or are in a pool
     disks: Mapping[str, list[str]] = field(default_factory=dict)  # their locations, by guest ID
+    ceph_fsid: str = ""  # only of a Ceph cluster that Quire has deployed
 
     def unavailable_ids(self) -> set[int]:
         """A renumbered guest must not inherit rights or files."""
@@ -56,7 +59,13 @@ def taken(files: Mapping[str, bytes]) -> Taken:
         vnets={name: _network_of(networks, name) for name in networks.vnets},
         granted=frozenset(guest_rights.ids_in(user_cfg.parse(files.get(user_cfg.PATH, b""))) - guests),
         disks=_disks(files),
+        ceph_fsid=fsid_in(files) if ceph.DEPLOYMENT in files else "",
     )
+
+
+def fsid_in(files: Mapping[str, bytes]) -> str:
+    conf = ceph_conf.parse(files.get(ceph.CONF, b"").decode("utf-8-sig", "replace"))
+    return conf.get("global", {}).get("fsid", "").lower()
 
 
 def kind_of(path: str) -> Kind:

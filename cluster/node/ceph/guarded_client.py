@@ -13,6 +13,7 @@ from cluster.node.ceph.client import CephClient
 _QUERY = re.compile(
     r"(.* )?(df|dump|get|health|last|ls|metadata|ok-to-stop|perf|safe-to-destroy|show|(autoscale-)?status|tree)"
 )
+_QUORUM_CHECK = ("config-key set", "quire/quorum-check")  # a harmless write that follows the start of a monitor
 
 
 class GuardedClient:
@@ -22,7 +23,7 @@ class GuardedClient:
         self._client, self._lockout = client, lockout
 
     async def command(self, prefix: str, given: bytes = b"", /, **arguments: object) -> Any:
-        if not _QUERY.fullmatch(prefix):
+        if not _QUERY.fullmatch(prefix) and (prefix, arguments.get("key")) != _QUORUM_CHECK:
             safety.refuse(self._lockout())
         return await self._client.command(prefix, given, **arguments)
 

@@ -82,6 +82,7 @@ class JoinHandlers:
             "vnets": dict(taken.vnets),
             "granted": sorted(taken.granted),
             "disks": dict(taken.disks),
+            "ceph_fsid": taken.ceph_fsid,
         }
 
     @handles(requests.PlanImport, require.root)

@@ -44,8 +44,8 @@ class Rig:
         await self.until(self._is_settled)
 
     async def join(self, name="delta"):
-        (self.folder / name).mkdir(0o750)
-        daemon = await self._launch(name)
+        (self.folder / name).mkdir(0o750, exist_ok=True)
+        daemon = self.daemons.get(name) or await self._launch(name)
         await self.until(lambda: daemon.local_store.tree.find(certificate_paths(name)[0]))  # written with its keys
         added = await self.ask(AddNode(name, {0: daemon.options.address}, apiversion=1))
         daemon.workflow_running.set()

@@ -8,12 +8,14 @@ from cluster.ceph import config
 from cluster.control import ceph_requests as requests
 from cluster.control.backup_requests import Prune
 from cluster.control.guest_requests import CreateGuest, EndGuest, StartGuest
-from cluster.control.membership_requests import LeaveCluster, RemoveNode
-from cluster.control.storage_requests import StorageAdd, StorageRemove, VolumeAllocate, VolumeRemove
+from cluster.control.host_requests import PlanHostPower
+from cluster.control.membership_requests import Admission, ContentTaken, LeaveCluster, RemoveNode, UndoRemoval
+from cluster.control.storage_requests import StorageAdd, StorageChange, StorageRemove, VolumeAllocate, VolumeRemove
 from cluster.errors import Conflict, Unavailable
-from cluster.membership.join.import_content import own_files
+from cluster.membership.join.import_content import own_files, read_taken
 from cluster.membership.join.import_plan import plan_import
-from cluster.membership.join.in_use import Taken, taken
+from cluster.membership.join.in_use import taken
+from cluster.node.ceph.lockout import LEFT
 from cluster.storage.ceph import lockout
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import ROOT, cluster
@@ -61,14 +63,38 @@ async def test_a_removed_node_is_locked_out_also_after_leaving_and_joining_anoth
     await assert_refused(rig, "delta", DATA, "has left")
     assert await rig["alpha"].ceph.client.images("ceph") == [DISK]
     own = await own_files(delta.host)
-    assert [b"disable 1" in each for each in plan_import(own, "delta", Taken()).sections["storage.cfg"]] == [True] * 2
-    assert not plan_import(own, "delta", taken(await own_files(rig["alpha"].host))).sections
+    other = taken({config.DEPLOYMENT: b"{}", config.CONF: b"fsid = other\n"})
+    assert [b"disable 1" in each for each in plan_import(own, "delta", other).sections["storage.cfg"]] == [True] * 2
+    await rig["alpha"].host.store_write_all({config.CONF: own[config.CONF] + b"[mds.new]\nhost = beta\n"})
+    assert not plan_import(own, "delta", read_taken(await rig.ask(ContentTaken()))).sections
+    await rig.ask(StorageChange(ROOT, "ceph", {"content": "images"}))
+    (alias,) = plan_import(own, "delta", read_taken(await rig.ask(ContentTaken()))).sections["storage.cfg"]
+    assert b"monhost" not in alias and b"disable" not in alias
 
     for name in ("ceph", "cephfs"):
         await assert_refused(rig, "delta", [requests.UnlockCeph(ROOT)], "gone-for-good")
         await rig.ask(StorageRemove(storage=name, user=ROOT), "delta")
     await rig.ask(requests.UnlockCeph(ROOT), "delta")
     assert not delta.ceph_lockout.reason()
+
+
+async def test_undoing_the_removal_or_joining_again_ends_the_lockout(rig):
+    await rig.join()
+    alpha, delta = rig["alpha"], rig["delta"]
+    await rig.ask(RemoveNode("delta"))
+    await rig.until(lambda: delta.removed.sentence and delta.local_store.connection.idle)
+    await rig.ask(UndoRemoval("delta"))
+    conf, key = alpha.local_store.tree.read("corosync.conf"), alpha.options.authkey.read_bytes()
+    admission = Admission(corosync_conf=conf.decode(), corosync_authkey=key.decode("latin-1"))
+    await delta.removed.readmission._readmit(admission)  # the rig has no web server
+    await rig.until(lambda: delta.local_store.replica.writable and delta.storages.room("ceph"))
+    await rig.ask(ALLOCATE, "delta")
+
+    await run(rig, LeaveCluster(), "delta")
+    await assert_refused(rig, "delta", [ALLOCATE], "has left")
+    await rig.join()
+    await rig.until(lambda: delta.storages.room("ceph"))
+    assert await run(rig, CreateGuest({"memory": "64", "scsi0": "ceph:1"}, 102), "delta") == "OK"
 
 
 async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_declared_lost(rig, monkeypatch):
@@ -90,6 +116,8 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
     assert await gamma.ceph.client.images("ceph") == [DISK]
     assert await gamma.ceph.host.daemons() == daemons and config.admin_key(gamma.local_store.tree)
     assert await rig.ask(requests.CephReport(user=ROOT, report="pool"), "gamma")
+    start = await rig.ask(requests.ControlCephDaemons(user=ROOT, action="start", service="mon"), "gamma")
+    assert (await rig.finish(start), (await rig.ask(PlanHostPower("reboot"), "gamma"))["ceph"]) == ("OK", LEFT)
 
     await assert_refused(rig, "gamma", [requests.UnlockCeph(ROOT)], "gone-for-good")
     await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "gamma")

@@ -70,7 +70,7 @@ class CephDowntime(NodeService):
             self.context.lock.check(owner)
         except Locked as error:
             return error.message
-        return await self.context.approval.obstacle(daemons)
+        return self.context.lock.lockout() or await self.context.approval.obstacle(daemons)
 
     async def power_obstacle(self, owner: str = "") -> str:
         """Like `obstacle`, for a reboot or shutdown, after which the daemons run the installed version."""
