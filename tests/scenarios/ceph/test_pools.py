@@ -73,6 +73,19 @@ def test_a_storages_key_opens_only_its_pools_and_images_block_the_deletion(hosts
     assert not [each["entity"] for each in tools(hosts).ceph("auth", "ls")["auth_dump"] if "quire" in each["entity"]]
 
 
+def test_a_storage_in_a_namespace_works_on_new_pools_and_cannot_write_outside_it(hosts):
+    alpha = hosts.first
+    finish(hosts, alpha.post(f"{CEPH}/pool", name="lab", add_storages=0, **{"erasure-coding": "k=2,m=1"}, **SMALL))
+    tools(hosts).run("rbd", "namespace", "create", "lab-metadata/team")
+    alpha.post(
+        "/storage", type="rbd", storage="team", pool="lab-metadata", namespace="team", **{"data-pool": "lab-data"}
+    )
+    allocate(hosts, "team")
+    assert tools(hosts).run("rbd", "ls", "lab-metadata/team").split() == [b"vm-900-disk-0"]
+    with pytest.raises(LabError, match="not permitted"):
+        write_with_key_of(hosts, "team", "lab-metadata")
+
+
 def test_risky_sizes_are_applied_with_a_warning(hosts):
     alpha = hosts.first
     finish(hosts, alpha.post(f"{CEPH}/pool", name="risky", size=4, **SMALL), "WARNINGS: 1")
