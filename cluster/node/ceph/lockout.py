@@ -18,7 +18,8 @@ LEFT = Message(
 )
 STILL_CONFIGURED = Message(
     "This node still has storages or daemons of its former cluster's Ceph, and could delete the disks of that "
-    "cluster's guests. Remove the storages, or use --gone-for-good if that cluster will never run again."
+    "cluster's guests. Remove the storages, or reinstall the node if it has daemons. Use --gone-for-good only if that "
+    "cluster will never run again."
 )
 
 
