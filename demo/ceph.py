@@ -19,10 +19,10 @@ def empty_disks(node: Visited) -> dict[str, list[dict[str, Any]]]:
     return {each["node"]: [disk for disk in each["disks"] if not disk["obstacle"]] for each in nodes}
 
 
-def begin_deployment(node: Visited, **more: object) -> None:
+def begin_deployment(node: Visited, network: str = NETWORK, **more: object) -> None:
     """On the first empty disk of each node."""
     disks = ",".join(each[0]["id"] for each in empty_disks(node).values())
-    node.post("/cluster/ceph/deploy", network=NETWORK, disks=disks, pool=POOL, **more)
+    node.post("/cluster/ceph/deploy", network=network, disks=disks, pool=POOL, **more)
 
 
 def finish_operation(node: Visited) -> None:

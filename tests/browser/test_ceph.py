@@ -3,6 +3,7 @@
 import pytest
 from playwright.sync_api import expect
 
+from demo import ceph
 from tests.browser import ceph_pages
 from tests.browser.keyed import Keyed
 from tests.browser.menus import action
@@ -72,6 +73,9 @@ def test_a_disk_is_replaced_and_all_empty_disks_are_added(hosts, visitor):
 
 @pytest.mark.exhaustive
 def test_every_tab_and_dialog_is_accessible_and_fits(hosts, visitor):
+    if hosts.first.get(ceph.OPERATION) is None:  # the earlier tests were not selected
+        ceph.begin_deployment(hosts.first, network="127.20.0.0/24", cephfs=1)
+        ceph.finish_operation(hosts.first)
     page = at(visitor, hosts, "alpha", "/datacenter/ceph")
     walk = Walk(page)
     walk.speak("de")
