@@ -54,10 +54,10 @@ async def test_metadata_servers_restart_with_one_rank_and_without_standby_replay
 async def test_a_refused_osd_release_fails_at_once_with_the_reason(made_trio, tmp_path, monkeypatch):
     send, refusals = SimulatedCephClient.command, [CephRefusal("not all mons are reef", errno.EPERM)]
 
-    async def refusing_once(client, prefix, **arguments):
+    async def refusing_once(client, prefix, *given, **arguments):
         if prefix == "osd require-osd-release" and refusals:
             raise refusals.pop()
-        return await send(client, prefix, **arguments)
+        return await send(client, prefix, *given, **arguments)
 
     async with cluster(made_trio, tmp_path) as rig:
         await rig.deploy()
