@@ -121,6 +121,11 @@ class Alerting(NodeService):
             self.look(now_s)
             await asyncio.sleep(LOOK_EVERY_S)
 
+    async def close(self) -> None:
+        for job in self.sending:
+            job.cancel()
+        await asyncio.gather(*self.sending, return_exceptions=True)
+
     def task(self, state: TaskState) -> None:
         if not state.failed:
             return
