@@ -115,7 +115,7 @@ def fault(conf: str, deployed: Deployment) -> str:
     parsed = ceph_conf.parse(conf)
     if line := ceph_conf.invalid_line(conf):
         return Message("Line {line} of /etc/pve/ceph.conf is neither a section nor a setting. Correct it.", line=line)
-    if parsed.get("global", {}).get("fsid", "").lower() != deployed.fsid:
+    if ceph_conf.fsid_of(parsed) != deployed.fsid:
         return Message("/etc/pve/ceph.conf must have the fsid {fsid}. Restore it from its history.", fsid=deployed.fsid)
     if deployed.is_established and not ceph_conf.monitors_of(parsed, "admin"):
         return Message("/etc/pve/ceph.conf has no mon_host. Restore it from its history.")

@@ -30,6 +30,10 @@ def parse(text: str) -> Sections:
     return sections
 
 
+def fsid_of(sections: Sections) -> str:
+    return sections.get("global", {}).get("fsid", "").lower()
+
+
 def monitors_of(sections: Sections, user: str) -> str:
     """The `mon_host` that applies to a client, or else the addresses in the monitors' own sections."""
     for name in (f"client.{user}", "client", "global"):

@@ -82,7 +82,7 @@ def check_erasable(tree: Tree, node: str, online: frozenset[str]) -> None:
 
 
 def _fsid(conf: str) -> str:
-    return ceph_conf.parse(conf).get("global", {}).get("fsid", "").lower()
+    return ceph_conf.fsid_of(ceph_conf.parse(conf))
 
 
 def _paths(node: str) -> tuple[str, str, str]:

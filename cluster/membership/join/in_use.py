@@ -65,7 +65,7 @@ def taken(files: Mapping[str, bytes]) -> Taken:
 
 def fsid_in(files: Mapping[str, bytes]) -> str:
     conf = ceph_conf.parse(files.get(ceph.CONF, b"").decode("utf-8-sig", "replace"))
-    return conf.get("global", {}).get("fsid", "").lower()
+    return ceph_conf.fsid_of(conf)
 
 
 def kind_of(path: str) -> Kind:

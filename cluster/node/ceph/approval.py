@@ -15,6 +15,7 @@ from cluster.node.ceph.lock import CephLock
 
 PAUSE_S = 6.0  # OSDs report their placement groups every five seconds
 REPORT_POLLS, POLLS_PER_PAUSE = 30, 6
+QUORUM_CHECK_KEY = "quire/quorum-check"
 
 
 class StopApproval:
@@ -87,7 +88,7 @@ class StopApproval:
 
     async def refresh_quorum(self) -> None:
         """A failed monitor stays in the quorum for a while, but a write needs every member or a new election."""
-        await self._client.command("config-key set", key="quire/quorum-check", val="1")
+        await self._client.command("config-key set", key=QUORUM_CHECK_KEY, val="1")
 
     async def _twice(self, obstacle: Callable[[], Awaitable[str]], daemons: Collection[Daemon], owner: str) -> None:
         self._check_held(owner)

@@ -8,12 +8,13 @@ from typing import Any
 
 from cluster.ceph import safety
 from cluster.ceph.maps import Maps
+from cluster.node.ceph.approval import QUORUM_CHECK_KEY
 from cluster.node.ceph.client import CephClient
 
 _QUERY = re.compile(
     r"(.* )?(df|dump|get|health|last|ls|metadata|ok-to-stop|perf|safe-to-destroy|show|(autoscale-)?status|tree)"
 )
-_QUORUM_CHECK = ("config-key set", "quire/quorum-check")  # a harmless write that follows the start of a monitor
+_QUORUM_CHECK = ("config-key set", QUORUM_CHECK_KEY)  # a harmless write that follows the start of a monitor
 
 
 class GuardedClient:

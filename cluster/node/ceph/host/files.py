@@ -160,7 +160,7 @@ def _fsid_in(conf: str) -> str:
     """A client's configuration often has monitors but no fsid."""
     sections = ceph_conf.parse(conf)
     fallback = "unknown" if ceph_conf.monitors_of(sections, "admin") else ""
-    return sections.get("global", {}).get("fsid", "").lower() or fallback
+    return ceph_conf.fsid_of(sections) or fallback
 
 
 def _endpoints(address: str) -> str:
