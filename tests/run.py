@@ -10,11 +10,13 @@ import sys
 import time
 from collections import Counter
 
+import psutil
 import pytest
 
 RERUNS_MAX = 3
 SLOWEST_FILES = 20
 CAUSE_CHARACTERS = 600
+STATUS_S = 60
 
 
 class Results:
@@ -47,12 +49,25 @@ class Results:
         return tests[: max(place for place, test in enumerate(tests) if test in self.may_rerun) + 1]
 
 
-class EarlyFailures:
-    """A pytest plugin that prints each failure at once, because a run that CI stops prints no summary."""
+class LiveReport:
+    """A pytest plugin that prints failures and a status line during the run, because a killed run prints no summary."""
 
     def pytest_sessionstart(self, session: pytest.Session) -> None:
         self._terminal = session.config.get_terminal_writer()
         self._started = time.monotonic()
+        self._next_status_s = 0.0
+        self._running: set[str] = set()
+
+    def pytest_runtest_logstart(self, nodeid: str) -> None:
+        self._running.add(file_of(nodeid))
+        if (seconds := time.monotonic() - self._started) >= self._next_status_s:
+            self._next_status_s = seconds + STATUS_S
+            memory, disk = psutil.virtual_memory().available >> 20, psutil.disk_usage(".").free >> 20
+            status = f"{seconds:.0f} s, free: {memory} MiB of memory, {disk} MiB on disk"
+            self._terminal.write(f"\n[{status}] {' '.join(sorted(self._running))}\n", flush=True)
+
+    def pytest_runtest_logfinish(self, nodeid: str) -> None:
+        self._running.discard(file_of(nodeid))
 
     def pytest_runtest_logreport(self, report: pytest.TestReport) -> None:
         if report.failed:
@@ -71,7 +86,7 @@ def announce(heading: str, tests: list[str]) -> None:
 
 def main(arguments: list[str]) -> int:
     results = Results()
-    status = pytest.main(["-p", "tests.deadlines", *arguments], plugins=[results, EarlyFailures()])
+    status = pytest.main(["-p", "tests.deadlines", *arguments], plugins=[results, LiveReport()])
     failed = list(results.may_rerun)
     if status != pytest.ExitCode.TESTS_FAILED or not failed:
         return status

@@ -192,3 +192,9 @@ def test_a_run_that_is_killed_has_reported_its_failures(tmp_path):
     """
     _, output, _ = run(tmp_path, tests, "-q")
     assert "test_sample.py::test_check" in output and "a write was lost" in output, output
+
+
+@pytest.mark.slow
+def test_a_killed_run_has_named_its_running_file(tmp_path):
+    status, output, _ = run(tmp_path, "def test_killed(): os.kill(os.getpid(), 9)")
+    assert status == -9 and "MiB on disk] test_sample.py\n" in output, output
