@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import asyncio
-from collections.abc import AsyncIterator, Callable, Collection, Mapping, Set
+from collections.abc import AsyncIterator, Callable, Collection, Iterable, Mapping, Set
 from dataclasses import replace
 
 from cluster import codec
@@ -18,6 +18,7 @@ from cluster.availability.status import Service
 from cluster.availability.timing import fence_delay_s
 from cluster.control.availability_requests import ConfigFile, Failover, HaStatus, NodeRow, ServiceRow
 from cluster.events.task_text import guest_label
+from cluster.guests.config import GuestConfig
 from cluster.message import Message
 from cluster.model import AvailabilityState
 from cluster.node.availability.driver import Driver
@@ -28,7 +29,8 @@ from cluster.node.guests.config.files import GuestFiles
 from cluster.replica.operations import digest_of
 
 # Returns those of the guests whose shared storage would be unavailable without the nodes, each with the reason.
-StorageCheck = Callable[[Collection[int], Collection[str]], Mapping[int, str]]
+# A config, if given, replaces the stored configs of all these guests.
+StorageCheck = Callable[[Collection[int], Collection[str], GuestConfig | None], Mapping[int, str]]
 
 
 def display_state(files: Files, sid: str) -> str:
@@ -189,15 +191,21 @@ class Report:
     def _predict_with_storage(
         self, inputs: Inputs, failed: Set[str], cut_off: Collection[str] = ()
     ) -> list[Prediction]:
-        found = self.predict(inputs, failed)
+        return self.with_storage(self.predict(inputs, failed), {*failed, *cut_off})
+
+    def with_storage(
+        self, predictions: Iterable[Prediction], lost: Set[str], proposed: GuestConfig | None = None
+    ) -> list[Prediction]:
+        """Withdraws the target of each guest whose shared storage depends on the `lost` nodes."""
+        found = list(predictions)
         for check in self.storage_checks:
             moved = {resources.guest_of(each.sid): at for at, each in enumerate(found) if each.target and each.starts}
-            for guest_id, reason in check(moved, {*failed, *cut_off}).items():
+            for guest_id, reason in check(moved, lost, proposed).items():
                 found[moved[guest_id]] = replace(found[moved[guest_id]], target="", copy_s=0, reason=reason)
         return found
 
     def predict(self, inputs: Inputs, failed: Set[str]) -> list[Prediction]:
-        """Without `storage_checks`, which read the stored configs: `inputs` may describe a proposed one."""
+        """Assumes that shared storage survives; see `with_storage`."""
         has_majority = self._membership.has_majority_without(failed)
         return predict(inputs, failed, self._driver.fenceable(), has_majority=has_majority)
 

@@ -45,7 +45,9 @@ class GuestStorage:
         running = (each.guest_id for each in node.machines if storages and self._files.kind(each.guest_id))
         return [each for each in running if self._used(GuestConfig(main=self._files.settings(each)), storages)]
 
-    def stranded(self, guest_ids: Collection[int], failed: Collection[str]) -> dict[int, str]:
+    def stranded(
+        self, guest_ids: Collection[int], failed: Collection[str], proposed: GuestConfig | None = None
+    ) -> dict[int, str]:
         """The guests that no node could start after the failure of these nodes, each with the reason."""
         if (maps := self._ceph.watch.peek()) is None:
             states = (node.storage(name) for node in self._others() for name in self.storages())
@@ -53,9 +55,12 @@ class GuestStorage:
             blocked = set() if is_cut_off else self.storages()
         else:
             blocked = self.blocked(maps, failed)
+        reason = Message("The guest's Ceph storage would be unavailable.")
+        if proposed is not None:
+            return dict.fromkeys(guest_ids, reason) if self._used(proposed, blocked) else {}
         guests = filter(self._files.kind, guest_ids)
         affected = (each for each in guests if self._used(GuestConfig(main=self._files.settings(each)), blocked))
-        return dict.fromkeys(affected, Message("The guest's Ceph storage would be unavailable."))
+        return dict.fromkeys(affected, reason)
 
     def outage(self, guest: GuestConfig) -> str:
         """Why Ceph cannot serve the guest on any node, if so."""

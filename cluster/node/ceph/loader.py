@@ -9,6 +9,7 @@ from typing import TYPE_CHECKING
 from cluster.alerts.condition import Condition
 from cluster.ceph import config, placement
 from cluster.ceph.operations import record
+from cluster.guests.config import GuestConfig
 from cluster.node.ceph.operations.messages import CephCall
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
@@ -88,8 +89,10 @@ class CephLoader(NodeService):
         if self.loaded:
             await self.loaded.ceph.storages.keys.sweep(removed)
 
-    def stranded(self, guest_ids: Collection[int], failed: Collection[str]) -> dict[int, str]:
-        return self.loaded.integration.storage.stranded(guest_ids, failed) if self.loaded else {}
+    def stranded(
+        self, guest_ids: Collection[int], failed: Collection[str], proposed: GuestConfig | None = None
+    ) -> dict[int, str]:
+        return self.loaded.integration.storage.stranded(guest_ids, failed, proposed) if self.loaded else {}
 
     def _follow_store(self) -> None:
         if self.loaded is None and any(self._store.tree.find(path) is not None for path in self._paths):

@@ -46,7 +46,7 @@ class FailoverPreview:
         """The worst outcome among equal guests, which compete for the other nodes' memory."""
         inputs = self.report.inputs()
         guest = await self._with_bridges(inputs, self._guest(sids[0], node, config), config)
-        prediction = self._predict(inputs, sids, guest)
+        prediction = self._predict(inputs, sids, guest, config)
         found = [_outcome(prediction), *self._ejected(GuestConfig(config.kind), config)]
         if prediction.target and not inputs.agent(node).is_active:  # see `with_running`
             text = Message("Failover also needs the watchdog of {node}, which is checked when HA starts.", node=node)
@@ -83,7 +83,7 @@ class FailoverPreview:
             # Only bridges can be checked in advance, so an improvement would be a guess.
             after = await self._with_bridges(inputs, replace(after, unfit={}), new)
             before = replace(before, unfit={})
-        was, will = self._predict(inputs, [sid], before), self._predict(inputs, [sid], after)
+        was, will = self._predict(inputs, [sid], before, old), self._predict(inputs, [sid], after, new)
         if was.target and not will.target:
             found.append(failover_warning(will.reason))
         elif not was.target and was.reason != will.reason:
@@ -103,10 +103,10 @@ class FailoverPreview:
     def _guest(self, sid: str, node: str, config: GuestConfig) -> Guest:
         return proposed_guest(self.files.tree, sid, node, config, {each.name: each for each in self.nodes()})
 
-    def _predict(self, inputs: Inputs, sids: Sequence[str], guest: Guest) -> Prediction:
+    def _predict(self, inputs: Inputs, sids: Sequence[str], guest: Guest, config: GuestConfig) -> Prediction:
         inputs = with_running(inputs, dict.fromkeys(sids, guest))
         own = (each for each in self.report.predict(inputs, {guest.node}) if each.sid in sids)
-        return min(own, key=lambda each: bool(each.target))
+        return min(self.report.with_storage(own, {guest.node}, config), key=lambda each: bool(each.target))
 
     async def _with_bridges(self, inputs: Inputs, guest: Guest, config: GuestConfig) -> Guest:
         """The other nodes report missing networks only for stored HA guests, so they are surveyed."""

@@ -13,6 +13,7 @@ from cluster.ceph.downtime import Absence
 from cluster.ceph.maps import Daemon
 from cluster.control.availability_requests import ChangeResource, GetHaStatus, SimulateFailure
 from cluster.control.ceph_status_requests import CephSummary
+from cluster.control.preview_requests import PreviewHaState, PreviewNewGuest
 from cluster.control.what_if_requests import WhatIf
 from cluster.errors import Conflict, Unavailable
 from cluster.node.ceph.downtime import record
@@ -77,6 +78,10 @@ async def ha_simulation(rig):
     alpha.ceph.watch.refresh_soon()
     await rig.until(lambda: not all(each.is_up for each in alpha.ceph.watch.latest().monitors))
     assert not (await failover())["target"] and "Ceph storage would be unavailable" in (await failover())["reason"]
+    assert "Ceph storage" in str(await rig.ask(PreviewHaState("vm:100", "started", ROOT)))
+    for disks in ({}, {"scsi0": "ceph:1"}):
+        preview = await rig.ask(PreviewNewGuest("alpha", ROOT, values={"memory": "64", **disks}, ha=True, count=2))
+        assert ("Ceph storage" if disks else "fails over to") in str(preview)
     (service,) = (await rig.ask(GetHaStatus(foreseen=True)))["services"]
     assert not service["fate"]["target"] and "Ceph storage" in service["fate"]["reason"]
     master.ceph.watch.refresh_soon()
