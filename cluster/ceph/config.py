@@ -102,6 +102,10 @@ def setting(tree: Tree, key: str) -> str:
     return sections(tree).get("global", {}).get(key, "")
 
 
+def fsid_in(conf: bytes | None) -> str:
+    return ceph_conf.fsid_of(ceph_conf.parse(read_text(conf or b"", "cp1252").text))
+
+
 def mon_host(tree: Tree) -> str:
     return ceph_conf.monitors_of(sections(tree), "admin")
 

@@ -603,7 +603,7 @@ ENDPOINTS = {
     "POST /nodes/{node}/ceph/install": ("Install Ceph's packages from the node's apt repositories.", "node version"),
     "POST /nodes/{node}/ceph/init": ("Create Ceph's configuration and keys. It can be repeated.", "node network cluster-network size:integer min_size:integer disable_cephx:boolean pg_bits:integer"),
     "POST /nodes/{node}/ceph/purge": ("Remove an empty Ceph from the node. The configuration and keys are deleted with the last monitor.", "node logs:boolean crash:boolean force:boolean"),
-    "POST /nodes/{node}/ceph/unlock": ("Allow a node that has left its cluster to use Ceph again.", "node gone-for-good:boolean"),
+    "POST /nodes/{node}/ceph/unlock": ("Allow a node to use Ceph again after leaving its cluster or restoring its configuration.", "node gone-for-good:boolean"),
     "GET /nodes/{node}/ceph/cfg/raw": ("Get ceph.conf, without keys and passwords.", "node"),
     "GET /nodes/{node}/ceph/cfg/db": ("List the settings in Ceph's configuration database, without keys and passwords.", "node"),
     "GET /nodes/{node}/ceph/cfg/value": ("Get settings from ceph.conf, or else from the configuration database.", "node config-keys"),

@@ -5,7 +5,6 @@ from __future__ import annotations
 from cluster.ceph import config, placement, safety
 from cluster.ceph.operations import record
 from cluster.errors import Conflict, PeerRefused
-from cluster.formats import ceph_conf
 from cluster.membership.host import Host
 from cluster.membership.join.peer import PeerSession
 from cluster.message import Message, joined
@@ -39,8 +38,8 @@ async def check_same_cluster(host: Host, peer: PeerSession) -> None:
         theirs = await peer.get("/nodes/localhost/ceph/cfg/raw")
     except PeerRefused:  # it has not deployed Ceph
         theirs = ""
-    own = _fsid((await _read(host, config.CONF)).decode(errors="replace"))
-    if not (own and isinstance(theirs, str) and _fsid(theirs) == own):
+    own = config.fsid_in(await _read(host, config.CONF))
+    if not (own and isinstance(theirs, str) and config.fsid_in(theirs.encode()) == own):
         raise Conflict(joined([SAME_CLUSTER_ONLY, OWN_CLUSTER]))
 
 
@@ -79,10 +78,6 @@ def check_erasable(tree: Tree, node: str, online: frozenset[str]) -> None:
                 node=node,
             )
         )
-
-
-def _fsid(conf: str) -> str:
-    return ceph_conf.fsid_of(ceph_conf.parse(conf))
 
 
 def _paths(node: str) -> tuple[str, str, str]:

@@ -29,3 +29,12 @@ def with_files(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDa
     version = max(database.version, len(inodes))
     Tree.from_entries(entries, version)
     return replace(database, entries=tuple(entries), version=version)
+
+
+def with_file(database: ConfigDatabase, name: str, data: bytes) -> ConfigDatabase:
+    """Add a top-level file unless the name exists. The other entries keep their versions and times."""
+    if any(entry.name == name and not entry.parent for entry in database.entries):
+        return database
+    inode = max([database.version, *(entry.inode for entry in database.entries)]) + 1
+    added = Entry(inode, 0, name, inode, 0, database.mtime_s, data, inode)
+    return replace(database, entries=(*database.entries, added), version=inode)

@@ -9,6 +9,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
 from cluster.backup import record
+from cluster.ceph import config as ceph
 from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.devices import mappings
 from cluster.formats.sections import read_property
@@ -16,7 +17,7 @@ from cluster.guests.config import parse, render
 from cluster.guests.host_resources import host_resources
 from cluster.membership import references
 from cluster.membership.join import import_references
-from cluster.membership.join.in_use import Taken, fsid_in, kind_of, source_of, storage_sections, taken
+from cluster.membership.join.in_use import Taken, kind_of, source_of, storage_sections, taken
 from cluster.message import Message
 from cluster.storage import definition, secrets
 from cluster.storage.ceph import lockout
@@ -59,7 +60,7 @@ class _Planning:
         self._storage_names: dict[str, str] = {}
         self._mapping_names: dict[str, str] = {}
         self._mine = taken(own)
-        self._has_same_ceph = bool(theirs.ceph_fsid) and theirs.ceph_fsid == fsid_in(own)
+        self._has_same_ceph = bool(theirs.ceph_fsid) and theirs.ceph_fsid == ceph.fsid_in(own.get(ceph.CONF))
         self._numbers = self._numbered()
         self._disk_users = {disk: guest for guest, disks in theirs.disks.items() for disk in disks}
         self._warnings: list[str] = []

@@ -9,7 +9,6 @@ from fnmatch import fnmatchcase
 from cluster.access import user_cfg
 from cluster.ceph import config as ceph
 from cluster.devices import mappings
-from cluster.formats import ceph_conf
 from cluster.guests import ownership
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
@@ -59,13 +58,8 @@ def taken(files: Mapping[str, bytes]) -> Taken:
         vnets={name: _network_of(networks, name) for name in networks.vnets},
         granted=frozenset(guest_rights.ids_in(user_cfg.parse(files.get(user_cfg.PATH, b""))) - guests),
         disks=_disks(files),
-        ceph_fsid=fsid_in(files) if ceph.DEPLOYMENT in files else "",
+        ceph_fsid=ceph.fsid_in(files.get(ceph.CONF)) if ceph.DEPLOYMENT in files else "",
     )
-
-
-def fsid_in(files: Mapping[str, bytes]) -> str:
-    conf = ceph_conf.parse(files.get(ceph.CONF, b"").decode("utf-8-sig", "replace"))
-    return ceph_conf.fsid_of(conf)
 
 
 def kind_of(path: str) -> Kind:

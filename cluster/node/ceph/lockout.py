@@ -1,4 +1,4 @@
-"""Decides whether this node is locked out of the deployed Ceph, because it was removed or has left the cluster."""
+"""Decides whether this node is locked out of the deployed Ceph, because it is no longer in that cluster."""
 
 from __future__ import annotations
 
@@ -14,7 +14,8 @@ from cluster.storage.ceph import lockout
 
 QUORUM_S = 5.0  # every membership change pauses the store briefly
 LEFT = Message(
-    "Ceph belongs to the cluster that this node has left. Join that cluster again, or see 'pveceph help unlock'."
+    "Ceph belongs to the cluster that this node has left or was restored from. Join that cluster, or see "
+    "'pveceph help unlock'."
 )
 STILL_CONFIGURED = Message(
     "This node still has storages or daemons of its former cluster's Ceph, and could delete the disks of that "

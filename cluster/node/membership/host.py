@@ -240,7 +240,8 @@ class NodeHost:
         """A survivor of a lost cluster had the same Ceph before it joined."""
         files, fsid = self._ceph_lockout(), ceph_config.setting(self._local_store.tree, "fsid")
         await self._local_store.restore(backup)
-        if files and not self._local_store.clustered and ceph_config.setting(self._local_store.tree, "fsid") == fsid:
+        is_same = fsid and ceph_config.setting(self._local_store.tree, "fsid") == fsid
+        if files and is_same and not self._local_store.clustered:
             await self.store_write_all(files)
 
     async def restore_store(self, backup: str, *, keep: bool = False) -> None:

@@ -26,10 +26,15 @@ from cluster.node.options import Options
 from cluster.node.store import permissions
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.tree import Tree
+from cluster.storage.ceph import lockout
 from cluster.store import exchange
-from cluster.store.foreign_files import files_of, with_files
+from cluster.store.foreign_files import files_of, with_file, with_files
 
 KEPT_MAX = 4  # exports that were never collected
+CEPH_LOCKED = (
+    "The Ceph storages are locked, because the original cluster may still use them. If it will never run again, run "
+    "'pveceph unlock --gone-for-good'."
+)
 
 
 @dataclass(frozen=True)
@@ -74,6 +79,9 @@ class ExchangeHandlers:
     ) -> requests.Imported:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
+        record = lockout.on_restoring((await asyncio.to_thread(files_of, foreign)).get, self.store.tree.read)
+        if record:
+            foreign = with_file(foreign, lockout.PATH, record)
         converted, backup = path.with_name(path.name + ".store"), ""
         try:
             notes = await asyncio.to_thread(exchange.create_store, converted, foreign, str(uuid.uuid4()))
@@ -84,6 +92,7 @@ class ExchangeHandlers:
         finally:
             for suffix in ("", "-wal", "-shm"):
                 converted.with_name(converted.name + suffix).unlink(missing_ok=True)
+        notes += (CEPH_LOCKED,) if record else ()
         size = sum(entry.size for entry in foreign.entries)
         return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
 

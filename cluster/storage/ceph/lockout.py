@@ -26,6 +26,14 @@ def on_leaving(read: Read, node: str, members: Collection[str]) -> dict[str, byt
     return {PATH: f"{monitors}\n".encode()} if monitors and set(members) != {node} else {}
 
 
+def on_restoring(restored: Read, current: Read) -> bytes | None:
+    """The record for a copy of a configuration, whose cluster may still run, unless this node owns that Ceph."""
+    is_same = config.fsid_in(current(config.CONF)) == config.fsid_in(restored(config.CONF))
+    is_owner = is_same and current(config.DEPLOYMENT) and current(PATH) is None
+    monitors = _monitors(restored)
+    return f"{monitors}\n".encode() if monitors and not is_owner else restored(PATH)
+
+
 def storages(read: Read) -> frozenset[str]:
     """Those on the Ceph that this or the former cluster has deployed, including directories in a CephFS."""
     monitors = _monitors(read)

@@ -229,7 +229,7 @@ ENDPOINTS = (
     on_node(
         "POST",
         "unlock",
-        "Allow a node that has left its cluster to use Ceph again.",
+        "Allow a node to use Ceph again after leaving its cluster or restoring its configuration.",
         requests.UnlockCeph,
         CephUnlockParameters,
         None,

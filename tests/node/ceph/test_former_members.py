@@ -1,5 +1,6 @@
 """A former member does not know the cluster's newer guests, so it must not change the cluster's Ceph data."""
 
+from pathlib import Path
 from unittest.mock import AsyncMock
 
 import pytest
@@ -9,8 +10,10 @@ from cluster.control import ceph_requests as requests
 from cluster.control.backup_requests import Prune
 from cluster.control.guest_requests import CreateGuest, EndGuest, StartGuest
 from cluster.control.host_requests import PlanHostPower
+from cluster.control.job_requests import Rescue
 from cluster.control.membership_requests import Admission, ContentTaken, LeaveCluster, RemoveNode, UndoRemoval
 from cluster.control.storage_requests import StorageAdd, StorageChange, StorageRemove, VolumeAllocate, VolumeRemove
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from cluster.errors import Conflict, Unavailable
 from cluster.membership.join.import_content import own_files, read_taken
 from cluster.membership.join.import_plan import plan_import
@@ -131,6 +134,28 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
     await assert_refused(rig, "gamma", DATA, "has left")
     assert await run(rig, EndGuest(102, "stop"), "gamma") == "OK"
     assert "has left" in await run(rig, StartGuest(102), "gamma")
+
+
+async def test_a_copy_of_the_configuration_is_locked_out_while_the_cluster_may_still_run(rig):
+    async def restore(request, **options):
+        Path((await rig.ask(StoreExchange(), "delta"))["folder"], "copy.db").write_bytes(exported)
+        return str((await rig.ask(request(name="copy.db", force=True, **options), "delta"))["notes"])
+
+    await rig.join()
+    exported = Path((await rig.ask(StoreExport()))["file"]).read_bytes()
+    await run(rig, LeaveCluster(), "delta")
+    await create_vm(rig, 100)
+    for request in (StoreImport, Rescue):
+        preview = await restore(request, dry_run=True)
+        assert await restore(request) == preview
+        await assert_refused(rig, "delta", DATA + MANAGEMENT[:2], "was restored from")
+        assert "pveceph unlock --gone-for-good" in preview
+    assert await rig["alpha"].ceph.client.images("ceph") == [DISK]
+
+    await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "delta")
+    assert "unlock" not in await restore(Rescue)  # the node now owns this Ceph
+    await rig.until(lambda: rig["delta"].storages.room("ceph"))
+    await rig.ask(ALLOCATE, "delta")
 
 
 def test_the_lockout_spares_the_last_member_and_ceph_clusters_that_quire_did_not_deploy():
