@@ -6,7 +6,7 @@ from tests.hosts import ceph
 from tests.hosts.lab import in_parallel
 from tests.hosts.node import WAIT_S, Node, wait_for
 
-VMID, POOL = 100, "ceph"
+VMID, POOL, CEPHFS = 100, "ceph", "/mnt/pve/cephfs"
 OPTIONAL_MODULES = (
     "alerts,influx,insights,localpool,mirroring,nfs,osd_perf_query,osd_support,prometheus,restful,selftest,"
     "snap_schedule,stats,telegraf,test_orchestrator,zabbix"
@@ -16,6 +16,7 @@ SETTINGS = {
     "mon_clock_drift_allowed": 300,
     "mon_lease": 120,
     "mon_election_timeout": 30,
+    "mds_beacon_grace": 180,
     "osd_heartbeat_grace": 180,
     "osd_op_complaint_time": 600,
     "mon_warn_on_slow_ping_time": 600_000,
@@ -158,9 +159,24 @@ def single_node_gets_a_pool(node):
     node.finish(node.api.post("/nodes/alpha/ceph/pool", name=POOL, **settings), "WARNINGS: 1")
 
 
+def file_system_is_mounted(node):
+    wait_for("CephFS is active", lambda: node.api.get("/nodes/alpha/storage/cephfs/status")["active"])
+    assert "ceph" in node.run("findmnt", "--noheadings", "--output=FSTYPE", CEPHFS)
+
+
+def single_node_gets_a_file_system(node):
+    node.task("/ceph/mds/alpha")
+    node.finish(node.api.post("/nodes/alpha/ceph/fs/cephfs", pg_num=8, **{"add-storage": 1}), "WARNINGS: 1")
+    file_system_is_mounted(node)
+
+
 def test_a_single_node_runs_a_guest_on_its_own_ceph(lab):
     prepare(node := lab.node())
     single_node_gets_a_pool(node)
     guest_writes_to_the_pool([node])
+    single_node_gets_a_file_system(node)
+    node.write(f"{CEPHFS}/note", "written before the reboot")
     ceph_stops_after_the_guests([node])
     wait_for_second_boot(node)
+    file_system_is_mounted(node)
+    assert node.run("cat", f"{CEPHFS}/note") == "written before the reboot"

@@ -9,6 +9,7 @@ import pytest
 from demo.ceph import LINK, NETWORK, SOON_S
 from demo.machines import lab_of
 from demo.visitor import ROOT, Refused, eventually
+from lab import corosync
 from lab.ceph_nodes import DEVICES
 from lab.ceph_tools import CephTools
 from lab.kernel import LabError
@@ -162,3 +163,24 @@ def test_every_report_works_and_has_no_key(hosts):
         alpha.put("/cluster/ceph/flags/pause", value=value)
         assert alpha.get("/cluster/ceph/flags/pause") == value
     assert "osd: 3 osds: 3 up, 3 in" in alpha.tool("pveceph", "status")
+
+
+def test_a_former_member_cannot_delete_a_disk_until_it_is_unlocked(hosts):
+    """Last, because it ends the cluster. Ceph keeps running."""
+    gamma, export = hosts["gamma"], "/run/config.db"
+    delete = partial(gamma.tool, "pvesm", "free", "kept:vm-900-disk-0")
+    finish(hosts, hosts.first.post(f"{CEPH}/pool", name="kept", add_storages=1, **SMALL))
+    allocate(hosts, "kept")
+    gamma.tool("pvecm", "store", "export", export)
+    for name in ("alpha", "beta"):
+        hosts[name].kill()
+        corosync.kill(lab_of(hosts), name)
+    eventually("gamma has no quorum", lambda: not gamma.get("/cluster/status")[0]["quorate"], SOON_S)
+    for command in (("leave",), ("store", "import", export)):
+        gamma.tool("pvecm", *command, "--force")
+        with pytest.raises(Refused, match="pveceph help unlock"):
+            delete()
+    assert tools(hosts).run("rbd", "ls", "kept").split() == [b"vm-900-disk-0"]
+    gamma.tool("pveceph", "unlock", "--gone-for-good")
+    eventually("the storage is active again", lambda: delete() is not None, SOON_S, 1)
+    assert not tools(hosts).run("rbd", "ls", "kept")
