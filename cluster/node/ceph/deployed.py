@@ -15,12 +15,11 @@ from cluster.errors import QuireError
 from cluster.health import releases
 from cluster.node.ceph.client import CephClient
 from cluster.node.ceph.host.interface import CephHost
-from cluster.node.ceph.lock import CephLock
+from cluster.node.ceph.lock import holder_of
 from cluster.node.ceph.observer import Observer
 from cluster.node.options import Options
 from cluster.node.status.publisher import Publisher
 from cluster.node.storage.history import UsageHistory
-from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
 from cluster.process.base import not_installed
 from cluster.storage.usage import Usage
@@ -38,7 +37,6 @@ class DeployedCluster:
         self.observer = Observer(client.command, lambda: publisher.publish("ceph", {}), self._located)
         self.conditions: tuple[Condition, ...] = ()
         self._alerts = CephConditions(options.name)
-        self._lock_holder = CephLock(options.name, ApiStore(store), time.time).holder
         self._history = UsageHistory(options.state_dir / "ceph-history.json")
         self._full_in_days: int | None = None
 
@@ -81,6 +79,6 @@ class DeployedCluster:
             maps,
             self.observer.problem,
             time.monotonic(),
-            is_busy=self._lock_holder() is not None,
+            is_busy=holder_of(self._store.tree, time.time()) is not None,
             has_older_nodes=bool(releases.upgrade_needed(self._publisher.current(), KNOWS_CEPH_ALERTS)),
         )

@@ -44,6 +44,9 @@ class Holder(msgspec.Struct, frozen=True):
     def lease_s(self) -> int:
         return DURABLE_LEASE_S if self.is_durable else STEP_LEASE_S
 
+    def age_s(self, now_s: float) -> float:
+        return abs(now_s - self.renewed)  # a clock that was years ahead must not extend the lease
+
 
 class Locked(Conflict):
     def __init__(self, holder: Holder) -> None:
@@ -61,7 +64,7 @@ class CephLock(NodeService):
 
     `lockout` returns why this node may not change Ceph at all, if so."""
 
-    def __init__(self, node: str, store: Store, now_s: Callable[[], float], lockout: Callable[[], str] = str) -> None:
+    def __init__(self, node: str, store: Store, now_s: Callable[[], float], lockout: Callable[[], str]) -> None:
         self.lockout = lockout
         self._node, self._store, self._now_s = node, store, now_s
         self._steps: list[str] = []  # the owners that are inside `held`
@@ -69,8 +72,7 @@ class CephLock(NodeService):
         self._changed = asyncio.Event()
 
     def holder(self) -> Holder | None:
-        found = _read(self._store.tree)
-        return found if found and self._age_s(found) < found.lease_s else None
+        return holder_of(self._store.tree, self._now_s())
 
     def check(self, owner: str = "") -> None:
         """Raises Locked if another owner has the lock."""
@@ -174,14 +176,18 @@ class CephLock(NodeService):
         await propose(self._store, operations)
 
     def _renewed(self, holder: Holder) -> Holder:
-        return replace(holder, renewed=int(self._now_s())) if self._age_s(holder) > holder.lease_s / 6 else holder
-
-    def _age_s(self, holder: Holder) -> float:
-        return abs(self._now_s() - holder.renewed)  # a clock that was years ahead must not extend the lease
+        now_s = self._now_s()
+        return replace(holder, renewed=int(now_s)) if holder.age_s(now_s) > holder.lease_s / 6 else holder
 
     def _is_local(self) -> bool:
         found = _read(self._store.tree)
         return found is not None and found.node == self._node
+
+
+def holder_of(tree: Tree, now_s: float) -> Holder | None:
+    """None if the lock is free or its lease has expired."""
+    found = _read(tree)
+    return found if found and found.age_s(now_s) < found.lease_s else None
 
 
 def _read(tree: Tree) -> Holder | None:

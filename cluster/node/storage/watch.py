@@ -67,7 +67,7 @@ class StorageWatch(NodeService):
         with_secrets: Callable[[Storage], Storage],
         history: UsageHistory,
         is_witness: Callable[[], bool],
-        lockout: Lockout | None = None,
+        lockout: Lockout,
     ) -> None:
         self._lockout, self._had_lockout = lockout, False
         self.with_secrets, self.history, self.is_witness = with_secrets, history, is_witness
@@ -117,13 +117,12 @@ class StorageWatch(NodeService):
 
     def locked_out(self, name: str) -> str:
         """The reason, or empty."""
-        return self._lockout.obstacle(name) if self._lockout else ""
+        return self._lockout.obstacle(name)
 
     async def check_changeable(self, name: str) -> None:
         """Before deleting or overwriting data. Raises NotFound, Unavailable."""
         self.here(name)
-        if self._lockout:
-            await self._lockout.confirm_membership(name)
+        await self._lockout.confirm_membership(name)
 
     async def while_responding(self, name: str, work: Callable[[], Awaitable[T]]) -> T:
         """If a client is waiting, a shared storage that has just gone silent fails the work within two seconds."""

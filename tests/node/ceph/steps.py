@@ -59,7 +59,7 @@ class Node:
 
     def _construct(self):
         self.changes_left, self.latest, folder = float("inf"), None, self.options.state_dir
-        self.lock = CephLock(self.name, self.store, time.time)
+        self.lock = CephLock(self.name, self.store, time.time, lockout=lambda: "")
         self.approval, wait = StopApproval(self.client, self.lock, 0), Waiting(self.host, self.client, 0.002)
         context = Context(
             self.name, self.store, self.host, self.client, self.lock, self.approval, Records(self.store), wait

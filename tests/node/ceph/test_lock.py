@@ -11,7 +11,7 @@ class Cluster:
         self.store, self.now_s = MemoryStore(), 10**9
 
     def start(self, node):
-        return CephLock(node, self.store, lambda: self.now_s)
+        return CephLock(node, self.store, lambda: self.now_s, lockout=lambda: "")
 
 
 async def test_an_acquired_lock_survives_a_reboot_and_admits_only_its_owner():

@@ -14,6 +14,7 @@ from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
 from cluster.node.backup.assembly import Backups
+from cluster.node.ceph.lockout import CephLockout
 from cluster.node.guests.assembly import Guests
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.options import Options
@@ -56,6 +57,7 @@ class Node:
             with_secrets=lambda storage: storage,
             history=Mock(),
             is_witness=lambda: False,
+            lockout=CephLockout(store, lambda: ""),
         )
         storages.with_secrets = lambda each: secrets.with_secrets(each, pair.files.get, str(options.state_dir / "run"))
         self.volumes = InProcessVolumes(storages, lambda _: nullcontext())
