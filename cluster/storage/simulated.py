@@ -54,6 +54,13 @@ class SimulatedVolumes:
     def foreign_data(self, name: str, known: Sequence[str]) -> dict[str, Sequence[str]]:
         return {}
 
+    def note_clients(self, name: str) -> bool:
+        return True
+
+    def fence(self, name: str) -> Sequence[str]:
+        """A simulated guest has no client that could still write."""
+        return []
+
     def replica_guests(self) -> Sequence[int]:
         return []
 

@@ -24,7 +24,7 @@ from cluster.deadline import within
 from cluster.errors import Busy, InvalidInput, Unavailable
 from cluster.message import Message
 from cluster.node.signals import AsyncSignal
-from cluster.node.storage.volumes import NodeVolumes
+from cluster.node.storage.volumes import NodeVolumes, Simulation
 from cluster.node.storage.watch import StorageWatch
 from cluster.process import aio
 from cluster.process.pool import LINE_BYTES_MAX
@@ -45,19 +45,19 @@ class Archive:
     def __init__(
         self,
         storage: Storage,
-        simulated: SimulatedArchives | None,
+        simulation: Simulation | None,
         known: set[Process],
         stall_s: float,
         ionice: int,
         freeing: AsyncSignal[[str]],
     ) -> None:
-        self.storage, self._simulated, self._known = storage, simulated, known
+        self.storage, self._simulation, self._known = storage, simulation, known
         self.stall_s, self._ionice, self._freeing = stall_s, ionice, freeing
         self._process: Process | None = None
 
     @property
     def is_restic(self) -> bool:
-        return REPOSITORY in self.storage.properties and self._simulated is None
+        return REPOSITORY in self.storage.properties and self._simulation is None
 
     def volid(self, name: str) -> str:
         """The path, if the target is a plain directory."""
@@ -73,8 +73,10 @@ class Archive:
         **given: Any,
     ) -> Any:
         """`filled` has, by directory, the error to raise when it runs out of space. Raises the operation's errors."""
-        if self._simulated is not None:
-            return getattr(self._simulated, act)(**given)
+        if self._simulation is not None:
+            with self._simulation(self.storage) as volumes:
+                assert volumes is not None
+                return getattr(SimulatedArchives(volumes), act)(**given)
         if act == "free":
             await self._freeing.emit(self.volid(given["name"]))
         request = {"storage": asdict(self.storage), "act": act, "given": given, "filled": filled or {}}
@@ -160,10 +162,10 @@ class Archives:
 
     @contextlib.contextmanager
     def open(self, name: str, stall_s: float = STALL_S, ionice: int = 4) -> Iterator[Archive]:
-        volumes = self._volumes.simulated(storage := self.storage(name))
-        simulated = SimulatedArchives(volumes) if volumes else None
+        storage = self.storage(name)
+        simulation = self._volumes.simulation if self._volumes.is_simulated(storage) else None
         archive = Archive(
-            storage, simulated, self._processes.setdefault(name, set()), stall_s, ionice, self._volumes.freeing
+            storage, simulation, self._processes.setdefault(name, set()), stall_s, ionice, self._volumes.freeing
         )
         try:
             yield archive

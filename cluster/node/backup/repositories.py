@@ -48,7 +48,7 @@ class Repositories:
         return found
 
     def _has_repository(self, storage: Storage) -> bool:
-        return REPOSITORY in storage.properties and self._volumes.simulated(storage) is None
+        return REPOSITORY in storage.properties and not self._volumes.is_simulated(storage)
 
     def _nodes(self) -> list[str]:
         return sorted({self._node, *(each.name for each in self._store.tree.listing("nodes") or () if each.is_dir)})

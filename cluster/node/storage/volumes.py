@@ -46,7 +46,7 @@ class _Lanes:
 
 class NodeVolumes(NodeService):
     def __init__(self, storages: StorageWatch, simulation: Simulation) -> None:
-        self._storages, self._simulation = storages, simulation
+        self._storages, self.simulation = storages, simulation
         self._lanes: dict[str, _Lanes] = {}
         self.freeing: AsyncSignal[[str]] = AsyncSignal()  # a volume ID; NFS and SMB cannot delete files that are open
         self.snapshots_deleted: Signal[[str]] = Signal()  # a log line; many deletions have no task
@@ -69,10 +69,9 @@ class NodeVolumes(NodeService):
             self.snapshots_deleted.emit(deletion_notice(volume, parts))
         return parts
 
-    def simulated(self, storage: Storage) -> SimulatedVolumes | None:
-        """The volumes of a storage in a simulated cluster."""
-        with self._simulation(storage) as volumes:
-            return volumes
+    def is_simulated(self, storage: Storage) -> bool:
+        with self.simulation(storage) as volumes:
+            return volumes is not None
 
     async def close(self) -> None:
         lanes = [each for both in self._lanes.values() for each in (both.look, both.work)]
@@ -82,7 +81,7 @@ class NodeVolumes(NodeService):
         if name in _CHANGES:
             await self._storages.check_changeable(storage)
         found = self._storages.with_secrets(self._storages.here(storage))
-        with self._simulation(found) as simulated:
+        with self.simulation(found) as simulated:
             if simulated:
                 return act(simulated, name, given)
         lanes = self._lanes.setdefault(storage, _Lanes())

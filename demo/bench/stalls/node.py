@@ -61,10 +61,10 @@ class Node:
         async with asyncio.timeout(DEADLINE_S):
             while "nodes/alpha/pve-ssl.pem" not in self._files():  # noqa: ASYNC110 - no event reports it
                 await asyncio.sleep(0.01)
-        volumes = self._daemon.volumes.simulated(self._daemon.storages.here("local"))
-        assert volumes is not None
-        for name in examples.FILES:
-            volumes.kept[name] = Volume(name, name.partition("/")[0], "raw", 1 << 20, 0, 0, None)
+        with self._daemon.volumes.simulation(self._daemon.storages.here("local")) as volumes:
+            assert volumes is not None
+            for name in examples.FILES:
+                volumes.kept[name] = Volume(name, name.partition("/")[0], "raw", 1 << 20, 0, 0, None)
         self._ceph: dict[Path, bytes] = {}
         self.found: dict[str, str] = {}
         for step in examples.SETUP:

@@ -98,6 +98,6 @@ def provisioning_handlers(node: Services) -> ProvisioningHandlers:
         storages=node.storages,
         forwarding=node.forwarding,
         shared_access=SharedAccess(
-            node.peer_lines.open, lambda name: node.volumes.simulated(node.storages.one(name)) is not None
+            node.peer_lines.open, lambda name: node.volumes.is_simulated(node.storages.one(name))
         ),
     )
