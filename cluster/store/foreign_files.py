@@ -31,10 +31,15 @@ def with_files(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDa
     return replace(database, entries=tuple(entries), version=version)
 
 
-def with_file(database: ConfigDatabase, name: str, data: bytes) -> ConfigDatabase:
-    """Add a top-level file unless the name exists. The other entries keep their versions and times."""
-    if any(entry.name == name and not entry.parent for entry in database.entries):
-        return database
-    inode = max([database.version, *(entry.inode for entry in database.entries)]) + 1
-    added = Entry(inode, 0, name, inode, 0, database.mtime_s, data, inode)
-    return replace(database, entries=(*database.entries, added), version=inode)
+def with_written(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDatabase:
+    """Add or overwrite files in existing directories. The other entries keep their versions and times."""
+    tree = Tree.from_entries(database.entries, database.version)
+    entries = {entry.inode: entry for entry in database.entries}
+    version = max([database.version, *entries])
+    for path, data in files.items():
+        folder, _, name = path.rpartition("/")
+        parent, old, version = tree.find(folder), tree.find(path), version + 1
+        assert parent is not None
+        inode = version if old is None else old.inode
+        entries[inode] = Entry(inode, parent.inode, name, version, 0, database.mtime_s, data, version)
+    return replace(database, entries=tuple(entries.values()), version=version)

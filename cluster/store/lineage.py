@@ -23,6 +23,8 @@ from cluster.store.load import load
 from cluster.store.records import Records
 from cluster.store.schema import translate_errors
 
+Rewrite = Callable[[Mapping[str, bytes]], Mapping[str, bytes]]  # from the files that remain to those to write
+
 
 def found(path: Path, uuid: str, node_id: int, votes: int) -> None:
     """Start a new lineage from the committed tree, with this node as the only voter.
@@ -40,17 +42,16 @@ def begin(path: Path, uuid: str, node_id: int, snapshot: Snapshot) -> None:
         records.reset_lineage(uuid, node_id, snapshot, blank=False, dropped=())
 
 
-def separate(
-    path: Path, uuid: str, node_id: int, without: Callable[[str], bool], files: Mapping[str, bytes] | None = None
-) -> None:
-    """Like `found`, but for leaving a cluster: also delete the paths that `without` selects, and write `files`."""
+def separate(path: Path, uuid: str, node_id: int, without: Callable[[str], bool], rewrite: Rewrite) -> None:
+    """Like `found`, but for leaving a cluster: also delete the paths that `without` selects, and apply `rewrite`."""
     with locked(path):
         machine = _committed_machine(path)
         dropped = _apply_remaining(machine)
-        paths = sorted(machine.tree.path_of(entry.inode) for entry in machine.tree.walk())
+        contents = {machine.tree.path_of(entry.inode): entry.data for entry in machine.tree.walk()}
+        kept = {each: data for each, data in contents.items() if data is not None and not without(each)}
         operations: tuple[Remove | Write, ...] = (
-            *(Remove(each) for each in reversed(paths) if without(each)),
-            *(Write(each, data) for each, data in (files or {}).items()),
+            *(Remove(each) for each in sorted(contents, reverse=True) if without(each)),
+            *(Write(each, data) for each, data in rewrite(kept).items()),
         )
         machine.tree.apply(Command(f"separate {uuid}", node_id, int(time.time() * 1000), "", "", operations))
         _start_lineage(path, machine, uuid, node_id, 1, dropped)

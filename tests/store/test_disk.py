@@ -372,7 +372,7 @@ def test_leaving_after_a_crash_keeps_the_writes_that_may_have_been_acknowledged(
     scribe.append(Write("motd", b"later"))
     scribe.settle()
     scribe.disk.close()
-    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf")
+    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf", lambda files: {})
     again = Scribe(scribe.path, make=False)
     with closing(again.disk) as disk:
         assert [again.machine.tree.read(path) for path in ("guest", "motd")] == [b"complete", b"later"]
@@ -386,7 +386,7 @@ def test_leaving_journals_a_write_that_depends_on_a_skipped_membership_change(sc
     scribe.append(Write("renamed/guest", b"changed"))
     scribe.settle()
     scribe.disk.close()
-    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf")
+    lineage.separate(scribe.path, "standalone", 1, lambda path: path == "corosync.conf", lambda files: {})
     with closing(Scribe(scribe.path, make=False).disk) as disk:
         assert len(disk.conflicts()) == 2 and disk.verify() == ()
 

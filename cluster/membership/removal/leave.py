@@ -8,6 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
+from cluster.availability import resources, store_copies
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
@@ -122,6 +123,7 @@ class _Leaving:
             run.warn(LOSES_CEPH)
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
+            await self._warn_about_ha(run)
             return f"OK, {self._cluster_name} has already removed this node"
         try:
             await self._check_quorum()
@@ -131,6 +133,7 @@ class _Leaving:
             run.warn(joined([error.message, Message("The cluster is not updated; remove this node there as well.")]))
             if not self._former_store:  # undoing a join only reverts this node's own recent change
                 await self._check_nobody_answers(run)
+            await self._warn_about_ha(run)
             if await ceph.obstacle(self._host, self._host.name):  # it cannot be retired without quorum
                 run.warn(KEEPS_CEPH)
             return "OK, by force"
@@ -145,6 +148,12 @@ class _Leaving:
         await ceph.check_unused(self._host, self._host.name)
         self._updates_cluster = True
         return "OK"
+
+    async def _warn_about_ha(self, run: Run) -> None:
+        stored, members = await self._host.store_read(resources.PATH), [one.name for one in self._document.nodes()]
+        is_copy = not self._former_store and store_copies.may_be_outdated(self._host.name, members)
+        if is_copy and stored and store_copies.has_resources(stored.data):
+            run.warn(store_copies.DISARMED)
 
     async def _check_nobody_answers(self, run: Run) -> None:
         """Nodes that are still running may be waiting for this node's vote."""

@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping, Sequence
 from pathlib import Path
 
 from cluster.alerts import settings as alert_settings
+from cluster.availability import store_copies
 from cluster.ceph import config as ceph_config
 from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
@@ -212,12 +213,13 @@ class NodeHost:
             self._local_store.open()
         if not self._local_store.clustered:
             return
-        is_kept = kept_by_survivor(self._local_store.tree, self.name)
+        is_kept, locked_out = kept_by_survivor(self._local_store.tree, self.name), self._ceph_lockout()
+        is_copy = store_copies.may_be_outdated(self.name, [each.name for each in self._local_store.nodes()])
         await self._local_store.separate(
             lambda path: (
                 first_start.is_the_clusters(path, self.name, others=confirmed) and (confirmed or not is_kept(path))
             ),
-            self._ceph_lockout(),
+            lambda kept: locked_out | (store_copies.disarmed(kept, self.name) if is_copy else {}),
         )
         self._former.drop()
         tree = self._local_store.tree

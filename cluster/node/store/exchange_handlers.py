@@ -13,6 +13,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from pathlib import Path
 
+from cluster.availability import status, store_copies
 from cluster.control import store_requests as requests
 from cluster.control.job_requests import Rescue
 from cluster.errors import Conflict, InvalidInput
@@ -25,16 +26,18 @@ from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
 from cluster.node.store import permissions
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.machine import CONFIGURATION
 from cluster.replica.tree import Tree
 from cluster.storage.ceph import lockout
 from cluster.store import exchange
-from cluster.store.foreign_files import files_of, with_file, with_files
+from cluster.store.foreign_files import files_of, with_files, with_written
 
 KEPT_MAX = 4  # exports that were never collected
 CEPH_LOCKED = (
     "The Ceph storages are locked, because the original cluster may still use them. If it will never run again, run "
     "'pveceph unlock --gone-for-good'."
 )
+_GUARD_NOTES = {status.PATH: store_copies.DISARMED, lockout.PATH: CEPH_LOCKED}
 
 
 @dataclass(frozen=True)
@@ -79,9 +82,12 @@ class ExchangeHandlers:
     ) -> requests.Imported:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
-        record = lockout.on_restoring((await asyncio.to_thread(files_of, foreign)).get, self.store.tree.read)
-        if record:
-            foreign = with_file(foreign, lockout.PATH, record)
+        files = await asyncio.to_thread(files_of, foreign)
+        guards = store_copies.disarmed(files, self.options.name) if CONFIGURATION in files else {}
+        if record := lockout.on_restoring(files.get, self.store.tree.read):
+            guards[lockout.PATH] = record
+        if guards:
+            foreign = await asyncio.to_thread(with_written, foreign, guards)
         converted, backup = path.with_name(path.name + ".store"), ""
         try:
             notes = await asyncio.to_thread(exchange.create_store, converted, foreign, str(uuid.uuid4()))
@@ -92,7 +98,7 @@ class ExchangeHandlers:
         finally:
             for suffix in ("", "-wal", "-shm"):
                 converted.with_name(converted.name + suffix).unlink(missing_ok=True)
-        notes += (CEPH_LOCKED,) if record else ()
+        notes += tuple(note for each, note in _GUARD_NOTES.items() if each in guards)
         size = sum(entry.size for entry in foreign.entries)
         return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
 

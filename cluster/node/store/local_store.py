@@ -8,7 +8,7 @@ from __future__ import annotations
 import asyncio
 import logging
 import uuid
-from collections.abc import Callable, Mapping
+from collections.abc import Callable
 from dataclasses import replace
 from functools import lru_cache
 from pathlib import Path
@@ -224,10 +224,10 @@ class LocalStore(NodeService):
         lineages.found(self.path, lineage, node_id, votes)
         self.open()
 
-    async def separate(self, without: Callable[[str], bool], files: Mapping[str, bytes]) -> None:
-        """Become standalone, deleting the paths that `without` selects and writing `files` in the same change."""
+    async def separate(self, without: Callable[[str], bool], rewrite: lineages.Rewrite) -> None:
+        """Become standalone, deleting the paths that `without` selects and applying `rewrite` in the same change."""
         await self.close()
-        lineages.separate(self.path, str(uuid.uuid4()), STANDALONE_NODE_ID, without, files)
+        lineages.separate(self.path, str(uuid.uuid4()), STANDALONE_NODE_ID, without, rewrite)
         self.open()
         await self._begin_standalone()
         self.committed.emit((), True)

@@ -1,0 +1,109 @@
+"""A copy of a cluster's store does not show where the guests run now, so HA must not start them on its own."""
+
+from pathlib import Path
+from unittest.mock import AsyncMock
+
+import pytest
+
+from cluster.availability import resources, status
+from cluster.availability.status import AgentStatus, Disarm, Fence, Status
+from cluster.availability.store_copies import disarmed
+from cluster.control.availability_requests import ChangeResource, Command
+from cluster.control.guest_requests import CreateGuest
+from cluster.control.membership_requests import LeaveCluster
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from tests.node.ceph.guests import run
+from tests.node.ceph.rig import cluster
+
+SID = "vm:100"
+
+
+async def leave_by_force(rig, monkeypatch):
+    for name in ("beta", "gamma"):  # cut off, so they release nothing
+        monkeypatch.setattr(rig[name].availability.driver, "leave", AsyncMock())
+        await rig.stop(name)
+    monkeypatch.setattr(rig["alpha"].host, "answering_nodes", AsyncMock(return_value={}))  # the rig has no web server
+    await run(rig, LeaveCluster(force=True))
+
+
+async def import_an_export(rig, monkeypatch):
+    exported = Path((await rig.ask(StoreExport()))["file"]).read_bytes()
+    await run(rig, LeaveCluster())
+    Path((await rig.ask(StoreExchange()))["folder"], "copy.db").write_bytes(exported)
+    await rig.ask(StoreImport(name="copy.db", force=True))
+
+
+async def leave_after_a_missed_removal(rig, monkeypatch):
+    monkeypatch.setattr(rig["alpha"].host, "reported_removed", AsyncMock(return_value=True))
+    await run(rig, LeaveCluster())
+
+
+async def protect(rig, node):
+    files = rig["alpha"].ha_files
+    assert await run(rig, CreateGuest({"memory": "64"}, 100), node) == "OK"
+    await rig.ask(ChangeResource("100", "add"))
+    await rig.until(lambda: (agent := files.agent(node)) and agent.watchdog_s and SID in agent.guards)
+    await rig.until(lambda: SID in rig[node].availability.driver.local.running)
+    return files, rig["alpha"].availability.driver
+
+
+async def next_round(rig):
+    role = rig["alpha"].availability.driver.manager.master_role
+    role.outcome = None
+    await rig["alpha"].host.store_write_all({"round": str(rig["alpha"].local_store.revision).encode()})
+    await rig.until(lambda: role.outcome)
+    return role.outcome
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("copy", [leave_by_force, import_an_export])
+async def test_another_nodes_guest_starts_only_after_a_confirmation(made_trio, tmp_path, monkeypatch, copy):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        files, _ = await protect(rig, "beta")
+        await copy(rig, monkeypatch)
+        monkeypatch.setattr("cluster.availability.master_role.fence_delay_s", lambda *_: 0)
+        await rig.ask(Command("arm-ha"))
+        await rig.until(lambda: "beta" in files.status.fences)
+        assert not (await next_round(rig)).status.fences["beta"].proof  # although the lease has expired
+        assert (files.owner(SID), files.status.service_status[SID].state) == ("beta", "fence")
+
+        await rig.ask(Command("node-is-off", "beta"))
+        await rig.until(lambda: files.owner(SID) == "alpha")
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("copy", [leave_by_force, leave_after_a_missed_removal])
+async def test_a_guest_that_may_have_failed_over_starts_only_once_ha_is_armed(made_trio, tmp_path, monkeypatch, copy):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        files, driver = await protect(rig, "alpha")
+        await copy(rig, monkeypatch)
+        assert (await next_round(rig)).status.service_status[SID].state == "freeze"
+        await driver._actions.kill(SID)  # as its watchdog would have
+        await rig.until(lambda: SID not in driver.local.running and files.agent("alpha").mode == "disarm")
+
+        await rig.ask(Command("arm-ha"))
+        await rig.until(lambda: SID in driver.local.running)
+
+
+@pytest.mark.slow
+async def test_an_orderly_leave_keeps_ha_armed(made_trio, tmp_path):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        files, _ = await protect(rig, "beta")
+        assert await run(rig, LeaveCluster()) == "OK"
+        assert not files.status.disarm
+
+
+def test_only_quires_own_reports_are_cleared():
+    lease = AgentStatus(status.ACTIVE, "active", guards=(SID,), lease_s=12, watchdog_s=4, resets=True)
+    files = {
+        resources.PATH: b"vm: 100\n",
+        status.PATH: status.render(Status(serial=7, fences={"beta": Fence(1, 0, "watchdog")})),
+        status.agent_path("alpha"): status.render(lease),
+        status.agent_path("beta"): status.render(lease),
+        status.agent_path("proxmox"): b'{"state":"active","mode":"active","results":{}}',
+        status.agent_path("damaged"): b"{",
+    }
+    changed = disarmed(files, "alpha")
+    assert changed.keys() == {status.PATH, status.agent_path("beta")}
+    assert status.read(changed[status.PATH], Status) == Status(serial=7, disarm=Disarm("freeze"))
+    assert status.read(changed[status.agent_path("beta")], AgentStatus) == status.NO_REPORT
