@@ -61,6 +61,11 @@ def without_monitors() -> Finding:
     return _finding("NO_MONITORS", "info", (Message("No monitors"), cause, fix))
 
 
+def locked_out(reason: str) -> Finding:
+    fix = Message("Manage Ceph from a member of the cluster.")
+    return _finding("LOCKED_OUT", "warning", (Message("This node is locked out of Ceph"), reason, fix))
+
+
 def notices(maps: Maps, today: date, *, is_external: bool = False) -> list[Finding]:
     found, versions = [], releases.running_versions(maps)
     if len(versions) > 1 and all(each.code != "DAEMON_OLD_VERSION" for each in maps.checks):  # Ceph waits a week

@@ -9,6 +9,7 @@ from cluster.membership.host import Host
 from cluster.membership.join.peer import PeerSession
 from cluster.message import Message, joined
 from cluster.replica.tree import Tree
+from cluster.storage.ceph import lockout
 
 OWN_CLUSTER = Message(
     "This node manages its own Ceph cluster, whose configuration and keys a join would replace. Move the data and run "
@@ -24,12 +25,12 @@ async def is_deployed(host: Host) -> bool:
 
 
 async def is_survivor(host: Host) -> bool:
-    """Whether this standalone node has left a lost cluster, whose other Ceph nodes may have formed a new one."""
+    """Whether this standalone node shares its Ceph with a cluster that it has left, or was restored from."""
     if not await is_deployed(host) or await host.configured_cluster():
         return False
     paths = set(await host.store_paths())
     others = {each.split("/")[1] for each in paths if each.startswith("nodes/")} - {host.name}
-    return any(placement.path_of(each) in paths for each in others)
+    return lockout.PATH in paths or any(placement.path_of(each) in paths for each in others)
 
 
 async def check_same_cluster(host: Host, peer: PeerSession) -> None:

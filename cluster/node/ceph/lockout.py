@@ -17,10 +17,13 @@ LEFT = Message(
     "Ceph belongs to the cluster that this node has left or was restored from. Join that cluster, or see "
     "'pveceph help unlock'."
 )
+STILL_MANAGES = Message(
+    "This node would manage its former cluster's Ceph, and could delete the disks of that cluster's guests. Join that "
+    "cluster, or reinstall this node. Use --gone-for-good only if that cluster will never run again."
+)
 STILL_CONFIGURED = Message(
-    "This node still has storages or daemons of its former cluster's Ceph, and could delete the disks of that "
-    "cluster's guests. Remove the storages, or reinstall the node if it has daemons. Use --gone-for-good only if that "
-    "cluster will never run again."
+    "This node still has storages on its former cluster's Ceph, and could delete the disks of that cluster's guests. "
+    "Remove the storages. Use --gone-for-good only if that cluster will never run again."
 )
 
 
@@ -47,7 +50,9 @@ class CephLockout:
             raise Conflict(notice)
         if not self.reason():
             return
-        if not is_cluster_lost and (self._storages() or config.is_deployed(self._store.tree)):
+        if not is_cluster_lost and config.is_deployed(self._store.tree):
+            raise Conflict(STILL_MANAGES)
+        if not is_cluster_lost and self._storages():
             raise Conflict(STILL_CONFIGURED)
         await self._store.driver.propose([Remove(lockout.PATH, missing_ok=True)], user=user, door="api")
 

@@ -22,7 +22,13 @@ class CephSummaryHandlers:
 
     @handles(CephSummary, _may_audit)
     async def summary(self, request: CephSummary) -> Summary:
-        return await (await self.loader.load()).ceph.watch.summary(request.storage)
+        ceph = (await self.loader.load()).ceph
+        found = await ceph.watch.summary(request.storage)
+        if found["is_deployed"] and not found["storage"] and (reason := ceph.lockout.reason()):
+            from cluster.ceph.health import locked_out  # a node without Ceph never imports it
+
+            return {**found, "notices": [locked_out(reason), *found["notices"]]}
+        return found
 
     @handles(CephFigures, require.no_user)
     async def figures(self, request: CephFigures) -> dict[str, float]:

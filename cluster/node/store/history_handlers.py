@@ -26,6 +26,8 @@ from cluster.node.store.permissions import Viewer
 from cluster.replica.entry import clean
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
+from cluster.storage import definition
+from cluster.storage.ceph import lockout
 from cluster.store.base import Change
 from cluster.store.history import History, PathState, reading
 from cluster.store.restore import plan
@@ -92,7 +94,8 @@ class HistoryHandlers:
                 raise NotFound(
                     Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
                 )
-            return plan(history, index, path, is_excluded)
+            planned = plan(history, index, path, is_excluded)
+            return [*planned, *_returning_lockout(history, index, planned)]
 
         operations = await self._read(query)
         if path == CONFIGURATION:
@@ -147,6 +150,14 @@ class HistoryHandlers:
             "paths": [{"path": path, "kind": kind} for path, kind in change.paths if viewer.sees(path)],
             "held": change.point.index > first,
         }
+
+
+def _returning_lockout(history: History, index: int, planned: list[AnyOperation]) -> list[AnyOperation]:
+    """A former member may be unlocked only because it has removed the storages that this restore adds again."""
+    if not any(isinstance(each, Write) and each.path == definition.PATH for each in planned):
+        return []
+    record = lockout.on_rewinding(lambda path: history.at(path, index).data, lambda path: history.current(path).data)
+    return [] if record is None else [Write(lockout.PATH, record)]
 
 
 def _is_excluded(path: str) -> bool:

@@ -34,6 +34,11 @@ def on_restoring(restored: Read, current: Read) -> bytes | None:
     return f"{monitors}\n".encode() if monitors and not is_owner else restored(PATH)
 
 
+def on_rewinding(then: Read, now: Read) -> bytes | None:
+    """The record that returns with an earlier `storage.cfg`, unless this node manages Ceph by now."""
+    return then(PATH) if now(PATH) is None and not now(config.DEPLOYMENT) and storages(then) else None
+
+
 def storages(read: Read) -> frozenset[str]:
     """Those on the Ceph that this or the former cluster has deployed, including directories in a CephFS."""
     monitors = _monitors(read)

@@ -8,16 +8,18 @@ import pytest
 from cluster.ceph import config
 from cluster.control import ceph_requests as requests
 from cluster.control.backup_requests import Prune
+from cluster.control.ceph_status_requests import CephSummary
 from cluster.control.guest_requests import CreateGuest, EndGuest, StartGuest
 from cluster.control.host_requests import PlanHostPower
 from cluster.control.job_requests import Rescue
 from cluster.control.membership_requests import Admission, ContentTaken, LeaveCluster, RemoveNode, UndoRemoval
 from cluster.control.storage_requests import StorageAdd, StorageChange, StorageRemove, VolumeAllocate, VolumeRemove
-from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport, StoreRestore
 from cluster.errors import Conflict, Unavailable
 from cluster.membership.join.import_content import own_files, read_taken
 from cluster.membership.join.import_plan import plan_import
 from cluster.membership.join.in_use import taken
+from cluster.membership.preflight import local
 from cluster.node.ceph.lockout import LEFT
 from cluster.storage.ceph import lockout
 from tests.node.ceph.guests import create_vm, run
@@ -36,6 +38,7 @@ MANAGEMENT = (
     requests.CreateCephService(user=ROOT, kind="mds", name="new"),
     requests.InitCeph(ROOT),
     requests.PurgeCeph(ROOT),
+    requests.PurgeCeph(ROOT, force=True),
     StorageAdd(storage="new", type="rbd", settings={"pool": "ceph"}, user=ROOT),
 )
 
@@ -74,11 +77,14 @@ async def test_a_removed_node_is_locked_out_also_after_leaving_and_joining_anoth
     (alias,) = plan_import(own, "delta", read_taken(await rig.ask(ContentTaken()))).sections["storage.cfg"]
     assert b"monhost" not in alias and b"disable" not in alias
 
+    locked = ".".join(map(str, delta.local_store.revision))
     for name in ("ceph", "cephfs"):
-        await assert_refused(rig, "delta", [requests.UnlockCeph(ROOT)], "gone-for-good")
+        await assert_refused(rig, "delta", [requests.UnlockCeph(ROOT)], "Remove the storages")
         await rig.ask(StorageRemove(storage=name, user=ROOT), "delta")
     await rig.ask(requests.UnlockCeph(ROOT), "delta")
     assert not delta.ceph_lockout.reason()
+    await rig.ask(StoreRestore("", locked), "delta")  # the storages return with their keys
+    await assert_refused(rig, "delta", DATA, "has left")
 
 
 async def test_undoing_the_removal_or_joining_again_ends_the_lockout(rig):
@@ -119,6 +125,7 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
     assert await gamma.ceph.client.images("ceph") == [DISK]
     assert await gamma.ceph.host.daemons() == daemons and config.admin_key(gamma.local_store.tree)
     assert await rig.ask(requests.CephReport(user=ROOT, report="pool"), "gamma")
+    assert (await rig.ask(CephSummary(user=ROOT), "gamma"))["notices"][0]["cause"] == LEFT
     start = await rig.ask(requests.ControlCephDaemons(user=ROOT, action="start", service="mon"), "gamma")
     assert (await rig.finish(start), (await rig.ask(PlanHostPower("reboot"), "gamma"))["ceph"]) == ("OK", LEFT)
 
@@ -151,6 +158,9 @@ async def test_a_copy_of_the_configuration_is_locked_out_while_the_cluster_may_s
         await assert_refused(rig, "delta", DATA + MANAGEMENT[:2], "was restored from")
         assert "pveceph unlock --gone-for-good" in preview
     assert await rig["alpha"].ceph.client.images("ceph") == [DISK]
+    await assert_refused(rig, "delta", [requests.PurgeCeph(ROOT, force=True)], "was restored from")
+    await assert_refused(rig, "delta", [requests.UnlockCeph(ROOT)], "Join that cluster")
+    assert "ceph-present" not in [each.code for each in await local._content(rig["delta"].host)]
 
     await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "delta")
     assert "unlock" not in await restore(Rescue)  # the node now owns this Ceph

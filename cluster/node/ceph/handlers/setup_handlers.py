@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass
 
-from cluster.ceph import config, flags, releases
+from cluster.ceph import config, flags, releases, safety
 from cluster.control import ceph_requests as requests
 from cluster.errors import wrong_field
 from cluster.message import Message
@@ -42,6 +42,7 @@ class SetupHandlers(CephHandlers):
     @handles(requests.PurgeCeph, require.root)
     async def purge(self, request: requests.PurgeCeph) -> str:
         removal = self.ceph.removal
+        safety.refuse(self.ceph.lockout.reason())  # before any advice to delete the cluster's data
         if request.force and config.is_established(self.tree):
             self.ceph.storages.check_unused(request.user)
         await removal.check_purge(self.ceph.storages.describe_guest, force=request.force)
