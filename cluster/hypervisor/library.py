@@ -44,7 +44,8 @@ KEEP_NVRAM, KEEP_TPM = 1 << 3, 1 << 6  # virDomainUndefineFlagsValues
 JOB_NONE = 0  # virDomainJobType
 STOPPED_REASONS = {0: "shutdown", 1: "destroyed", 2: "crashed", 3: "migrated", 4: "saved", 5: "failed", 6: "restored"}
 # virDomainStatsTypes: state, processor, balloon, interfaces, disks
-STATS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4 | 1 << 5
+STATS_WITHOUT_DISKS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4
+STATS = STATS_WITHOUT_DISKS | 1 << 5
 STATS_DIRTY_RATE = 1 << 9
 # virTypedParameterType → member of the union
 MEMBERS = {1: "i", 2: "ui", 3: "l", 4: "ul", 5: "d", 6: "b", 7: "s"}

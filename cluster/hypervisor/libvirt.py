@@ -4,12 +4,11 @@ from __future__ import annotations
 
 import asyncio
 import base64
-import contextlib
 import json
 import logging
 import threading
 import time
-from collections.abc import Callable, Iterator, Mapping
+from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -33,6 +32,7 @@ from cluster.hypervisor.libvirt_connection import (
     Connection,
     checked,
     description,
+    listed_domains,
     taken,
 )
 from cluster.hypervisor.libvirt_cpus import LibvirtCpus, adapt_saved
@@ -65,7 +65,8 @@ class LibvirtHypervisor:
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
         self.cpus: Cpus = LibvirtCpus(self._libvirt, self.abilities)
         self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS, self.monitor)
-        self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
+        self._backups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
+        self.backups: MachineBackups = self._backups
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: Abilities | None = None  # of this connection
         self._probed_s, self._probed_device_ns = 0.0, 0
@@ -273,7 +274,7 @@ class LibvirtHypervisor:
             raise Unavailable(f"QEMU does not answer at {socket}. Was the VM started by another program?") from None
 
     async def usage(self) -> list[Usage]:
-        return await self._libvirt.call(partial(usage, self._libvirt))
+        return await self._libvirt.call(partial(usage, self._libvirt, self._backups.streaming()))
 
     def know(self, adopted: Adopted) -> None:
         self._libvirt.adopted = adopted
@@ -331,25 +332,12 @@ class LibvirtHypervisor:
         return known
 
     def _running(self, lib: c.Libvirt, connection: Any) -> dict[int, Run]:
-        with _domains(lib, connection, c.LIST_ACTIVE) as domains:
+        with listed_domains(lib, connection, c.LIST_ACTIVE) as domains:
             return {guest_id: _state(lib, one) for one in domains if (guest_id := self._libvirt.guest_of(lib, one))}
 
     def _foreign(self, lib: c.Libvirt, connection: Any) -> list[Foreign]:
-        with _domains(lib, connection, 0) as domains:
+        with listed_domains(lib, connection, 0) as domains:
             return [_described(lib, one) for one in domains if self._libvirt.guest_of(lib, one) is None]
-
-
-@contextlib.contextmanager
-def _domains(lib: c.Libvirt, connection: Any, flags: int) -> Iterator[list[Any]]:
-    listed = lib.ffi.new("virDomainPtr **")
-    count = checked(lib, lib.main.virConnectListAllDomains(connection, listed, flags))
-    domains = [listed[0][index] for index in range(count)]
-    try:
-        yield domains
-    finally:
-        for domain in domains:
-            lib.main.virDomainFree(domain)
-        lib.main.free(listed[0])
 
 
 def _described(lib: c.Libvirt, domain: Any) -> Foreign:

@@ -114,15 +114,23 @@ class LibvirtBackups:
             log.info("VM %d is not thawed: %s", guest_id, error.message)
 
     async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
-        disks, shares = await self._disks(guest_id), []
         rate = (limit_kib_s << 10) // max(len(paths), 1)  # the disks are copied concurrently
-        for path in paths:
-            shares.append(await self._pull(guest_id, path, disks[path], rate) if path in disks else 1.0)
+        try:
+            disks = await self._disks(guest_id)
+            shares = [await self._pull(guest_id, path, disks[path], rate) if path in disks else 1.0 for path in paths]
+        except BaseException:
+            self._pulled -= {(guest_id, path) for path in paths}
+            raise
         return sum(shares) / len(shares) if shares else 1.0
+
+    def streaming(self) -> set[int]:
+        """The guests with a `pull` in progress."""
+        return {guest_id for guest_id, _ in self._pulled}
 
     async def _pull(self, guest_id: int, path: str, disk: ET.Element, rate: int) -> float:
         device = _device(disk).encode()
         if (share := await self._libvirt.on(guest_id, lambda lib, domain: _pulled(lib, domain, device))) is not None:
+            self._pulled.add((guest_id, path))  # a previous daemon may have started it
             return float(share)
         was_begun = (guest_id, path) in self._pulled
         self._pulled.discard((guest_id, path))
@@ -133,10 +141,10 @@ class LibvirtBackups:
             return 1.0
         if was_begun:
             raise TaskFailed("QEMU could not copy the whole disk. Is the storage full, or the backup gone?")
+        self._pulled.add((guest_id, path))
         await self._libvirt.on(
             guest_id, lambda lib, domain: lib.main.virDomainBlockPull(domain, device, rate, c.PULL_BANDWIDTH_BYTES)
         )
-        self._pulled.add((guest_id, path))
         return 0.0
 
     async def screen(self, guest_id: int) -> bytes:

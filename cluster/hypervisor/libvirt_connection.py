@@ -6,9 +6,10 @@ A lost connection is opened anew at the next call.
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import re
 import threading
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from concurrent.futures import ThreadPoolExecutor
 from typing import Any, TypeVar
 from xml.etree import ElementTree as ET
@@ -243,3 +244,16 @@ def _run_events(lib: c.Libvirt) -> None:
 
     _events = threading.Thread(target=run, name="libvirt events", daemon=True)
     _events.start()
+
+
+@contextlib.contextmanager
+def listed_domains(lib: c.Libvirt, connection: Any, flags: int) -> Iterator[list[Any]]:
+    listed = lib.ffi.new("virDomainPtr **")
+    count = checked(lib, lib.main.virConnectListAllDomains(connection, listed, flags))
+    domains = [listed[0][index] for index in range(count)]
+    try:
+        yield domains
+    finally:
+        for domain in domains:
+            lib.main.virDomainFree(domain)
+        lib.main.free(listed[0])

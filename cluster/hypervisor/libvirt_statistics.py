@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable, Collection
+from functools import partial
 from typing import Any
 
 from cluster.hypervisor import library as c
@@ -9,6 +11,7 @@ from cluster.hypervisor.base import Run, Usage
 from cluster.hypervisor.libvirt_connection import (
     Connection,
     checked,
+    listed_domains,
     typed_values,
 )
 from cluster.hypervisor.migrating_qemu import STATE_FOLDER
@@ -19,9 +22,22 @@ def run_of(state: int, reason: int) -> Run:
     return Run.IO_ERROR if run is Run.PAUSED and reason == c.PAUSED_IOERROR else run
 
 
-def usage(libvirt: Connection, lib: c.Libvirt, connection: Any) -> list[Usage]:
+def usage(libvirt: Connection, streaming: Collection[int], lib: c.Libvirt, connection: Any) -> list[Usage]:
+    """Omits the disks of the `streaming` guests: QEMU 7.2 crashes if they are queried just as a block stream ends."""
+    if not streaming:
+        return _usages(libvirt, lib, partial(lib.main.virConnectGetAllDomainStats, connection, c.STATS), c.LIST_ACTIVE)
+    found: list[Usage] = []
+    with listed_domains(lib, connection, c.LIST_ACTIVE) as domains:
+        for is_streaming, wanted in ((False, c.STATS), (True, c.STATS_WITHOUT_DISKS)):
+            if some := [each for each in domains if (libvirt.guest_of(lib, each) in streaming) == is_streaming]:
+                query = partial(lib.main.virDomainListGetStats, [*some, lib.ffi.NULL], wanted)
+                found += _usages(libvirt, lib, query, 0)
+    return found
+
+
+def _usages(libvirt: Connection, lib: c.Libvirt, query: Callable[[Any, int], int], flags: int) -> list[Usage]:
     records = lib.ffi.new("virDomainStatsRecord ***")
-    count = checked(lib, lib.main.virConnectGetAllDomainStats(connection, c.STATS, records, 1))
+    count = checked(lib, query(records, flags))
     try:
         found = []
         for index in range(count):

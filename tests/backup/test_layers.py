@@ -9,10 +9,11 @@ from pathlib import Path
 import pytest
 
 from cluster.backup.archives import layers
-from cluster.backup.archives.directory import settings_of
+from cluster.backup.archives.directory import DirectoryArchives, settings_of
 from cluster.errors import TaskFailed
 from cluster.process.blocking import output
 from cluster.storage import images
+from cluster.storage.definition import Storage
 from tests.storage.test_untrusted import qcow2_with_data_file
 
 
@@ -85,6 +86,26 @@ def test_layers_are_restored_or_merged_into_the_disk_that_borrowed_them(tmp_path
     for layer in chain:
         layer.unlink()
     assert images.read(restored, "qcow2") == images.read(live, "qcow2") == b"AB".ljust(1 << 20, b"\0")
+
+
+def test_a_live_restore_is_completed_after_qemu_crashed_before_its_flush(tmp_path):
+    backup, live = tmp_path / "dump/vzdump-qemu-100-2026_01_02-03_04_05.disks", tmp_path / "live.qcow2"
+    backup.mkdir(parents=True)
+    make(backup / "scsi0.0.qcow2")
+    output("qemu-io", "-c", "write -P 65 0 1M", str(backup / "scsi0.0.qcow2"))
+    for text in ("config", "about.json"):
+        (backup / text).write_text("{}")
+    make(live)
+    archives = DirectoryArchives(Storage("local", "dir", str(tmp_path), ("backup",), (), False, False, {}), print)
+    assert archives.lend(f"backup/{backup.name}", 100, {"scsi0": str(live)})
+    output("qemu-io", "-c", "write -P 66 0 1", str(live))  # by the guest
+    output("qemu-img", "rebase", "-u", "-b", "", str(live))  # all that QEMU has written of the copy
+
+    for _ in range(2):  # the daemon may be killed before it unlocks the guest
+        archives.take_in(100, "scsi0", str(live))
+        archives.end_loan(100)
+        assert images.read(live, "qcow2") == b"B".ljust(1 << 20, b"A")
+    assert list(backup.parent.iterdir()) == [backup]
 
 
 @pytest.mark.parametrize("options", [(), ("-c",), ("-o", "compat=0.10"), ("-o", "cluster_size=512,refcount_bits=64")])

@@ -285,17 +285,18 @@ class Restores:
         lent = {
             key: one for key, one in snapshots.volumes(config, config.main) if one in new and one.endswith(".qcow2")
         }
-        paths = [*(await self._guests.disks.paths(lent)).values()]
+        paths = await self._guests.disks.paths(lent)
         try:
-            while (share := await hypervisor.backups.pull(guest_id, paths)) < 1:
+            while (share := await hypervisor.backups.pull(guest_id, [*paths.values()])) < 1:
                 task.step(Message("Copying disks"), share)
                 await asyncio.sleep(PULL_LOOK_S)
-            left = [] if hypervisor.opens_disks else paths
+            left = {} if hypervisor.opens_disks else paths
         except NotFound:
+            task.log("The VM is not running, so its disks are copied without it.")
             left = paths
         with self._archives.open(unfinished.get(config, unfinished.ARCHIVE)) as archive:
-            for path in left:
-                await archive.do("take_in", target=path)
+            for key, path in left.items():
+                await archive.do("take_in", guest=guest_id, key=key, target=path)
             await archive.do("end_loan", guest=guest_id)
         await self._locks.release(task, guest_id)
 
