@@ -137,7 +137,9 @@ class LibvirtBackups:
         if (await self._disks(guest_id))[path].find("backingStore/source") is None:
             # QEMU drops the backup from the image's header, and keeps the tables of what it has copied in memory.
             node = _inserted(await self._monitor(guest_id, "query-block"), disk)["node-name"]
-            await self._monitor(guest_id, "human-monitor-command", {"command-line": f"qemu-io {node} flush"})
+            flush = {"command-line": f"qemu-io {node} flush"}
+            if error := await self._monitor(guest_id, "human-monitor-command", flush):
+                raise TaskFailed(f"QEMU could not flush the restored disk: {error.strip()}")
             return 1.0
         if was_begun:
             raise TaskFailed("QEMU could not copy the whole disk. Is the storage full, or the backup gone?")

@@ -103,9 +103,11 @@ def test_a_live_restore_is_completed_after_qemu_crashed_before_its_flush(tmp_pat
 
     for _ in range(2):  # the daemon may be killed before it unlocks the guest
         archives.take_in(100, "scsi0", str(live))
-        archives.end_loan(100)
-        assert images.read(live, "qcow2") == b"B".ljust(1 << 20, b"A")
+    archives.end_loan(100)
+    assert images.read(live, "qcow2") == b"B".ljust(1 << 20, b"A")
     assert list(backup.parent.iterdir()) == [backup]
+    with pytest.raises(TaskFailed, match="storage is mounted"):
+        archives.take_in(100, "scsi0", str(live))
 
 
 @pytest.mark.parametrize("options", [(), ("-c",), ("-o", "compat=0.10"), ("-o", "cluster_size=512,refcount_bits=64")])

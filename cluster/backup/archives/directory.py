@@ -147,18 +147,14 @@ class DirectoryArchives:
 
         QEMU drops the backing chain from the header before it flushes what it has copied, so after a crash an
         incomplete image can look standalone. Attaching the chain again does not change a complete one."""
-        if (lent := self._lent(guest)).is_dir() and key in layers.keys_in(lent):
+        if not (lent := self._lent(guest)).is_dir():
+            raise TaskFailed(Message("The restore needs {path}. Check that its storage is mounted.", path=str(lent)))
+        if key in layers.keys_in(lent):
             layers.lay_under(layers.layers_of(lent, key), target)
         layers.take_in(target)
 
     def end_loan(self, guest: int) -> None:
-        """Renames the directory first, so that `take_in` never finds a part of a chain."""
-        lent = self._lent(guest)
-        _remove(ended := lent.with_suffix(".ended"))
-        if lent.is_dir():
-            lent.rename(ended)
-            flush(self._folder)
-            _remove(ended)
+        _remove(self._lent(guest))
 
     def source(self, name: str, top: str) -> dict[str, str] | None:
         """Returns the backup's `version` and, for a VM, its `folder`; or None if it does not exist.

@@ -297,8 +297,8 @@ class Restores:
         with self._archives.open(unfinished.get(config, unfinished.ARCHIVE)) as archive:
             for key, path in left.items():
                 await archive.do("take_in", guest=guest_id, key=key, target=path)
+            await self._locks.release(task, guest_id)  # first, because a resumed restore needs the backup's files
             await archive.do("end_loan", guest=guest_id)
-        await self._locks.release(task, guest_id)
 
     async def disk(self, request: RestoreDisk) -> str:
         guest_id, key = request.vmid, request.disk
