@@ -332,6 +332,7 @@ class AvailabilityState:
     ends_s: int | None = None
     resets: bool = False
     lapsed: bool = False
+    is_copy: bool = False  # disarmed because another cluster may run the same guests
 
 
 @dataclass(frozen=True, slots=True)

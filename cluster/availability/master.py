@@ -108,7 +108,7 @@ class _Round:
             case ["disarm-ha", "freeze" | "ignore" as mode]:
                 self._disarm = mode
             case ["arm-ha"]:
-                self.status.disarm, self._disarm = None, ""
+                self.status.disarm, self.status.is_copy, self._disarm = None, False, ""
             case ["node-is-off", node, serial] if node in self.inputs.status.fences:
                 if serial == str(self.inputs.status.fences[node].serial) and not self.inputs.is_online(node):
                     self._confirmed.add(node)

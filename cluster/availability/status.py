@@ -58,6 +58,7 @@ class Status(msgspec.Struct, omit_defaults=True):
     node_request: dict[str, dict[str, int]] = {}
     fences: dict[str, Fence] = {}
     disarm: Disarm | None = None
+    is_copy: bool = False  # of another cluster's status, until HA is armed; see `store_copies.py`
 
     def wants_maintenance(self, node: str) -> bool:
         return bool(self.node_request.get(node, {}).get("maintenance"))

@@ -7,6 +7,7 @@ there, so in the copy those leases would expire while the guests still run.
 from __future__ import annotations
 
 from collections.abc import Collection, Mapping
+from functools import lru_cache
 
 from msgspec.structs import replace
 
@@ -14,6 +15,7 @@ from cluster.availability import resources, status
 from cluster.availability.status import AgentStatus, Disarm, Status
 from cluster.message import Message
 
+SHARED_FILES = (resources.PATH, status.PATH)  # all that `disarmed` reads on a node that has had no peers
 DISARMED = Message(
     "HA will be disarmed on this node, because the cluster may still run the same guests. Arm HA only after you have "
     "checked that they run nowhere else."
@@ -30,12 +32,18 @@ def disarmed(files: Mapping[str, bytes], node: str) -> dict[str, bytes]:
     changed = {}
     decided = status.read(files.get(status.PATH), Status) or Status()
     if has_resources(files.get(resources.PATH)):
-        changed[status.PATH] = status.render(replace(decided, fences={}, disarm=Disarm("freeze")))
+        changed[status.PATH] = status.render(replace(decided, fences={}, disarm=Disarm("freeze"), is_copy=True))
     others = {path.split("/")[1] for path in files if path.startswith("nodes/")} - {node}
     for path in map(status.agent_path, sorted(others)):
         if (report := status.read(files.get(path), AgentStatus)) and (report.guards or report.lease_s):
             changed[path] = status.render(status.NO_REPORT)
     return changed
+
+
+@lru_cache(maxsize=1)
+def suspends_boot_starts(manager_status: bytes | None) -> bool:
+    """The cluster may have put more guests under HA since the copy was made, and failed them over."""
+    return (status.read(manager_status, Status) or Status()).is_copy
 
 
 def has_resources(resources_cfg: bytes | None) -> bool:

@@ -106,7 +106,7 @@ class Recovery(TypedDict):
 class Summary(TypedDict):
     """`state` is `none` without any Ceph cluster, and `unknown` if it does not respond. Then `checks` has the reason,
     and the daemons and pools are not listed. `storage` is empty for the cluster that Quire has deployed, and `storages`
-    lists the storages of other clusters. `notices`, such as those about releases, do not affect `state`."""
+    lists the storages of other clusters. `notices` are about releases, and do not affect `state`."""
 
     state: State
     headline: str

@@ -156,7 +156,7 @@ class Report:
         left_s, confirmed = lease.left_s(clock_s()), lease.confirmed
         overdue_below_s = lease.published.lease_s - 2.5 * self._membership.timing.renew_s
         if left_s is None or confirmed is None or left_s > overdue_below_s:
-            return AvailabilityState(disarm.state if disarm else "armed")
+            return AvailabilityState(disarm.state if disarm else "armed", is_copy=self._files.status.is_copy)
         resets_s = lease.watchdog_s if confirmed.reset else 0.0
         return AvailabilityState("armed", round(wall_s + left_s + resets_s), bool(resets_s), left_s <= 0)
 

@@ -27,7 +27,7 @@ class CephSummaryHandlers:
         if found["is_deployed"] and not found["storage"] and (reason := ceph.lockout.reason()):
             from cluster.ceph.health import locked_out  # a node without Ceph never imports it
 
-            return {**found, "notices": [locked_out(reason), *found["notices"]]}
+            return {**found, "checks": [locked_out(reason), *found["checks"]]}
         return found
 
     @handles(CephFigures, require.no_user)

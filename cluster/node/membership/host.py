@@ -214,7 +214,8 @@ class NodeHost:
         if not self._local_store.clustered:
             return
         is_kept, locked_out = kept_by_survivor(self._local_store.tree, self.name), self._ceph_lockout()
-        is_copy = store_copies.may_be_outdated(self.name, [each.name for each in self._local_store.nodes()])
+        members = [each.name for each in self._local_store.nodes()]
+        is_copy = store_copies.may_be_outdated(self.name, members)
         await self._local_store.separate(
             lambda path: (
                 first_start.is_the_clusters(path, self.name, others=confirmed) and (confirmed or not is_kept(path))
@@ -227,7 +228,9 @@ class NodeHost:
         files.update(first_start.node_files(tree, self.name, self.address, time.time(), renew=True, pending=files))
         if alerts := tree.read(alert_settings.PATH):
             files[alert_settings.PATH] = alert_settings.with_disabled_heartbeats(alerts)
-        await self.store_clean(restored := tombstone.own_again(await self.store_paths(), self.name))
+        # If the store still lists this node, any archive is from an earlier departure.
+        archived = () if self.name in members else await self.store_paths()
+        await self.store_clean(restored := tombstone.own_again(archived, self.name))
         paths = (path for _, path in restored.moved if path not in files)
         if stale := tuple(path for path in paths if first_start.is_the_clusters(path, self.name, others=False)):
             await self.store_clean(TreeChange(removed=stale))
@@ -239,11 +242,13 @@ class NodeHost:
         return lockout.on_leaving(self._local_store.tree.read, self.name, members)
 
     async def _undo_join(self, backup: Path) -> None:
-        """A survivor of a lost cluster had the same Ceph before it joined."""
+        """The cluster keeps the imported guests. A survivor of a lost cluster had the same Ceph before it joined."""
         files, fsid = self._ceph_lockout(), ceph_config.setting(self._local_store.tree, "fsid")
         await self._local_store.restore(backup)
-        is_same = fsid and ceph_config.setting(self._local_store.tree, "fsid") == fsid
-        if files and is_same and not self._local_store.clustered:
+        tree = self._local_store.tree
+        files = files if fsid and ceph_config.setting(tree, "fsid") == fsid else {}
+        files |= store_copies.disarmed({each: tree.read(each) or b"" for each in store_copies.SHARED_FILES}, self.name)
+        if files and not self._local_store.clustered:
             await self.store_write_all(files)
 
     async def restore_store(self, backup: str, *, keep: bool = False) -> None:

@@ -93,6 +93,42 @@ async def test_an_orderly_leave_keeps_ha_armed(made_trio, tmp_path):
         assert not files.status.disarm
 
 
+@pytest.mark.slow
+async def test_no_guest_starts_at_boot_until_ha_is_armed(made_trio, tmp_path, monkeypatch):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        files, _ = await protect(rig, "beta")
+        assert await run(rig, CreateGuest({"memory": "64", "onboot": "1"}, 101)) == "OK"
+        await leave_by_force(rig, monkeypatch)
+        boot = rig["alpha"].guests.boot
+        boot._progress.pending = None  # as after a reboot without quorum
+        assert not boot._is_wanted(101)
+        await rig.ask(Command("arm-ha"))
+        await rig.until(lambda: not files.status.disarm)
+        boot._progress.pending = None
+        assert boot._is_wanted(101)
+
+
+@pytest.mark.slow
+async def test_undoing_a_join_disarms_ha(made_trio, tmp_path):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        await run(rig, LeaveCluster())
+        assert await run(rig, CreateGuest({"memory": "64"}, 100)) == "OK"
+        await rig.ask(ChangeResource("100", "add"))
+        files, host = rig["alpha"].ha_files, rig["alpha"].host
+        await host.restore_store(await host.backup_store(), keep=True)
+        assert files.status.disarm and rig["alpha"].availability.report.summary(0).is_copy
+
+
+@pytest.mark.slow
+async def test_a_forced_leave_ignores_the_archive_of_an_earlier_departure(made_trio, tmp_path, monkeypatch):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        assert await run(rig, CreateGuest({"memory": "128"}, 100)) == "OK"
+        await rig["alpha"].host.store_write_all({"priv/removed/alpha/node/qemu-server/100.conf": b"memory: 64\n"})
+        await leave_by_force(rig, monkeypatch)
+        assert not rig["alpha"].local_store.clustered
+        assert rig["alpha"].guests.files.settings(100)["memory"] == "128"
+
+
 def test_only_quires_own_reports_are_cleared():
     lease = AgentStatus(status.ACTIVE, "active", guards=(SID,), lease_s=12, watchdog_s=4, resets=True)
     files = {
@@ -105,5 +141,5 @@ def test_only_quires_own_reports_are_cleared():
     }
     changed = disarmed(files, "alpha")
     assert changed.keys() == {status.PATH, status.agent_path("beta")}
-    assert status.read(changed[status.PATH], Status) == Status(serial=7, disarm=Disarm("freeze"))
+    assert status.read(changed[status.PATH], Status) == Status(serial=7, disarm=Disarm("freeze"), is_copy=True)
     assert status.read(changed[status.agent_path("beta")], AgentStatus) == status.NO_REPORT

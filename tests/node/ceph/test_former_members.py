@@ -125,7 +125,7 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
     assert await gamma.ceph.client.images("ceph") == [DISK]
     assert await gamma.ceph.host.daemons() == daemons and config.admin_key(gamma.local_store.tree)
     assert await rig.ask(requests.CephReport(user=ROOT, report="pool"), "gamma")
-    assert (await rig.ask(CephSummary(user=ROOT), "gamma"))["notices"][0]["cause"] == LEFT
+    assert (await rig.ask(CephSummary(user=ROOT), "gamma"))["checks"][0]["cause"] == LEFT
     start = await rig.ask(requests.ControlCephDaemons(user=ROOT, action="start", service="mon"), "gamma")
     assert (await rig.finish(start), (await rig.ask(PlanHostPower("reboot"), "gamma"))["ceph"]) == ("OK", LEFT)
 

@@ -19,6 +19,7 @@ import msgspec
 
 from cluster import codec
 from cluster.access.names import ROOT
+from cluster.availability import status, store_copies
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailable
 from cluster.guests import unfinished
@@ -283,6 +284,8 @@ class BootStart:
     def _is_wanted(self, guest_id: int) -> bool:
         progress = self._progress
         if guest_id in progress.skipped or (progress.pending is not None and guest_id not in progress.pending):
+            return False
+        if store_copies.suspends_boot_starts(self._files.read(status.PATH)):
             return False
         values = self._files.settings(guest_id)
         return values.get("onboot") == "1" and values.get("template") != "1" and not self._rule.has_ha(guest_id)
