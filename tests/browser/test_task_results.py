@@ -23,6 +23,7 @@ from tests.browser.menus import action, create_item
 from tests.browser.site import POLL_MS, go, go_again, signed_in
 from tests.browser.test_real_machine import opened, opened_by, send
 from tests.browser.walk import ARRIVED
+from tests.cheap import EXHAUSTIVE
 from tests.forked_demo import ForkedDemo
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
@@ -208,7 +209,7 @@ def test_every_type_of_guest_task_has_a_case() -> None:
     assert {*BY_CLICKS, *BY_COMMAND, "vncproxy"} == set(GUEST_ACTIONS)
 
 
-@pytest.mark.parametrize("type_", BY_CLICKS)
+@pytest.mark.parametrize("type_", list(BY_CLICKS)[:: 1 if EXHAUSTIVE else 3])
 def test_the_reason_of_a_failure_appears_without_a_further_click(page: Page, switch: Path, type_: str) -> None:
     switch.write_text(type_)
     BY_CLICKS[type_](page)

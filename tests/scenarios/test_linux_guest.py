@@ -215,6 +215,7 @@ def shell(hosts, unpacked):
     return shell
 
 
+@pytest.mark.exhaustive
 def test_a_secure_boot_guest_is_set_up_by_cloud_init_and_runs_agent_commands(shell):
     machine = shell.machine
     secure_boot, memory_kib = shell.run(
@@ -228,6 +229,7 @@ def test_a_secure_boot_guest_is_set_up_by_cloud_init_and_runs_agent_commands(she
     check_agent(machine)
 
 
+@pytest.mark.exhaustive
 def test_a_snapshot_freezes_the_guest_and_leaves_an_administrators_freeze_alone(shell):
     machine = shell.machine
 
