@@ -176,7 +176,7 @@ def test_a_former_member_cannot_delete_a_disk_until_it_is_unlocked(hosts):
         hosts[name].kill()
         corosync.kill(lab_of(hosts), name)
     eventually("gamma has no quorum", lambda: not gamma.get("/cluster/status")[0]["quorate"], SOON_S)
-    for command in (("leave",), ("store", "import", export)):
+    for command in (("leave", "--even-if-alive"), ("store", "import", export)):
         gamma.tool("pvecm", *command, "--force")
         with pytest.raises(Refused, match="pveceph help unlock"):
             delete()
