@@ -2,13 +2,19 @@
 
 from __future__ import annotations
 
+import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Sequence
 from pathlib import Path
 from typing import Any
 
-from cluster.errors import TaskFailed
+from cluster.deadline import time_limit
+from cluster.errors import TaskFailed, Unavailable
+from cluster.message import Message
 from cluster.shielding import shielded
+from cluster.storage.replicas.nbd import Export
+
+FLUSH_TIMEOUT_S = 600.0
 
 Monitor = Callable[[int, str, dict[str, Any] | None], Awaitable[Any]]
 
@@ -32,11 +38,33 @@ async def activate_disks(monitor: Monitor, guest_id: int) -> None:
     migration. It has no command to activate them, but does so for an export.
 
     The caller holds the migration's lock, so a running server was left by a daemon that was killed."""
-    with contextlib.suppress(TaskFailed):  # it is not running
-        await monitor(guest_id, "nbd-server-stop", None)
+    await _stop_server(monitor, guest_id)
     nodes = [each["node-name"] for each in await open_disks(monitor, guest_id)]
     async with exported(monitor, guest_id, nodes, ()):
         pass
+
+
+async def flush(monitor: Monitor, guest_id: int, node: str) -> None:
+    """Writes a block node's caches to disk. The monitor's `qemu-io` would not report an I/O error.
+
+    The caller holds the guest's lock."""
+    await _stop_server(monitor, guest_id)
+    async with exported(monitor, guest_id, [node], ()) as socket:
+        try:
+            async with time_limit(FLUSH_TIMEOUT_S):
+                await asyncio.to_thread(_flush_export, socket)
+        except TimeoutError:
+            raise Unavailable(Message("The disk's storage does not respond.")) from None
+
+
+def _flush_export(socket: str) -> None:
+    with contextlib.closing(Export(socket=socket, name="0")) as export:
+        export.flush()
+
+
+async def _stop_server(monitor: Monitor, guest_id: int) -> None:
+    with contextlib.suppress(TaskFailed):  # it is not running
+        await monitor(guest_id, "nbd-server-stop", None)
 
 
 async def open_disks(monitor: Monitor, guest_id: int) -> list[dict[str, Any]]:

@@ -17,7 +17,7 @@ from xml.etree import ElementTree as ET
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import OWNER, Export
-from cluster.hypervisor.block_exports import private_folder
+from cluster.hypervisor.block_exports import flush, private_folder
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.libvirt_connection import CALL_TIMEOUT_S, Connection, checked, description, taken
 
@@ -137,9 +137,7 @@ class LibvirtBackups:
         if (await self._disks(guest_id))[path].find("backingStore/source") is None:
             # QEMU drops the backup from the image's header, and keeps the tables of what it has copied in memory.
             node = _inserted(await self._monitor(guest_id, "query-block"), disk)["node-name"]
-            flush = {"command-line": f"qemu-io {node} flush"}
-            if error := await self._monitor(guest_id, "human-monitor-command", flush):
-                raise TaskFailed(f"QEMU could not flush the restored disk: {error.strip()}")
+            await flush(self._monitor, guest_id, node)
             return 1.0
         if was_begun:
             raise TaskFailed("QEMU could not copy the whole disk. Is the storage full, or the backup gone?")
