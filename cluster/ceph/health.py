@@ -9,7 +9,7 @@ from datetime import date
 from cluster.ceph import releases
 from cluster.ceph.health_texts import GROUPS, HOST_NOOUT, TEXTS
 from cluster.ceph.maps import Check, Maps
-from cluster.ceph.summary_types import Finding, Severity, State
+from cluster.ceph.summary_types import LOCKED_OUT, Finding, Severity, State
 from cluster.message import Message, joined
 
 UNREACHABLE = "UNREACHABLE"
@@ -63,7 +63,7 @@ def without_monitors() -> Finding:
 
 def locked_out(reason: str) -> Finding:
     fix = Message("Manage Ceph from a member of the cluster.")
-    return _finding("LOCKED_OUT", "warning", (Message("This node is locked out of Ceph"), reason, fix))
+    return _finding(LOCKED_OUT, "warning", (Message("This node is locked out of Ceph"), reason, fix))
 
 
 def notices(maps: Maps, today: date, *, is_external: bool = False) -> list[Finding]:

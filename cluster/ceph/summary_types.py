@@ -6,6 +6,7 @@ from typing import Literal, TypedDict
 
 Severity = Literal["error", "warning", "info"]
 State = Literal["none", "ok", "warning", "error", "unknown"]
+LOCKED_OUT = "LOCKED_OUT"  # the code of the finding on a former member
 
 
 class Finding(TypedDict):

@@ -11,7 +11,7 @@ from django.urls import reverse
 from django.utils.translation import gettext_noop as _
 
 from cluster import codec
-from cluster.ceph.summary_types import OsdRow, ServiceRow, Summary
+from cluster.ceph.summary_types import LOCKED_OUT, OsdRow, ServiceRow, Summary
 from cluster.control.ceph_operation_requests import OperationProgress
 from cluster.errors import InvalidInput, NotFound
 from cluster.model import ClusterState
@@ -45,6 +45,10 @@ class State:
     @property
     def is_responding(self) -> bool:
         return self.summary["state"] not in ("none", "unknown")
+
+    @property
+    def is_locked_out(self) -> bool:
+        return any(each["code"] == LOCKED_OUT for each in self.summary["checks"])
 
     @property
     def is_busy(self) -> bool:

@@ -18,11 +18,13 @@ from datacenter.sheets.tables import EmptyState, TableView
 EXPANDED_OSDS_MAX = 24  # in a larger tree, only the hosts with a problem start expanded
 _TABLES_OF = {"services": ("mon", "mgr", "mds"), "pools": ("pools", "fs"), "configuration": ("flags",)}
 _BUSY = Guard(lambda privs, row: False, _("Another Ceph operation has not finished."))
+_LOCKED_OUT = Guard(lambda privs, row: False, _("Manage Ceph from a member of the cluster."))
 
 
 def _management(state: State) -> tuple[Action, ...]:
     operations = (changes.ADD_DISKS, changes.ADD_NODE, changes.retire_node(state), daemons.ROLLING_RESTART)
-    return *(replace(each, guard=_BUSY) if state.is_busy else each for each in operations), daemons.start_all(state)
+    guard = _LOCKED_OUT if state.is_locked_out else _BUSY if state.is_busy else None
+    return *(replace(each, guard=guard) if guard else each for each in operations), daemons.start_all(state)
 
 
 TABLES: dict[str, Callable[[State], TableView]] = {

@@ -9,6 +9,7 @@ from django.urls import reverse
 
 from cluster.ceph.maps import Daemon
 from cluster.errors import Conflict
+from cluster.storage.ceph import lockout
 from datacenter import gateway
 from datacenter.access import rights, tickets
 from datacenter.nodes.power import has_ceph
@@ -126,3 +127,10 @@ async def test_every_tab_and_dialog_is_translated_and_an_auditor_gets_no_action(
         found |= unmarked(await rig.root.page(path))
     found = {each for each in found if not re.fullmatch(r"[\d⟦.⟧]+ TiB", each)}  # sizes are data
     assert len(dialogs) > 20 and not found, "\n".join(sorted(found))
+
+
+async def test_a_former_member_offers_no_operation(rig):
+    await rig.deploy()
+    assert f"{PAGE}/cluster/add-disks" in dialogs_in(await rig.root.page(PAGE))
+    await rig["alpha"].host.store_write_all({lockout.PATH: b"192.0.2.1\n"})
+    assert dialogs_in(await shown(rig, "", "locked out of Ceph")) == [f"{PAGE}/cluster/start"]
