@@ -1,4 +1,4 @@
-"""Keeps HA from acting on a copy of a cluster's store, as after a forced leave or an import.
+"""Keeps guests from starting automatically in a copy of a cluster's store, as after a forced leave or an import.
 
 The cluster continues with the original. It may have failed this node's guests over, and its nodes renew their leases
 there, so in the copy those leases would expire while the guests still run.
@@ -13,12 +13,15 @@ from msgspec.structs import replace
 
 from cluster.availability import resources, status
 from cluster.availability.status import AgentStatus, Disarm, Status
+from cluster.guests import config
+from cluster.guests.keys import Kind
+from cluster.guests.without_quorum import shared_disk
 from cluster.message import Message
+from cluster.storage import definition
 
-SHARED_FILES = (resources.PATH, status.PATH)  # all that `disarmed` reads on a node that has had no peers
 DISARMED = Message(
-    "HA will be disarmed on this node, because the cluster may still run the same guests. Arm HA only after you have "
-    "checked that they run nowhere else."
+    "No guest will start automatically on this node, because the cluster may still run the same guests. Check that "
+    "they run nowhere else, and then arm HA."
 )
 
 
@@ -31,7 +34,7 @@ def disarmed(files: Mapping[str, bytes], node: str) -> dict[str, bytes]:
     """The files that `node` must write. Even once armed, it takes over a guest only after a confirmed power-off."""
     changed = {}
     decided = status.read(files.get(status.PATH), Status) or Status()
-    if has_resources(files.get(resources.PATH)):
+    if may_start_twice(files, node):
         changed[status.PATH] = status.render(replace(decided, fences={}, disarm=Disarm("freeze"), is_copy=True))
     others = {path.split("/")[1] for path in files if path.startswith("nodes/")} - {node}
     for path in map(status.agent_path, sorted(others)):
@@ -46,5 +49,20 @@ def suspends_boot_starts(manager_status: bytes | None) -> bool:
     return (status.read(manager_status, Status) or Status()).is_copy
 
 
-def has_resources(resources_cfg: bytes | None) -> bool:
-    return bool(resources.parse(resources_cfg or b"")[0])
+def may_start_twice(files: Mapping[str, bytes], node: str) -> bool:
+    """Whether HA or a boot could start a guest whose disks the cluster can open too."""
+    if resources.parse(files.get(resources.PATH, b""))[0]:
+        return True
+    shared = {each.name for each in definition.storages(files.get(definition.PATH, b"")) if each.shared}
+    guests = (config.parse(data, kind) for path, data in files.items() if (kind := _guest_kind(path, node)))
+    return any(each.main.get("onboot") == "1" and shared_disk(each, shared) for each in guests)
+
+
+def is_input(path: str, node: str) -> bool:
+    """Whether `may_start_twice` reads this file."""
+    return path in (resources.PATH, definition.PATH) or _guest_kind(path, node) is not None
+
+
+def _guest_kind(path: str, node: str) -> Kind | None:
+    kinds = {f"nodes/{node}/qemu-server": Kind.MACHINE, f"nodes/{node}/lxc": Kind.CONTAINER}
+    return kinds.get(path.rpartition("/")[0]) if path.endswith(".conf") else None

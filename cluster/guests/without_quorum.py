@@ -47,12 +47,18 @@ def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: b
     advice = Message("If the missing nodes are powered off, lower the expected votes to start it.")
     if guest.has_replica:
         return Message("It is replicated to another node. {advice}", advice=advice)
-    disks = _disks(guest.config)
-    for key, disk in disks.items():
-        if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
-            return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
-    if all(disk.get("media") == "cdrom" for disk in disks.values()):
+    if key := shared_disk(guest.config, shared_storages):
+        return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
+    if all(disk.get("media") == "cdrom" for disk in _disks(guest.config).values()):
         return Message("It has no local disk, so it could run on another node. {advice}", advice=advice)
+    return ""
+
+
+def shared_disk(config: GuestConfig, shared_storages: Collection[str]) -> str:
+    """The key of a disk that other nodes can open, or ""."""
+    for key, disk in _disks(config).items():
+        if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
+            return key
     return ""
 
 

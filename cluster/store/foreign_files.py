@@ -10,7 +10,10 @@ from cluster.store.exchange import ConfigDatabase
 
 
 def files_of(database: ConfigDatabase) -> dict[str, bytes]:
-    tree = Tree.from_entries(database.entries, database.version)
+    return files_in(Tree.from_entries(database.entries, database.version))
+
+
+def files_in(tree: Tree) -> dict[str, bytes]:
     return {tree.path_of(entry.inode): entry.data for entry in tree.walk() if entry.data is not None}
 
 
@@ -32,14 +35,17 @@ def with_files(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDa
 
 
 def with_written(database: ConfigDatabase, files: Mapping[str, bytes]) -> ConfigDatabase:
-    """Add or overwrite files in existing directories. The other entries keep their versions and times."""
-    tree = Tree.from_entries(database.entries, database.version)
-    entries = {entry.inode: entry for entry in database.entries}
-    version = max([database.version, *entries])
+    """Add or overwrite files. The other entries keep their versions and times."""
+    entries = {(entry.parent, entry.name): entry for entry in database.entries}
+    version = max([database.version, *(entry.inode for entry in database.entries)])
     for path, data in files.items():
-        folder, _, name = path.rpartition("/")
-        parent, old, version = tree.find(folder), tree.find(path), version + 1
-        assert parent is not None
+        parent, (*folders, name) = 0, path.split("/")
+        for folder in folders:
+            if (parent, folder) not in entries:
+                version += 1
+                entries[parent, folder] = Entry(version, parent, folder, version, 0, database.mtime_s, None, 0)
+            parent = entries[parent, folder].inode
+        old, version = entries.get((parent, name)), version + 1
         inode = version if old is None else old.inode
-        entries[inode] = Entry(inode, parent.inode, name, version, 0, database.mtime_s, data, version)
+        entries[parent, name] = Entry(inode, parent, name, version, 0, database.mtime_s, data, version)
     return replace(database, entries=tuple(entries.values()), version=version)

@@ -14,7 +14,7 @@ from pathlib import Path
 
 from cluster.replica.log import FIRST, Entry
 from cluster.replica.machine import CONFIGURATION, StateMachine, body_of
-from cluster.replica.operations import Command, Remove, Write
+from cluster.replica.operations import Command, Mkdir, Remove, Write
 from cluster.replica.snapshot import Snapshot
 from cluster.store import mark, schema
 from cluster.store.base import first_point
@@ -49,9 +49,11 @@ def separate(path: Path, uuid: str, node_id: int, without: Callable[[str], bool]
         dropped = _apply_remaining(machine)
         contents = {machine.tree.path_of(entry.inode): entry.data for entry in machine.tree.walk()}
         kept = {each: data for each, data in contents.items() if data is not None and not without(each)}
-        operations: tuple[Remove | Write, ...] = (
+        changed = rewrite(kept)
+        operations: tuple[Remove | Mkdir | Write, ...] = (
             *(Remove(each) for each in sorted(contents, reverse=True) if without(each)),
-            *(Write(each, data) for each, data in rewrite(kept).items()),
+            *(Mkdir(each.rpartition("/")[0], parents=True) for each in changed if "/" in each),
+            *(Write(each, data) for each, data in changed.items()),
         )
         machine.tree.apply(Command(f"separate {uuid}", node_id, int(time.time() * 1000), "", "", operations))
         _start_lineage(path, machine, uuid, node_id, 1, dropped)

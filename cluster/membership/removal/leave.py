@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster.availability import resources, store_copies
+from cluster.availability import store_copies
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
@@ -150,9 +150,12 @@ class _Leaving:
         return "OK"
 
     async def _warn_about_ha(self, run: Run) -> None:
-        stored, members = await self._host.store_read(resources.PATH), [one.name for one in self._document.nodes()]
-        is_copy = not self._former_store and store_copies.may_be_outdated(self._host.name, members)
-        if is_copy and stored and store_copies.has_resources(stored.data):
+        host, members = self._host, [one.name for one in self._document.nodes()]
+        if self._former_store or not store_copies.may_be_outdated(host.name, members):
+            return
+        paths = [path for path in await host.store_paths() if store_copies.is_input(path, host.name)]
+        files = {path: stored.data for path in paths if (stored := await host.store_read(path))}
+        if store_copies.may_start_twice(files, host.name):
             run.warn(store_copies.DISARMED)
 
     async def _check_nobody_answers(self, run: Run) -> None:

@@ -48,6 +48,7 @@ from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
 from cluster.storage import definition
 from cluster.storage.ceph import lockout
+from cluster.store.foreign_files import files_in
 from cluster.store_files.ceph_files import kept_by_survivor
 
 BACKUPS_MAX = 10
@@ -213,8 +214,8 @@ class NodeHost:
             self._local_store.open()
         if not self._local_store.clustered:
             return
-        is_kept, locked_out = kept_by_survivor(self._local_store.tree, self.name), self._ceph_lockout()
-        members = [each.name for each in self._local_store.nodes()]
+        is_kept, members = kept_by_survivor(self._local_store.tree, self.name), self._member_names()
+        locked_out = lockout.on_leaving(self._local_store.tree.read, self.name, members)
         is_copy = store_copies.may_be_outdated(self.name, members)
         await self._local_store.separate(
             lambda path: (
@@ -237,17 +238,17 @@ class NodeHost:
         await self.store_write_all(files)
         self._renew_certificate()
 
-    def _ceph_lockout(self) -> dict[str, bytes]:
-        members = [each.name for each in self._local_store.nodes()]
-        return lockout.on_leaving(self._local_store.tree.read, self.name, members)
+    def _member_names(self) -> list[str]:
+        return [each.name for each in self._local_store.nodes()]
 
     async def _undo_join(self, backup: Path) -> None:
         """The cluster keeps the imported guests. A survivor of a lost cluster had the same Ceph before it joined."""
-        files, fsid = self._ceph_lockout(), ceph_config.setting(self._local_store.tree, "fsid")
+        files = lockout.on_leaving(self._local_store.tree.read, self.name, self._member_names())
+        fsid = ceph_config.setting(self._local_store.tree, "fsid")
         await self._local_store.restore(backup)
         tree = self._local_store.tree
         files = files if fsid and ceph_config.setting(tree, "fsid") == fsid else {}
-        files |= store_copies.disarmed({each: tree.read(each) or b"" for each in store_copies.SHARED_FILES}, self.name)
+        files |= store_copies.disarmed(files_in(tree), self.name)
         if files and not self._local_store.clustered:
             await self.store_write_all(files)
 

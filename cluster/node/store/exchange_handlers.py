@@ -83,7 +83,8 @@ class ExchangeHandlers:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
         files = await asyncio.to_thread(files_of, foreign)
-        guards = store_copies.disarmed(files, self.options.name) if CONFIGURATION in files else {}
+        is_copy = CONFIGURATION in files or isinstance(request, Rescue)
+        guards = store_copies.disarmed(files, self.options.name) if is_copy else {}
         if record := lockout.on_restoring(files.get, self.store.tree.read):
             guards[lockout.PATH] = record
         if guards:

@@ -7,9 +7,10 @@ import pytest
 
 from cluster.availability import resources, status
 from cluster.availability.status import AgentStatus, Disarm, Fence, Status
-from cluster.availability.store_copies import disarmed
+from cluster.availability.store_copies import disarmed, may_start_twice
 from cluster.control.availability_requests import ChangeResource, Command
 from cluster.control.guest_requests import CreateGuest
+from cluster.control.job_requests import Rescue
 from cluster.control.membership_requests import LeaveCluster
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from tests.node.ceph.guests import run
@@ -26,11 +27,15 @@ async def leave_by_force(rig, monkeypatch):
     await run(rig, LeaveCluster(force=True))
 
 
-async def import_an_export(rig, monkeypatch):
+async def import_an_export(rig, monkeypatch, request=StoreImport):
     exported = Path((await rig.ask(StoreExport()))["file"]).read_bytes()
     await run(rig, LeaveCluster())
     Path((await rig.ask(StoreExchange()))["folder"], "copy.db").write_bytes(exported)
-    await rig.ask(StoreImport(name="copy.db", force=True))
+    await rig.ask(request(name="copy.db", force=True))
+
+
+async def rescue_from_an_export(rig, monkeypatch):
+    await import_an_export(rig, monkeypatch, Rescue)
 
 
 async def leave_after_a_missed_removal(rig, monkeypatch):
@@ -106,6 +111,40 @@ async def test_no_guest_starts_at_boot_until_ha_is_armed(made_trio, tmp_path, mo
         await rig.until(lambda: not files.status.disarm)
         boot._progress.pending = None
         assert boot._is_wanted(101)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("copy", [leave_by_force, leave_after_a_missed_removal, rescue_from_an_export])
+async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_either(
+    made_trio, tmp_path, monkeypatch, copy
+):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        node, settings = rig["alpha"], b"onboot: 1\nscsi0: /dev/disk/by-id/san,shared=1\n"
+        owner = "beta" if copy is rescue_from_an_export else "alpha"
+        await node.host.store_write_all({f"nodes/{owner}/qemu-server/101.conf": settings})
+        await copy(rig, monkeypatch)
+        node.guests.boot._progress.pending = None  # as after a reboot
+        assert node.guests.files.is_here(101) and not node.guests.boot._is_wanted(101)
+        assert node.availability.report.summary(0).is_copy
+        await rig.ask(Command("arm-ha"))
+        await rig.until(lambda: not node.ha_files.status.disarm)
+        node.guests.boot._progress.pending = None
+        assert node.guests.boot._is_wanted(101)
+
+
+@pytest.mark.parametrize(
+    ("path", "settings", "expected"),
+    [
+        ("alpha/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", True),
+        ("alpha/lxc", "onboot: 1\nrootfs: local:100/vm-100-disk-0.raw\nmp0: nas:100/vm-100-disk-1.raw,mp=/srv", True),
+        ("alpha/qemu-server", "onboot: 1\nscsi0: local:100/vm-100-disk-0.raw\nide2: nas:iso/a.iso,media=cdrom", False),
+        ("alpha/qemu-server", "scsi0: nas:100/vm-100-disk-0.raw", False),
+        ("beta/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", False),
+    ],
+)
+def test_only_a_boot_start_from_shared_storage_is_a_danger(path, settings, expected):
+    files = {"storage.cfg": b"nfs: nas\n\tserver nas\n\texport /srv\n", f"nodes/{path}/100.conf": settings.encode()}
+    assert may_start_twice(files, "alpha") is expected
 
 
 @pytest.mark.slow
