@@ -18,6 +18,7 @@ TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
 # Backup or restore: the kind of operation, the archive's storage or directory, and the node's temporary directory.
 # RUN and PAUSE give the run state to return to.
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
+LIVE = "live"  # the value of BACKUP while a restored VM's disks still read from the backup
 ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHOT, and its pool volumes must follow
 KEPT = "unfinished-kept"  # the keys that a rollback leaves as they are
 DISK = "unfinished-disk"  # the only disk that a template conversion makes a base image
@@ -96,3 +97,10 @@ def end(config: GuestConfig) -> None:
     config.main.pop("lock", None)
     if skipped := config.special.pop(SECTION, {}).get(SKIPPED):
         config.main["lock"] = skipped
+
+
+def abandon(config: GuestConfig) -> None:
+    """For an outdated record. Resuming it could start the guest, or delete images that have since become its disks."""
+    hibernates = get(config, RUN) == "suspended"
+    end(config)
+    config.main |= {"lock": "suspended"} if hibernates else {}

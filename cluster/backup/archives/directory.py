@@ -123,8 +123,8 @@ class DirectoryArchives:
 
     def lend(self, name: str, guest: int, targets: dict[str, str]) -> bool:
         """For a live restore: backs empty qcow2 images with hard links to the backup's files, which survive its
-        removal. Returns False if the storage has no hard links, or the backup is a stream."""
-        if names.is_vma(name):
+        removal. Returns False if the storage has no hard links, the backup is a stream, or an image is preallocated."""
+        if names.is_vma(name) or any(map(layers.has_clusters, targets.values())):
             return False
         path, lent = self._there(name), self._lent(guest)
         self.end_loan(guest)
@@ -152,6 +152,14 @@ class DirectoryArchives:
         if key in layers.keys_in(lent):
             layers.lay_under(layers.layers_of(lent, key), target)
         layers.take_in(target)
+
+    def check_taken_in(self, targets: dict[str, str]) -> None:
+        """QEMU does not retry a failed write of an image's header, which then still names the backup."""
+        for key, target in targets.items():
+            if layers.has_parent(target):
+                raise TaskFailed(
+                    Message("{key} still depends on the backup. Stop the VM, so that the restore can finish.", key=key)
+                )
 
     def end_loan(self, guest: int) -> None:
         _remove(self._lent(guest))

@@ -155,6 +155,17 @@ def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, prog
     flush(Path(target))
 
 
+def has_clusters(target: str) -> bool:
+    """For a new qcow2 image. A preallocated cluster would hide the data of a backing chain."""
+    extents = json.loads(output("qemu-img", "map", "-f", "qcow2", "--output=json", "--", target))
+    return any(each["present"] for each in extents)
+
+
+def has_parent(target: str) -> bool:
+    head = _head(Path(target))
+    return head is not None and bool(head.parent)
+
+
 def lay_under(layers: list[Path], target: str) -> None:
     """Makes the layers the backing chain of an empty qcow2 image."""
     output("qemu-img", "rebase", "-u", "-f", "qcow2", "-F", "qcow2", "-b", str(layers[-1]), "--", target)

@@ -21,7 +21,7 @@ from cluster.model import ClusterState
 from cluster.node.access.rights import Rights
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.file_restore import FileRestore
-from cluster.node.backup.locks import BUFFERS, LIVE, SAVING, BackupLocks, empty
+from cluster.node.backup.locks import BUFFERS, SAVING, BackupLocks, empty
 from cluster.node.backup.mail import BackupMail
 from cluster.node.backup.permissions import demand_backup
 from cluster.node.backup.records import Records
@@ -164,7 +164,7 @@ class Backups(NodeService):
         """Cleans up after an interrupted operation, and describes the result."""
         config = self._files.here(guest_id).config
         work, backups = unfinished.get(config, unfinished.BACKUP), self._guests.hypervisor.backups
-        if work == LIVE:
+        if work == unfinished.LIVE:
             self.restores.resume(guest_id, task.user)
             return "The restore continues in a separate task."
         if work == SAVING and config.kind is Kind.MACHINE and may_freeze(config.main):

@@ -23,7 +23,7 @@ from cluster.node.guests.tasks import Task
 from cluster.storage import os_errors
 
 LOCK = "backup"
-SAVING, RESTORING, LIVE = "saving", "restoring", "live"
+SAVING, RESTORING = "saving", "restoring"
 RUNNING = "running"
 BUFFERS = "backup-buffer"  # in a storage's directory
 TIDY_S = 5.0
@@ -49,7 +49,7 @@ class BackupLocks:
                 yield config
             finally:
                 try:
-                    if unfinished.get(self._files.here(guest_id).config, unfinished.BACKUP) != LIVE:
+                    if unfinished.get(self._files.here(guest_id).config, unfinished.BACKUP) != unfinished.LIVE:
                         await self.release(task, guest_id)
                 except QuireError as error:
                     task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")

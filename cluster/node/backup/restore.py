@@ -28,7 +28,7 @@ from cluster.guests.restrictions import Origin
 from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.backup.archives import Archive, Archives
-from cluster.node.backup.locks import LIVE, LOCK, RESTORING, BackupLocks
+from cluster.node.backup.locks import LOCK, RESTORING, BackupLocks
 from cluster.node.backup.restore_volumes import Backup, RestoreVolumes, backup_of
 from cluster.node.guests import permissions
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
@@ -107,7 +107,7 @@ class Restores:
                 try:
                     await self._locks.start(task, guest_id)
                 finally:
-                    await self._complete(task, guest_id)
+                    await self._complete(task, guest_id, request.limit_kib_s)
             elif plan.config.main.get("template") == "1":
                 if kind is Kind.MACHINE:
                     await self._guests.provisioning.finish_template(task, guest_id)
@@ -222,8 +222,8 @@ class Restores:
             lent = await self._lend(archive, guest_id, backup, plan, volumes) if wants_live else []
             if wants_live and not lent:
                 task.log(
-                    "Starting after the restore: live restore needs qcow2 disks and backup storage with hard links, "
-                    "and cannot use a .vma file."
+                    "Starting after the restore: live restore needs qcow2 disks without preallocation and backup "
+                    "storage with hard links, and cannot use a .vma file."
                 )
             rest = replace(plan, wishes=[each for each in plan.wishes if each.key not in lent])
             await self._restore_volumes.fill(
@@ -242,7 +242,7 @@ class Restores:
         made, firewall = proposal.new.copy(), self._firewall(task, guest_id, proposal, backup.firewall.encode())
         if proposal.old or is_live:
             made.main["lock"] = LOCK
-            how = {unfinished.BACKUP: LIVE, unfinished.ARCHIVE: backup.storage} if is_live else {}
+            how = {unfinished.BACKUP: unfinished.LIVE, unfinished.ARCHIVE: backup.storage} if is_live else {}
             made.special[unfinished.SECTION] = self._files.here(guest_id).config.special[unfinished.SECTION] | how
 
         def change(tree: Tree) -> Change:
@@ -278,25 +278,27 @@ class Restores:
         self._resumed_s[guest_id] = time.monotonic()
         self._guests.operations.start("qmrestore", guest_id, user, lambda task: self._complete(task, guest_id))
 
-    async def _complete(self, task: Task, guest_id: int) -> None:
+    async def _complete(self, task: Task, guest_id: int, limit_kib_s: int | None = None) -> None:
         """QEMU copies the remaining data while the VM runs; otherwise the storage worker does."""
         config, hypervisor = self._files.here(guest_id).config, self._guests.hypervisor
         new = unfinished.get(config, unfinished.IMAGES).split(",")
         lent = {
             key: one for key, one in snapshots.volumes(config, config.main) if one in new and one.endswith(".qcow2")
         }
-        paths = await self._guests.disks.paths(lent)
+        paths, storage = await self._guests.disks.paths(lent), unfinished.get(config, unfinished.ARCHIVE)
+        limit = self._guests.disks.limit(task, "restore", (storage, *lent.values()), limit_kib_s)
         try:
-            while (share := await hypervisor.backups.pull(guest_id, [*paths.values()])) < 1:
+            while (share := await hypervisor.backups.pull(guest_id, [*paths.values()], limit)) < 1:
                 task.step(Message("Copying disks"), share)
                 await asyncio.sleep(PULL_LOOK_S)
             left = {} if hypervisor.opens_disks else paths
         except NotFound:
             task.log("The VM is not running, so its disks are copied without it.")
             left = paths
-        with self._archives.open(unfinished.get(config, unfinished.ARCHIVE)) as archive:
+        with self._archives.open(storage) as archive:
             for key, path in left.items():
                 await archive.do("take_in", guest=guest_id, key=key, target=path)
+            await archive.do("check_taken_in", targets=paths)
             await self._locks.release(task, guest_id)  # first, because a resumed restore needs the backup's files
             await archive.do("end_loan", guest=guest_id)
 
