@@ -5,6 +5,7 @@ from __future__ import annotations
 import re
 from collections.abc import Mapping
 
+from cluster.availability import status
 from cluster.ceph import config as ceph
 from cluster.errors import Conflict
 from cluster.guests import adoption
@@ -47,6 +48,7 @@ def essential_files(own: Mapping[str, bytes], node: str, running: frozenset[int]
     used = {head: lines for head, lines in storage_sections(own.get(STORAGE, b"")) if head.partition(": ")[2] in named}
     needed = {each.format(name) for each in secrets.ALL_FILES for name in named}
     needed |= {sdn.RUNNING, CLUSTER_RULES}  # not imported, but the plan names the guests that depend on them
+    needed.add(status.PATH)  # not imported either; it shows whether a former cluster may have the same guests
     if any(head.startswith(("rbd:", "cephfs:")) for head in used):
         needed |= {secrets.CEPH_CONF, ceph.DEPLOYMENT, lockout.PATH}
     for path, data in own.items():

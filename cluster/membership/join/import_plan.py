@@ -8,6 +8,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Mapping
 from dataclasses import dataclass, field
 
+from cluster.availability import status, store_copies
 from cluster.backup import record
 from cluster.ceph import config as ceph
 from cluster.control.membership_requests import ImportItem, ImportOutcome
@@ -237,20 +238,32 @@ class _Planning:
 
     def _locked_if_shared(self, path: str, number: int, data: bytes) -> bytes:
         """Two running guests would corrupt a disk. Only the administrator knows which config is the right one."""
-        other = self._disk_user(guest_of(path) or 0)
-        if other is None:
-            return data
-        self._warnings.append(
-            Message(
+        other, config = self._disk_user(guest_of(path) or 0), parse(data, kind_of(path))
+        if other is not None:
+            warning = Message(
                 "Guest {number} is locked, because the cluster's guest {other} uses the same disks. "
                 "Never run both. If it is a duplicate, delete its config file.",
                 number=number,
                 other=other,
             )
-        )
-        config = parse(data, kind_of(path))
+        elif self._is_contested(path):
+            warning = Message(
+                "Guest {number} is locked, because this node's former cluster may use the same disks. "
+                "Unlock it after you have checked that it runs nowhere else.",
+                number=number,
+            )
+        else:
+            return data
+        self._warnings.append(warning)
         config.main["lock"] = "disk"  # unlike most locks, it survives an HA failover
         return render(config)
+
+    def _is_contested(self, path: str) -> bool:
+        """The suspension in a copy of a cluster's store ends with the join."""
+        own = self._own
+        return store_copies.is_unconfirmed(own.get(status.PATH)) and store_copies.uses_shared_storage(
+            parse(own[path], kind_of(path)), own.get(STORAGE)
+        )
 
     def _lost_vnet(self, name: str) -> str:
         if name not in self._theirs.vnets:

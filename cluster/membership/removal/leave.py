@@ -8,7 +8,7 @@ from __future__ import annotations
 
 from collections.abc import Mapping
 
-from cluster.availability import store_copies
+from cluster.availability import status, store_copies
 from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
@@ -155,7 +155,7 @@ class _Leaving:
             return
         paths = [path for path in await host.store_paths() if store_copies.is_input(path, host.name)]
         files = {path: stored.data for path in paths if (stored := await host.store_read(path))}
-        if store_copies.may_start_twice(files, host.name):
+        if store_copies.may_conflict(files, host.name):
             run.warn(store_copies.DISARMED)
 
     async def _check_nobody_answers(self, run: Run) -> None:
@@ -218,6 +218,8 @@ class _Leaving:
     async def _separate(self, run: Run) -> None:
         if self._former_store:
             await self._host.restore_store(self._former_store, keep=True)
+            if (stored := await self._host.store_read(status.PATH)) and store_copies.is_unconfirmed(stored.data):
+                run.warn(store_copies.DISARMED)
         else:
             await self._host.separate_store(self._confirmed)
 

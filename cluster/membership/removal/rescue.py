@@ -14,7 +14,6 @@ from cluster.store_files.catalog import NODE_REFERENCES, declaration_of, guest_o
 from cluster.store_files.declaration import Join, Rescue
 
 ASIDE = "priv/rescued"
-_HIBERNATED = "suspended"
 
 
 @dataclass(frozen=True, slots=True)
@@ -55,12 +54,9 @@ def rescued(files: Mapping[str, bytes], node: str) -> Rescued:
 
 
 def _at_rest(data: bytes, kind: Kind) -> bytes:
-    """Drops the record of a pending operation, such as the backup job that saved the store. Resuming it could start the
-    guest, or delete images that have since become its disks."""
+    """Drops the record of a pending operation, such as the backup job that saved the store."""
     settings = config.parse(data, kind)
     if unfinished.read(settings) is None and settings.main.get("lock") != "backup":
         return data
-    hibernates = unfinished.get(settings, unfinished.RUN) == _HIBERNATED
-    unfinished.end(settings)
-    settings.main |= {"lock": _HIBERNATED} if hibernates else {}
+    unfinished.abandon(settings)
     return config.render(settings)

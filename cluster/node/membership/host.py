@@ -248,7 +248,8 @@ class NodeHost:
         await self._local_store.restore(backup)
         tree = self._local_store.tree
         files = files if fsid and ceph_config.setting(tree, "fsid") == fsid else {}
-        files |= store_copies.disarmed(files_in(tree), self.name)
+        restored = files_in(tree)
+        files |= store_copies.disarmed(restored, self.name) | store_copies.without_operations(restored)
         if files and not self._local_store.clustered:
             await self.store_write_all(files)
 

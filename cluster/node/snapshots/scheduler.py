@@ -108,13 +108,19 @@ class SnapshotScheduler(NodeService):
         for name in file.sections:
             problems[name] = self._selection.problem(name)
             if not problems[name] and (schedule := file.valid.get(name)) and schedule.enabled:
-                for guest_id in self._selection.guests(schedule, self._files.own_ids()):
+                for guest_id in self._selection.guests(schedule, self._uncontested_ids()):
                     progress[schedule.identity, guest_id] = self._updated(schedule, guest_id)
             await asyncio.sleep(0)  # many schedules for many guests would stall the daemon
             if not self._may_run() or self._selection.schedules().sections.keys() != file.sections.keys():
                 return
         self._progress, self._problems = progress, problems
         self._start_waiting()
+
+    def _uncontested_ids(self) -> list[int]:
+        files = self._files
+        if not files.is_unconfirmed_copy():  # saves parsing every config
+            return files.own_ids()
+        return [each for each in files.own_ids() if not files.is_contested(files.here(each).config)]
 
     def _may_run(self) -> bool:
         return self._is_ready() and not self._stopping.is_set()

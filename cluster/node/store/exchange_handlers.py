@@ -87,8 +87,9 @@ class ExchangeHandlers:
         guards = store_copies.disarmed(files, self.options.name) if is_copy else {}
         if record := lockout.on_restoring(files.get, self.store.tree.read):
             guards[lockout.PATH] = record
-        if guards:
-            foreign = await asyncio.to_thread(with_written, foreign, guards)
+        abandoned = await asyncio.to_thread(store_copies.without_operations, files)
+        if guards or abandoned:
+            foreign = await asyncio.to_thread(with_written, foreign, guards | abandoned)
         converted, backup = path.with_name(path.name + ".store"), ""
         try:
             notes = await asyncio.to_thread(exchange.create_store, converted, foreign, str(uuid.uuid4()))
@@ -100,6 +101,7 @@ class ExchangeHandlers:
             for suffix in ("", "-wal", "-shm"):
                 converted.with_name(converted.name + suffix).unlink(missing_ok=True)
         notes += tuple(note for each, note in _GUARD_NOTES.items() if each in guards)
+        notes += tuple(f"{each} recorded an unfinished operation, which is not resumed." for each in abandoned)
         size = sum(entry.size for entry in foreign.entries)
         return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
 

@@ -6,8 +6,9 @@ from unittest.mock import AsyncMock
 import pytest
 
 from cluster.availability import resources, status
+from cluster.availability.files import COMMANDS
 from cluster.availability.status import AgentStatus, Disarm, Fence, Status
-from cluster.availability.store_copies import disarmed, may_start_twice
+from cluster.availability.store_copies import disarmed, may_conflict
 from cluster.control.availability_requests import ChangeResource, Command
 from cluster.control.guest_requests import CreateGuest
 from cluster.control.job_requests import Rescue
@@ -138,13 +139,15 @@ async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_eithe
         ("alpha/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", True),
         ("alpha/lxc", "onboot: 1\nrootfs: local:100/vm-100-disk-0.raw\nmp0: nas:100/vm-100-disk-1.raw,mp=/srv", True),
         ("alpha/qemu-server", "onboot: 1\nscsi0: local:100/vm-100-disk-0.raw\nide2: nas:iso/a.iso,media=cdrom", False),
-        ("alpha/qemu-server", "scsi0: nas:100/vm-100-disk-0.raw", False),
+        ("alpha/qemu-server", "unused0: nas:100/vm-100-disk-0.raw", True),
+        ("alpha/qemu-server", "lock: create\n[special:unfinished]\nunfinished-images: nas:100/vm-100-disk-0.raw", True),
+        ("alpha/deleted-guests", "scsi0: nas:100/vm-100-disk-0.raw", True),
         ("beta/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", False),
     ],
 )
-def test_only_a_boot_start_from_shared_storage_is_a_danger(path, settings, expected):
+def test_only_an_own_guest_on_shared_storage_is_a_conflict(path, settings, expected):
     files = {"storage.cfg": b"nfs: nas\n\tserver nas\n\texport /srv\n", f"nodes/{path}/100.conf": settings.encode()}
-    assert may_start_twice(files, "alpha") is expected
+    assert may_conflict(files, "alpha") is expected
 
 
 @pytest.mark.slow
@@ -172,6 +175,7 @@ def test_only_quires_own_reports_are_cleared():
     lease = AgentStatus(status.ACTIVE, "active", guards=(SID,), lease_s=12, watchdog_s=4, resets=True)
     files = {
         resources.PATH: b"vm: 100\n",
+        COMMANDS: b"arm-ha\n",
         status.PATH: status.render(Status(serial=7, fences={"beta": Fence(1, 0, "watchdog")})),
         status.agent_path("alpha"): status.render(lease),
         status.agent_path("beta"): status.render(lease),
@@ -179,6 +183,6 @@ def test_only_quires_own_reports_are_cleared():
         status.agent_path("damaged"): b"{",
     }
     changed = disarmed(files, "alpha")
-    assert changed.keys() == {status.PATH, status.agent_path("beta")}
+    assert changed.keys() == {status.PATH, COMMANDS, status.agent_path("beta")} and not changed[COMMANDS]
     assert status.read(changed[status.PATH], Status) == Status(serial=7, disarm=Disarm("freeze"), is_copy=True)
     assert status.read(changed[status.agent_path("beta")], AgentStatus) == status.NO_REPORT

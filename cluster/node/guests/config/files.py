@@ -7,6 +7,7 @@ from collections.abc import Callable, Mapping, Sequence, Set
 from dataclasses import dataclass
 from typing import TypeVar
 
+from cluster.availability import status, store_copies
 from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, read_modify_write
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
 from cluster.guests import adoption, creation
@@ -23,6 +24,7 @@ from cluster.node.guests.config.address_changes import Store as Store
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
 from cluster.replication import orphans
+from cluster.storage import definition
 from cluster.store_files import guest_lifecycle
 from cluster.store_files.guest_lifecycle import Change
 
@@ -148,6 +150,13 @@ class GuestFiles:
     def read(self, path: str) -> bytes | None:
         """A file of the store that guests refer to."""
         return self._store.tree.read(path)
+
+    def is_unconfirmed_copy(self) -> bool:
+        return store_copies.is_unconfirmed(self.read(status.PATH))
+
+    def is_contested(self, config: GuestConfig) -> bool:
+        """Whether a former cluster may be using this guest's volumes, so that nothing automatic must change them."""
+        return self.is_unconfirmed_copy() and store_copies.uses_shared_storage(config, self.read(definition.PATH))
 
     def is_migrating(self, guest_id: int) -> bool:
         return self.kind(guest_id) is not None and self.settings(guest_id).get("lock") == "migrate"

@@ -275,6 +275,8 @@ class DeletedGuests:
     async def finish_purges(self, is_held: Callable[[int], bool]) -> None:
         """Resume the permanent deletions that were interrupted."""
         for each in self._purging():
+            if self._files.is_contested(each.config):
+                continue
             try:
                 if not is_held(each.guest_id) and self._store.tree.find(each.path):
                     await self._free(Account(""), each)
@@ -294,7 +296,7 @@ class DeletedGuests:
 
     def purge_expired(self) -> None:
         for each in self._entries():
-            if self._now_s() - each.deleted_s >= KEPT_S:
+            if self._now_s() - each.deleted_s >= KEPT_S and not self._files.is_contested(self._load(each).config):
                 try:
                     self._purge(self._load(each), "root@pam")
                 except QuireError as error:

@@ -76,7 +76,9 @@ class Recovery:
                 continue
             try:
                 found = self._files.here(guest_id)  # it may have left while another guest was recovered
-                if unfinished.read(found.config) is not None:
+                if self._files.is_contested(found.config):
+                    is_whole = False
+                elif unfinished.read(found.config) is not None:
                     await self._settle(found)
             except QuireError as error:
                 is_whole = False

@@ -19,7 +19,6 @@ import msgspec
 
 from cluster import codec
 from cluster.access.names import ROOT
-from cluster.availability import status, store_copies
 from cluster.deadline import time_limit
 from cluster.errors import Busy, NoQuorum, OutcomeUnknown, QuireError, Unavailable
 from cluster.guests import unfinished
@@ -285,7 +284,7 @@ class BootStart:
         progress = self._progress
         if guest_id in progress.skipped or (progress.pending is not None and guest_id not in progress.pending):
             return False
-        if store_copies.suspends_boot_starts(self._files.read(status.PATH)):
+        if self._files.is_unconfirmed_copy():  # the cluster may have put any guest under HA since
             return False
         values = self._files.settings(guest_id)
         return values.get("onboot") == "1" and values.get("template") != "1" and not self._rule.has_ha(guest_id)

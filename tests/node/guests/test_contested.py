@@ -1,0 +1,87 @@
+"""In a copy of a cluster's store, nothing automatic changes the disks that the cluster may be using."""
+
+from pathlib import Path
+
+import pytest
+
+from cluster.availability import status
+from cluster.availability.status import Disarm, Status
+from cluster.control.availability_requests import Command
+from cluster.control.storage_requests import StorageChange
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from cluster.guests import unfinished
+from cluster.membership.join.import_plan import plan_import
+from cluster.membership.join.in_use import Taken
+from cluster.node.guests.lifecycle.deleted import KEPT_S
+from tests.node.backup.office import ROOT
+from tests.node.snapshots.test_scheduler import office  # noqa: F401
+
+pytestmark = pytest.mark.slow
+COPY = status.render(Status(disarm=Disarm("freeze"), is_copy=True))
+
+
+@pytest.fixture
+async def former(office):  # noqa: F811
+    await office.ask(StorageChange(ROOT, "local", {"shared": "1"}))
+    await office.daemon.host.store_write_all({status.PATH: COPY})
+    return office
+
+
+async def confirm(node):
+    await node.ask(Command("arm-ha"))
+    await node.until(lambda: not node.daemon.guests.files.is_unconfirmed_copy())
+
+
+async def interrupt_the_creation(node):
+    def edit(config):
+        unfinished.begin(config, "create", [config.main.pop("scsi0").partition(",")[0]])
+
+    await node.daemon.guests.files.change(100, edit, ROOT)
+
+
+async def test_an_interrupted_creation_is_cleaned_up_only_after_the_confirmation(former):
+    image = former.image(100)
+    await interrupt_the_creation(former)
+    await former.daemon.guests.recovery.look()
+    assert image.exists()
+    await confirm(former)
+    await former.until(lambda: not image.exists())
+
+
+async def test_a_snapshot_schedule_runs_only_after_the_confirmation(former):
+    await former.add(tag="prod")
+    assert not await former.advance()
+    await confirm(former)
+    assert await former.advance()
+
+
+async def test_the_trash_expires_only_after_the_confirmation(former, monkeypatch):
+    guests, image = former.daemon.guests, former.image(100)
+    await guests.deleted.delete(100, ROOT)
+    monkeypatch.setattr(guests.deleted, "_now_s", lambda: former.now_s + KEPT_S)
+    guests.deleted.purge_expired()
+    assert not guests.tasks.is_held(100) and image.exists()
+    await confirm(former)
+    guests.deleted.purge_expired()
+    await former.until(lambda: not image.exists())
+
+
+async def test_an_import_does_not_resume_an_operation_from_the_time_of_the_export(former):
+    image = former.image(100)
+    await interrupt_the_creation(former)
+    exported = Path((await former.ask(StoreExport()))["file"])
+    exported.rename(Path((await former.ask(StoreExchange()))["folder"], "copy.db"))
+    notes = (await former.ask(StoreImport(name="copy.db", force=True)))["notes"]
+    assert any("100.conf recorded an unfinished operation" in each for each in notes)
+    await confirm(former)
+    await former.daemon.guests.recovery.look()
+    assert image.exists() and "lock" not in former.values(100)
+
+
+@pytest.mark.parametrize(("own", "is_locked"), [({status.PATH: COPY}, True), ({}, False)])
+def test_a_join_imports_the_guests_on_shared_storage_locked(own, is_locked):
+    shared, local = "nodes/beta/qemu-server/100.conf", "nodes/beta/qemu-server/101.conf"
+    guests = {shared: b"scsi0: /dev/disk/by-id/san,shared=1\n", local: b"scsi0: local:101/vm-101-disk-0.raw\n"}
+    plan = plan_import(own | guests, "beta", Taken())
+    assert (b"lock: disk" in plan.files[shared], b"lock" in plan.files[local]) == (is_locked, False)
+    assert any("former cluster" in each for each in plan.warnings) is is_locked
