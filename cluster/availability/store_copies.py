@@ -22,8 +22,8 @@ from cluster.message import Message
 from cluster.storage import definition
 
 DISARMED = Message(
-    "Automatic guest operations will be suspended on this node, because the cluster may still run the same guests. "
-    "Check that they run nowhere else, and then arm HA."
+    "Automatic guest operations will be suspended on this node, because the cluster may still use the same disks. "
+    "To resume them, see 'HA on a former member' in the manual."
 )
 
 

@@ -101,6 +101,9 @@ def end(config: GuestConfig) -> None:
 
 def abandon(config: GuestConfig) -> None:
     """For an outdated record. Resuming it could start the guest, or delete images that have since become its disks."""
+    if get(config, BACKUP) == LIVE:  # its disks need the rest of the backup
+        config.special[SECTION][IMAGES] = ",".join(sorted({*get(config, IMAGES).split(",")} - {*images(config)}))
+        return
     hibernates = get(config, RUN) == "suspended"
     end(config)
     config.main |= {"lock": "suspended"} if hibernates else {}

@@ -14,6 +14,7 @@ from cluster.ceph import config as ceph
 from cluster.control.membership_requests import ImportItem, ImportOutcome
 from cluster.devices import mappings
 from cluster.formats.sections import read_property
+from cluster.guests import unfinished
 from cluster.guests.config import parse, render
 from cluster.guests.host_resources import host_resources
 from cluster.membership import references
@@ -128,6 +129,8 @@ class _Planning:
             return Message("Not imported: belongs to another node.")
         if rule is Join.WITH_GUEST and guest_of(path) not in self._numbers:
             return Message("Not imported: its guest is not on this node.")
+        if rule is Join.TRASH and self._is_contested(path):
+            return Message("Not imported: its expiry would delete disks that this node's former cluster may use.")
         if len(data) > SMALL_BYTES or (rule is Join.COPY and len(self._files) >= FILES_MAX):
             return Message("Not imported: too large.")
         return ""
@@ -255,15 +258,19 @@ class _Planning:
         else:
             return data
         self._warnings.append(warning)
-        config.main["lock"] = "disk"  # unlike most locks, it survives an HA failover
+        if unfinished.read(config) is not None:  # its recovery would change the disks, and then remove the lock
+            unfinished.abandon(config)
+            config.special.pop(unfinished.SECTION, None)
+        if config.main.get("lock") != "suspended":
+            config.main["lock"] = "disk"  # unlike most locks, it survives an HA failover
+        elif config.main.pop("onboot", "0") == "1":
+            self._warnings.append(Message("Guest {number} is hibernated. Start at boot is turned off.", number=number))
         return render(config)
 
     def _is_contested(self, path: str) -> bool:
         """The suspension in a copy of a cluster's store ends with the join."""
-        own = self._own
-        return store_copies.is_unconfirmed(own.get(status.PATH)) and store_copies.uses_shared_storage(
-            parse(own[path], kind_of(path)), own.get(STORAGE)
-        )
+        files = {path: self._own[path], STORAGE: self._own.get(STORAGE, b"")}
+        return store_copies.is_unconfirmed(self._own.get(status.PATH)) and store_copies.may_conflict(files, self._node)
 
     def _lost_vnet(self, name: str) -> str:
         if name not in self._theirs.vnets:

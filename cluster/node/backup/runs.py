@@ -170,6 +170,7 @@ class Runs:
             return ""
 
         async def work() -> None:
+            await self._check_uncontested(self._files.here(guest_id))
             if options.storage:
                 await self._repositories.prepare(options.storage, task.user)
             with self._archives.open(options.storage or options.dumpdir, options.stall_s, options.ionice) as archive:
@@ -186,6 +187,14 @@ class Runs:
             await self._last_hook(task, options, "backup-abort")
             return error.message
         return ""
+
+    async def _check_uncontested(self, found: Found) -> None:
+        """While another host writes the disks, a backup is inconsistent, and retention would delete good ones."""
+        if not self._files.is_contested(found.config):
+            return
+        power = self._guests.power if found.kind is Kind.MACHINE else self._guests.containers.power
+        if not await power.is_up(found.guest_id):
+            raise TaskFailed(Message("This node's former cluster may be running the guest. Check that, and arm HA."))
 
     async def _back_up(self, task: _GuestTask, found: Found, options: BackupOptions, archive: Archive) -> None:
         guest_id, began_s = found.guest_id, time.time()

@@ -101,7 +101,7 @@ class ExchangeHandlers:
             for suffix in ("", "-wal", "-shm"):
                 converted.with_name(converted.name + suffix).unlink(missing_ok=True)
         notes += tuple(note for each, note in _GUARD_NOTES.items() if each in guards)
-        notes += tuple(f"{each} recorded an unfinished operation, which is not resumed." for each in abandoned)
+        notes += tuple(f"{each} recorded an unfinished operation. Check the guest's disks." for each in abandoned)
         size = sum(entry.size for entry in foreign.entries)
         return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
 

@@ -7,9 +7,11 @@ import pytest
 from cluster.availability import status
 from cluster.availability.status import Disarm, Status
 from cluster.control.availability_requests import Command
+from cluster.control.backup_requests import BackUp
 from cluster.control.storage_requests import StorageChange
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from cluster.guests import unfinished
+from cluster.guests.config import parse
 from cluster.membership.join.import_plan import plan_import
 from cluster.membership.join.in_use import Taken
 from cluster.node.guests.lifecycle.deleted import KEPT_S
@@ -55,6 +57,13 @@ async def test_a_snapshot_schedule_runs_only_after_the_confirmation(former):
     assert await former.advance()
 
 
+async def test_a_stopped_guest_is_backed_up_only_after_the_confirmation(former):
+    assert "former cluster" in await former.outcome(BackUp({"vmid": "100"})) + former.log()
+    assert not await former.backups()
+    await confirm(former)
+    assert await former.back_up()
+
+
 async def test_the_trash_expires_only_after_the_confirmation(former, monkeypatch):
     guests, image = former.daemon.guests, former.image(100)
     await guests.deleted.delete(100, ROOT)
@@ -85,3 +94,25 @@ def test_a_join_imports_the_guests_on_shared_storage_locked(own, is_locked):
     plan = plan_import(own | guests, "beta", Taken())
     assert (b"lock: disk" in plan.files[shared], b"lock" in plan.files[local]) == (is_locked, False)
     assert any("former cluster" in each for each in plan.warnings) is is_locked
+
+
+def test_a_join_imports_nothing_that_would_act_on_a_shared_disk_later():
+    disk, folder = b"onboot: 1\nscsi0: /dev/disk/by-id/san,shared=1\n", "nodes/beta/qemu-server"
+    own = {
+        status.PATH: COPY,
+        f"{folder}/100.conf": disk + b"lock: create\n[special:unfinished]\nunfinished-images: nas:100/a.raw\n",
+        f"{folder}/101.conf": disk + b"lock: suspended\n",
+        "nodes/beta/deleted-guests/102-1700000000.conf": disk,
+    }
+    configs = {path: parse(data) for path, data in plan_import(own, "beta", Taken()).files.items()}
+    interrupted, hibernated = configs.pop(f"{folder}/100.conf"), configs.pop(f"{folder}/101.conf")
+    assert interrupted.main["lock"] == "disk" and unfinished.read(interrupted) is None
+    assert hibernated.main["lock"] == "suspended" and "onboot" not in hibernated.main
+    assert not configs
+
+
+def test_an_outdated_live_restore_is_completed_but_deletes_no_volume():
+    record = b"unfinished-backup: live\nunfinished-images: nas:100/new.qcow2,nas:100/old.qcow2\n"
+    config = parse(b"lock: backup\nscsi0: nas:100/new.qcow2\n[special:unfinished]\n" + record)
+    unfinished.abandon(config)
+    assert (config.main["lock"], unfinished.volumes(config)) == ("backup", ["nas:100/new.qcow2"])
