@@ -87,11 +87,16 @@ async def _lamps(request: Any) -> list[dict[str, Any]]:
     armed = status_cell("warning" if disarm else "good", ARMED[disarm])
     lamp = {
         "template": "availability/_lamp.html",
+        "has_guests": bool(fates),
         "count": len(exposed),
         "guests": [guest_label(int(each["sid"][3:]), each["name"]) for each in exposed[:NAMED_MAX]],
         "more": len(exposed[NAMED_MAX:]),
     }
     return [{"armed": armed, "lamp": lamp, "master": told["status"].get("master_node", ""), "disarm": disarm}]
+
+
+async def _for_arming(request: Any, _row: Values) -> Values:
+    return {"is_copy": (await overview(request))["status"].get("is_copy", False)}
 
 
 async def _own_row(request: Any) -> list[dict[str, Any]]:
@@ -220,7 +225,9 @@ LAMPS = TableView(
             _("Arm HA"),
             ApiCall("POST", "/status/arm-ha"),
             applies=lambda row: bool(row["disarm"]),
-            dialog=Dialog(intro=_("Resumes fencing and failover.")),
+            dialog=Dialog(
+                intro=_("Resumes fencing and failover."), load=_for_arming, template="availability/_arm.html"
+            ),
         ),
     ),
 )
