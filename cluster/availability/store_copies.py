@@ -6,7 +6,7 @@ there, so in the copy those leases would expire while the guests still run.
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+from collections.abc import Mapping
 from functools import lru_cache
 
 from msgspec.structs import replace
@@ -27,9 +27,12 @@ DISARMED = Message(
 )
 
 
-def may_be_outdated(node: str, members: Collection[str]) -> bool:
-    """For a node that leaves. A store that no longer lists the node has every change up to its removal."""
-    return node in members and len(members) > 1
+def live_restore_warning(guest: str | int) -> str:
+    return Message(
+        "Guest {guest} is locked, because its live restore may not have finished. Unlock it, and restore it again "
+        "unless you know that it has.",
+        guest=guest,
+    )
 
 
 def disarmed(files: Mapping[str, bytes], node: str) -> dict[str, bytes]:
@@ -70,15 +73,18 @@ def is_input(path: str, node: str) -> bool:
     return path in (resources.PATH, definition.PATH) or _guest_kind(path, node) is not None
 
 
-def without_operations(files: Mapping[str, bytes]) -> dict[str, bytes]:
-    """The guest configs to write in a store from the past, whose pending operations may have ended since."""
-    changed = {}
+def without_operations(files: Mapping[str, bytes]) -> tuple[dict[str, bytes], list[str]]:
+    """The guest configs to write in a store from the past, whose pending operations may have ended since, and notes."""
+    changed, notes = {}, []
     for path, data in files.items():
         kind = _guest_kind(path, path.partition("/")[2].partition("/")[0])
         if kind and unfinished.read(guest := config.parse(data, kind)) is not None:
+            name = path.rpartition("/")[2].removesuffix(".conf")
+            note = Message("The unfinished operation on guest {guest} is not resumed.", guest=name)
+            notes.append(live_restore_warning(name) if unfinished.is_live_restore(guest) else note)
             unfinished.abandon(guest)
             changed[path] = config.render(guest)
-    return changed
+    return changed, notes
 
 
 @lru_cache(maxsize=1)

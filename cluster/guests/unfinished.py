@@ -99,11 +99,14 @@ def end(config: GuestConfig) -> None:
         config.main["lock"] = skipped
 
 
+def is_live_restore(config: GuestConfig) -> bool:
+    return get(config, BACKUP) == LIVE
+
+
 def abandon(config: GuestConfig) -> None:
-    """For an outdated record. Resuming it could start the guest, or delete images that have since become its disks."""
-    if get(config, BACKUP) == LIVE:  # its disks need the rest of the backup
-        config.special[SECTION][IMAGES] = ",".join(sorted({*get(config, IMAGES).split(",")} - {*images(config)}))
-        return
-    hibernates = get(config, RUN) == "suspended"
+    """For an outdated record. Resuming it could start the guest, or delete images that have since become its disks.
+
+    A live restore keeps its lock, because the disks may still depend on the backup."""
+    lock = "backup" if is_live_restore(config) else "suspended" if get(config, RUN) == "suspended" else ""
     end(config)
-    config.main |= {"lock": "suspended"} if hibernates else {}
+    config.main |= {"lock": lock} if lock else {}

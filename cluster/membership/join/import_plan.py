@@ -258,9 +258,10 @@ class _Planning:
         else:
             return data
         self._warnings.append(warning)
+        if unfinished.is_live_restore(config):
+            self._warnings.append(store_copies.live_restore_warning(number))
         if unfinished.read(config) is not None:  # its recovery would change the disks, and then remove the lock
             unfinished.abandon(config)
-            config.special.pop(unfinished.SECTION, None)
         if config.main.get("lock") != "suspended":
             config.main["lock"] = "disk"  # unlike most locks, it survives an HA failover
         elif config.main.pop("onboot", "0") == "1":

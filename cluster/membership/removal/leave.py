@@ -151,11 +151,16 @@ class _Leaving:
 
     async def _warn_about_ha(self, run: Run) -> None:
         host, members = self._host, [one.name for one in self._document.nodes()]
-        if self._former_store or not store_copies.may_be_outdated(host.name, members):
+        if self._former_store:  # its content is known only after the restore
             return
-        paths = [path for path in await host.store_paths() if store_copies.is_input(path, host.name)]
+        archive = f"{tombstone.folder(host.name)}/"
+        paths = [
+            path
+            for path in await host.store_paths()
+            if store_copies.is_input(path, host.name) or path.startswith(archive)
+        ]
         files = {path: stored.data for path in paths if (stored := await host.store_read(path))}
-        if store_copies.may_conflict(files, host.name):
+        if store_copies.may_conflict(tombstone.outdated_files(files, host.name, members), host.name):
             run.warn(store_copies.DISARMED)
 
     async def _check_nobody_answers(self, run: Run) -> None:

@@ -58,5 +58,7 @@ def _at_rest(data: bytes, kind: Kind) -> bytes:
     settings = config.parse(data, kind)
     if unfinished.read(settings) is None and settings.main.get("lock") != "backup":
         return data
+    if unfinished.is_live_restore(settings):  # the import of the result handles it, and warns
+        return data
     unfinished.abandon(settings)
     return config.render(settings)

@@ -5,6 +5,7 @@ in `before/`. For `guests/`, see `archived_guests.py`. After an undo only `stone
 
 from __future__ import annotations
 
+import contextlib
 from collections.abc import Collection, Iterable, Mapping
 
 import msgspec
@@ -150,3 +151,14 @@ def own_again(paths: Iterable[str], name: str) -> TreeChange:
     paths = [path for path in paths if path.startswith(f"{folder(name)}/")]
     moved = tuple((path, former(path, name)) for path in paths if path.startswith(archive))
     return TreeChange(moved=moved, removed=tuple(path for path in paths if not path.startswith(archive)))
+
+
+def outdated_files(files: Mapping[str, bytes], name: str, members: Collection[str]) -> Mapping[str, bytes]:
+    """The files that a leaving node ends up with, or none if no cluster can have changed its guests without it."""
+    if name in members:
+        return files if len(members) > 1 else {}
+    with contextlib.suppress(Unavailable):  # without a readable record, it counts as removed by another node
+        if read(files.get(stone_path(name), b"")).left:
+            return {}
+    moved = dict(own_again(files, name).moved)
+    return {moved.get(path, path): data for path, data in files.items()}

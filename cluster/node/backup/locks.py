@@ -49,7 +49,7 @@ class BackupLocks:
                 yield config
             finally:
                 try:
-                    if unfinished.get(self._files.here(guest_id).config, unfinished.BACKUP) != unfinished.LIVE:
+                    if not unfinished.is_live_restore(self._files.here(guest_id).config):
                         await self.release(task, guest_id)
                 except QuireError as error:
                     task.warn(f"The guest stays locked until the cleanup succeeds. {error.message}")

@@ -216,12 +216,13 @@ class NodeHost:
             return
         is_kept, members = kept_by_survivor(self._local_store.tree, self.name), self._member_names()
         locked_out = lockout.on_leaving(self._local_store.tree.read, self.name, members)
-        is_copy = store_copies.may_be_outdated(self.name, members)
         await self._local_store.separate(
             lambda path: (
                 first_start.is_the_clusters(path, self.name, others=confirmed) and (confirmed or not is_kept(path))
             ),
-            lambda kept: locked_out | (store_copies.disarmed(kept, self.name) if is_copy else {}),
+            lambda kept: (
+                locked_out | store_copies.disarmed(tombstone.outdated_files(kept, self.name, members), self.name)
+            ),
         )
         self._former.drop()
         tree = self._local_store.tree
@@ -249,7 +250,7 @@ class NodeHost:
         tree = self._local_store.tree
         files = files if fsid and ceph_config.setting(tree, "fsid") == fsid else {}
         restored = files_in(tree)
-        files |= store_copies.disarmed(restored, self.name) | store_copies.without_operations(restored)
+        files |= store_copies.disarmed(restored, self.name) | store_copies.without_operations(restored)[0]
         if files and not self._local_store.clustered:
             await self.store_write_all(files)
 

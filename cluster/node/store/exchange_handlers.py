@@ -87,7 +87,7 @@ class ExchangeHandlers:
         guards = store_copies.disarmed(files, self.options.name) if is_copy else {}
         if record := lockout.on_restoring(files.get, self.store.tree.read):
             guards[lockout.PATH] = record
-        abandoned = await asyncio.to_thread(store_copies.without_operations, files)
+        abandoned, operation_notes = await asyncio.to_thread(store_copies.without_operations, files)
         if guards or abandoned:
             foreign = await asyncio.to_thread(with_written, foreign, guards | abandoned)
         converted, backup = path.with_name(path.name + ".store"), ""
@@ -101,7 +101,7 @@ class ExchangeHandlers:
             for suffix in ("", "-wal", "-shm"):
                 converted.with_name(converted.name + suffix).unlink(missing_ok=True)
         notes += tuple(note for each, note in _GUARD_NOTES.items() if each in guards)
-        notes += tuple(f"{each} recorded an unfinished operation. Check the guest's disks." for each in abandoned)
+        notes += tuple(operation_notes)
         size = sum(entry.size for entry in foreign.entries)
         return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
 

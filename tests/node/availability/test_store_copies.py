@@ -12,7 +12,7 @@ from cluster.availability.store_copies import disarmed, may_conflict
 from cluster.control.availability_requests import ChangeResource, Command
 from cluster.control.guest_requests import CreateGuest
 from cluster.control.job_requests import Rescue
-from cluster.control.membership_requests import LeaveCluster
+from cluster.control.membership_requests import LeaveCluster, RemoveNode
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from tests.node.ceph.guests import run
 from tests.node.ceph.rig import cluster
@@ -42,6 +42,12 @@ async def rescue_from_an_export(rig, monkeypatch):
 async def leave_after_a_missed_removal(rig, monkeypatch):
     monkeypatch.setattr(rig["alpha"].host, "reported_removed", AsyncMock(return_value=True))
     await run(rig, LeaveCluster())
+
+
+async def leave_after_a_removal(rig, monkeypatch):
+    await rig.until(lambda: rig["beta"].guests.files.kind(101))  # or the removal would find the store changed
+    assert await run(rig, RemoveNode("alpha", task=True), "beta") == "OK"
+    assert (await run(rig, LeaveCluster())).startswith("WARNINGS")
 
 
 async def protect(rig, node):
@@ -115,7 +121,7 @@ async def test_no_guest_starts_at_boot_until_ha_is_armed(made_trio, tmp_path, mo
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("copy", [leave_by_force, leave_after_a_missed_removal, rescue_from_an_export])
+@pytest.mark.parametrize("copy", [leave_by_force, leave_after_a_removal, rescue_from_an_export])
 async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_either(
     made_trio, tmp_path, monkeypatch, copy
 ):

@@ -6,15 +6,20 @@ import pytest
 
 from cluster.availability import status
 from cluster.availability.status import Disarm, Status
+from cluster.availability.store_copies import without_operations
 from cluster.control.availability_requests import Command
 from cluster.control.backup_requests import BackUp
 from cluster.control.storage_requests import StorageChange
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from cluster.errors import Unavailable
 from cluster.guests import unfinished
 from cluster.guests.config import parse
 from cluster.membership.join.import_plan import plan_import
 from cluster.membership.join.in_use import Taken
+from cluster.membership.removal.rescue import rescued
+from cluster.node.backup.jobs.config_backup import ConfigBackups
 from cluster.node.guests.lifecycle.deleted import KEPT_S
+from cluster.node.guests.runtime.power import release
 from tests.node.backup.office import ROOT
 from tests.node.snapshots.test_scheduler import office  # noqa: F401
 
@@ -64,6 +69,12 @@ async def test_a_stopped_guest_is_backed_up_only_after_the_confirmation(former):
     assert await former.back_up()
 
 
+async def test_the_configuration_is_not_backed_up(former):
+    daemon = former.daemon
+    with pytest.raises(Unavailable, match="only a copy"):
+        await ConfigBackups(daemon.options, daemon.local_store, daemon.storages).save(None, {"storage": "local"}, "")
+
+
 async def test_the_trash_expires_only_after_the_confirmation(former, monkeypatch):
     guests, image = former.daemon.guests, former.image(100)
     await guests.deleted.delete(100, ROOT)
@@ -81,7 +92,7 @@ async def test_an_import_does_not_resume_an_operation_from_the_time_of_the_expor
     exported = Path((await former.ask(StoreExport()))["file"])
     exported.rename(Path((await former.ask(StoreExchange()))["folder"], "copy.db"))
     notes = (await former.ask(StoreImport(name="copy.db", force=True)))["notes"]
-    assert any("100.conf recorded an unfinished operation" in each for each in notes)
+    assert any("guest 100 is not resumed" in each for each in notes)
     await confirm(former)
     await former.daemon.guests.recovery.look()
     assert image.exists() and "lock" not in former.values(100)
@@ -111,8 +122,9 @@ def test_a_join_imports_nothing_that_would_act_on_a_shared_disk_later():
     assert not configs
 
 
-def test_an_outdated_live_restore_is_completed_but_deletes_no_volume():
-    record = b"unfinished-backup: live\nunfinished-images: nas:100/new.qcow2,nas:100/old.qcow2\n"
-    config = parse(b"lock: backup\nscsi0: nas:100/new.qcow2\n[special:unfinished]\n" + record)
-    unfinished.abandon(config)
-    assert (config.main["lock"], unfinished.volumes(config)) == ("backup", ["nas:100/new.qcow2"])
+def test_an_outdated_live_restore_leaves_a_lock_that_can_be_removed():
+    path = "nodes/beta/qemu-server/100.conf"
+    files = {path: b"lock: backup\nscsi0: san:100/a.qcow2,shared=1\n[special:unfinished]\nunfinished-backup: live\n"}
+    changed, notes = without_operations(rescued(files, "beta").files)
+    assert release(parse(changed[path])) == "backup" and "Guest 100 is locked, because its live restore" in notes[0]
+    assert notes[0] in plan_import(files | {status.PATH: COPY}, "beta", Taken()).warnings

@@ -10,6 +10,7 @@ import time
 from collections.abc import Mapping
 from pathlib import Path
 
+from cluster.availability import status, store_copies
 from cluster.backup import age
 from cluster.backup.retention import read_retention
 from cluster.errors import QuireError, Unavailable
@@ -37,6 +38,8 @@ class ConfigBackups:
 
     async def save(self, task: TaskContext, values: Mapping[str, str], recipients: str) -> None:
         """`values` are vzdump's effective options. With `recipients`, encrypts. Raises NotFound, Unavailable."""
+        if store_copies.is_unconfirmed(self._store.tree.read(status.PATH)):  # a rescue takes the newest backup
+            raise _failed(Message("This node has only a copy of its former cluster's configuration."))
         folder = values.get("dumpdir") or await self._folder_on(task, values["storage"])
         retention = read_retention(values["prune-backups"]) if values["remove"] == "1" else {}
         if self._options.engine == "simulated":

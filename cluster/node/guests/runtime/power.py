@@ -368,7 +368,7 @@ def release(config: GuestConfig) -> str:
         raise NotFound("The guest is not locked.")
     if lock == SUSPENDED:
         raise Conflict(Message("The VM is hibernated. Start it, or stop it to discard its saved RAM."))
-    if unfinished.get(config, unfinished.BACKUP) == unfinished.LIVE:
+    if unfinished.is_live_restore(config):
         raise Conflict(Message("The VM's disks still depend on its backup. The restore is retried automatically."))
     unfinished.end(config)  # otherwise recovery would resume the operation on a guest that is in use
     config.main.pop("lock", None)  # also one that the operation had skipped
