@@ -50,7 +50,7 @@ def deploy(
         *osds,
         *(Step(3, node, "create-daemon", daemon=metadata_server(node)) for node in hosts[:METADATA_SERVERS] if cephfs),
         Step(4, first, "create-pool", pool),
-        # Each manager starts with its monitor, and loads its modules while the OSDs and the pool are created.
+        # Loading a manager takes much CPU time, so only the first one starts with its monitor.
         *(Step(4, node, "create-daemon", daemon=Daemon("mgr", node)) for node in monitors),
         *([Step(4, first, "create-fs", FILE_SYSTEM)] if cephfs else []),
         *(Step(5, node, "verify", pool) for node in everywhere),

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import contextlib
 from collections.abc import Mapping
+from typing import Literal
 
 from msgspec.structs import replace
 
@@ -18,6 +19,8 @@ from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context, check_name, try_rollback
 from cluster.node.ceph.components.services import Services
 from cluster.node.ceph.host.interface import Log
+
+Manager = Literal["await", "start", "skip"]  # what the creation of a monitor does about its node's manager
 
 
 class Monitors:
@@ -50,15 +53,15 @@ class Monitors:
             self._check_unused(name, address, await ceph.client.maps())
 
     async def create(
-        self, name: str, log: Log, *, address: str = "", owner: str = "", await_manager: bool = True
+        self, name: str, log: Log, *, address: str = "", owner: str = "", manager: Manager = "await"
     ) -> None:
-        """Repeatable. Returns when the monitor is in the quorum, and this node has a manager."""
+        """Repeatable. Returns when the monitor is in the quorum, and by default when this node has a manager."""
         ceph = self._ceph
         async with contextlib.AsyncExitStack() as stack:
             if name not in self._deployed().founders:  # founders need each other for their first quorum
                 await stack.enter_async_context(ceph.lock.held(owner, Message("Create {daemon}", daemon=f"mon.{name}")))
             await stack.enter_async_context(ceph.changing("mon"))
-            await self._build(await self._intend(name, address, log), log, await_manager=await_manager)
+            await self._build(await self._intend(name, address, log), log, manager=manager)
 
     async def check_destroy(self, name: str, *, owner: str = "", node: str = "") -> None:
         """`node` names another node, which is dead."""
@@ -148,7 +151,7 @@ class Monitors:
         await ceph.records.put(ceph.node, entry)
         return entry
 
-    async def _build(self, entry: Entry, log: Log, *, await_manager: bool = True) -> None:
+    async def _build(self, entry: Entry, log: Log, *, manager: Manager = "await") -> None:
         ceph = self._ceph
         try:
             maps = await self._start(entry, log)
@@ -161,7 +164,8 @@ class Monitors:
         _note_redundancy(len(maps.monitors), log)
         managers = (each for each in placement.daemons_of(ceph.store.tree, ceph.node) if each.kind == "mgr")
         try:
-            await self._services.create(next(managers, Daemon("mgr", ceph.node)), log, wait=await_manager)
+            if manager != "skip":
+                await self._services.create(next(managers, Daemon("mgr", ceph.node)), log, wait=manager == "await")
         except QuireError:
             await ceph.records.put(ceph.node, replace(entry, state="ready"))
             raise

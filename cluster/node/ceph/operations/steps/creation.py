@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 from cluster.ceph import config, releases, safety
-from cluster.ceph.maps import Daemon
 from cluster.ceph.operations.preflight import version_obstacle
 from cluster.ceph.operations.record import LOCK_OWNER
 from cluster.ceph.operations.survey import NodeFacts
 from cluster.ceph.pools import PoolSettings, PoolSpec
 from cluster.errors import Unavailable
 from cluster.message import Message
+from cluster.node.ceph.components.monitors import Manager
 from cluster.node.ceph.operations.steps.run import Run
 from cluster.node.ceph.operations.surveyor import Surveyor
 
@@ -39,8 +39,9 @@ async def create_daemon(run: Run) -> None:
     daemon = run.step.daemon
     assert daemon
     if daemon.kind == "mon":
-        has_manager_step = any(each.daemon == Daemon("mgr", run.step.node) for each in run.operation.plan.steps)
-        await run.ceph.monitors.create(daemon.id, run.log, owner=LOCK_OWNER, await_manager=not has_manager_step)
+        later = [each.node for each in run.operation.plan.steps if each.daemon and each.daemon.kind == "mgr"]
+        manager: Manager = "await" if run.step.node not in later else "start" if run.step.node == later[0] else "skip"
+        await run.ceph.monitors.create(daemon.id, run.log, owner=LOCK_OWNER, manager=manager)
     else:
         await run.ceph.services.create(daemon, run.log)
 
