@@ -7,6 +7,7 @@ import contextlib
 import io
 import itertools
 import os
+import signal
 import struct
 import subprocess
 import tarfile
@@ -190,6 +191,17 @@ def test_a_machine_starts_from_its_backup_at_once_and_stands_by_itself_afterward
     assert digests(web) == then and web.ask() == ("one", 0) and "lock" not in web.config()
     assert "backing" not in run(alpha, "qemu-img", "info", "-U", path_of(alpha, web.config()["scsi0"]))
     assert len(alpha.get("/nodes/alpha/storage/local/content", vmid=web.vmid)) == 2
+
+
+def test_a_live_restore_of_disks_that_end_at_different_times_survives_a_crash_afterwards(alpha, host):
+    web = Machine(alpha, next(IDS)).create(scsi1="local:0.0625")
+    web.ask("one")
+    write(web, "scsi1", "write -q -P 1 0 8M")
+    volume, then = back_up(web)["volid"], digests(web)
+    restore(copy := Machine(alpha, next(IDS)), volume, bwlimit=8192, **{"live-restore": 1})
+    os.kill(libvirt.machines(lab_of(host), "alpha")[copy.vmid], signal.SIGKILL)
+    web.done(alpha.delete(f"/nodes/alpha/storage/local/content/{volume}"))
+    assert digests(copy) == then and "lock" not in copy.config()
 
 
 def test_a_drill_proves_a_machine_that_starts_and_not_one_that_has_no_system(alpha: Visited, host: Visit) -> None:
