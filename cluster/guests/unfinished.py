@@ -19,6 +19,7 @@ TARGET, COPIES, RUN = "unfinished-target", "unfinished-copies", "unfinished-run"
 # RUN and PAUSE give the run state to return to.
 BACKUP, ARCHIVE, BUFFER = "unfinished-backup", "unfinished-archive", "unfinished-buffer"
 LIVE = "live"  # the value of BACKUP while a restored VM's disks still read from the backup
+LIMIT = "unfinished-limit"  # a live restore's bandwidth limit in KiB/s, or 0
 ROLLBACK = "unfinished-rollback"  # a container's config has returned to SNAPSHOT, and its pool volumes must follow
 KEPT = "unfinished-kept"  # the keys that a rollback leaves as they are
 DISK = "unfinished-disk"  # the only disk that a template conversion makes a base image

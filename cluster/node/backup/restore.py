@@ -17,14 +17,16 @@ from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.control.backup_requests import RestoreBackup, RestoreDisk
 from cluster.errors import Busy, Conflict, InvalidInput, NotFound
+from cluster.formats.bounds import is_whole
 from cluster.guests import adoption, snapshots, unfinished
 from cluster.guests.changes import check_protected
-from cluster.guests.config import GuestConfig
+from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
 from cluster.guests.restrictions import Origin
+from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.backup.archives import Archive, Archives
@@ -107,7 +109,7 @@ class Restores:
                 try:
                     await self._locks.start(task, guest_id)
                 finally:
-                    await self._complete(task, guest_id, request.limit_kib_s)
+                    await self._complete(task, guest_id)
             elif plan.config.main.get("template") == "1":
                 if kind is Kind.MACHINE:
                     await self._guests.provisioning.finish_template(task, guest_id)
@@ -174,9 +176,9 @@ class Restores:
         guest_id, provisioning = claim.guest_id, self._guests.provisioning
         async with provisioning.building(task, claim):
             volumes = await provisioning.plan_disks(task, guest_id, plan.wishes)
-            is_live = await self._fill(task, guest_id, backup, plan, volumes, request)
-        await self._commit(task, guest_id, proposal, backup, is_live)
-        return is_live
+            live = await self._fill(task, guest_id, backup, plan, volumes, request)
+        await self._commit(task, guest_id, proposal, backup, live)
+        return bool(live)
 
     async def _replace(
         self,
@@ -205,17 +207,17 @@ class Restores:
         async with self._locks.locked(task, guest_id, {unfinished.BACKUP: RESTORING}, sorted(going), old.digest):
             await self._check_stopped(guest_id)
             await log_deletion(task, self._guests.disks, old.config, going - {*volumes.values()})
-            is_live = await self._fill(task, guest_id, backup, plan, volumes, request)
+            live = await self._fill(task, guest_id, backup, plan, volumes, request)
             named = {volume for _, volume in snapshots.volumes(plan.config, plan.config.main)}
             for volume in dict.fromkeys(each for each in kept if each not in named and owner_of(each) == guest_id):
                 plan.config.main[snapshots.free_unused(plan.config.main)] = volume
-            await self._commit(task, guest_id, proposal, backup, is_live)
-        return is_live
+            await self._commit(task, guest_id, proposal, backup, live)
+        return bool(live)
 
     async def _fill(
         self, task: Task, guest_id: int, backup: Backup, plan: Restored, volumes: dict[str, str], request: RestoreBackup
-    ) -> bool:
-        """Returns whether some disks still read from the backup."""
+    ) -> Values:
+        """Returns the record of a live restore, which is empty unless some disks still read from the backup."""
         await self._restore_volumes.make(guest_id, plan, volumes)
         with self._archives.open(backup.storage) as archive:
             wants_live = request.live and plan.config.main.get("template") != "1"
@@ -229,7 +231,12 @@ class Restores:
             await self._restore_volumes.fill(
                 task, archive, backup, rest, volumes, request.limit_kib_s, request.ignore_errors
             )
-        return bool(lent)
+        if not lent:
+            return {}
+        # A retry runs as root, so the record has the limit that applies to this user.
+        storages = (backup.storage, *(storage_of(volumes[key]) for key in lent))
+        limit = self._guests.disks.limits.kib_s("restore", storages, request.limit_kib_s, task.user)
+        return {unfinished.BACKUP: unfinished.LIVE, unfinished.ARCHIVE: backup.storage, unfinished.LIMIT: str(limit)}
 
     async def _lend(
         self, archive: Archive, guest_id: int, backup: Backup, plan: Restored, volumes: dict[str, str]
@@ -238,12 +245,11 @@ class Restores:
         targets = await self._guests.disks.paths({key: volumes[key] for key in keys})
         return keys if keys and await archive.do("lend", name=backup.name, guest=guest_id, targets=targets) else []
 
-    async def _commit(self, task: Task, guest_id: int, proposal: Proposal, backup: Backup, is_live: bool) -> None:
+    async def _commit(self, task: Task, guest_id: int, proposal: Proposal, backup: Backup, live: Values) -> None:
         made, firewall = proposal.new.copy(), self._firewall(task, guest_id, proposal, backup.firewall.encode())
-        if proposal.old or is_live:
+        if proposal.old or live:
             made.main["lock"] = LOCK
-            how = {unfinished.BACKUP: unfinished.LIVE, unfinished.ARCHIVE: backup.storage} if is_live else {}
-            made.special[unfinished.SECTION] = self._files.here(guest_id).config.special[unfinished.SECTION] | how
+            made.special[unfinished.SECTION] = self._files.here(guest_id).config.special[unfinished.SECTION] | live
 
         def change(tree: Tree) -> Change:
             found = replace(self._files.here(guest_id), config=made)
@@ -278,7 +284,7 @@ class Restores:
         self._resumed_s[guest_id] = time.monotonic()
         self._guests.operations.start("qmrestore", guest_id, user, lambda task: self._complete(task, guest_id))
 
-    async def _complete(self, task: Task, guest_id: int, limit_kib_s: int | None = None) -> None:
+    async def _complete(self, task: Task, guest_id: int) -> None:
         """QEMU copies the remaining data while the VM runs; otherwise the storage worker does."""
         config, hypervisor = self._files.here(guest_id).config, self._guests.hypervisor
         new = unfinished.get(config, unfinished.IMAGES).split(",")
@@ -286,7 +292,8 @@ class Restores:
             key: one for key, one in snapshots.volumes(config, config.main) if one in new and one.endswith(".qcow2")
         }
         paths, storage = await self._guests.disks.paths(lent), unfinished.get(config, unfinished.ARCHIVE)
-        limit = self._guests.disks.limit(task, "restore", (storage, *lent.values()), limit_kib_s)
+        recorded = int(text) if is_whole(text := unfinished.get(config, unfinished.LIMIT)) else None
+        limit = self._guests.disks.limit(task, "restore", (storage, *lent.values()), recorded)
         try:
             while (share := await hypervisor.backups.pull(guest_id, [*paths.values()], limit)) < 1:
                 task.step(Message("Copying disks"), share)

@@ -7,7 +7,7 @@ import pytest
 from cluster.control.backup_requests import RestoreBackup
 from cluster.control.guest_requests import UnlockGuest
 from cluster.control.storage_requests import StorageChange
-from cluster.errors import Conflict
+from cluster.errors import Conflict, TaskFailed
 from tests.node.backup.office import ROOT
 from tests.node.backup.test_backups import office  # noqa: F401
 
@@ -47,3 +47,15 @@ async def test_a_disk_that_still_names_the_backup_keeps_it_and_stays_locked(back
     assert node.holds(101, 1)
     with pytest.raises(Conflict, match="still depend on its backup"):
         await node.ask(UnlockGuest(101))
+
+
+@pytest.mark.parametrize("limit_kib_s", [100, 0])
+async def test_a_retry_keeps_the_bandwidth_limit(backed_up, monkeypatch, limit_kib_s):
+    node, volume = backed_up
+    await node.ask(StorageChange(ROOT, "local", {"bwlimit": "restore=5000"}))
+    pull = AsyncMock(side_effect=[TaskFailed("The storage is full."), 1.0])
+    monkeypatch.setattr(node.daemon.guests.hypervisor.backups, "pull", pull)
+    assert "is full" in await node.outcome(RestoreBackup(volume, "qemu", 101, live=True, limit_kib_s=limit_kib_s))
+    await node.daemon.guests.recovery.look()
+    await node.until(lambda: "lock" not in node.daemon.guests.files.settings(101))
+    assert [each.args[2] for each in pull.await_args_list] == [limit_kib_s] * 2 and node.holds(101, 1)
