@@ -15,7 +15,7 @@ from cluster.model import LinkState, TotemState
 from cluster.node.host.interfaces import local_addresses
 from cluster.node.lifecycle import NodeService
 from cluster.node.links.readings import LinkReadings
-from cluster.node.status.messages import Linked, encode
+from cluster.node.status.messages import Linked
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.store.local_store import LocalStore
 
@@ -27,7 +27,7 @@ NOTABLE_US = 2000  # with few links, a latency change of this size is published 
 
 class LinkWatch(NodeService):
     def __init__(
-        self, name: str, local_store: LocalStore, document: Callable[[], Document | None], say: Callable[[bytes], None]
+        self, name: str, local_store: LocalStore, document: Callable[[], Document | None], say: Callable[[Linked], None]
     ):
         self._name, self._local_store, self._document, self._say = name, local_store, document, say
         self._readings = LinkReadings()
@@ -59,7 +59,7 @@ class LinkWatch(NodeService):
 
     def _publish(self) -> None:
         self._published = self._seen()
-        self._say(encode(Linked(self._states, self._totem, tuple(sorted(local_addresses())))))
+        self._say(Linked(self._states, self._totem, tuple(sorted(local_addresses()))))
 
     def _seen(self) -> tuple[tuple[object, ...], ...]:
         return tuple(_at_a_glance(state, few=len(self._states) <= FEW) for state in self._states)

@@ -1,16 +1,21 @@
-"""The moments at which every node says what it says regularly: the same on all nodes, by their clocks.
+"""The times at which all nodes take their periodic measurements (the beat) and report them, each by its own clock.
 
-What is said to all keeps corosync's token going round fast, about thirty times after each message, before it rests
-again; and each message is shown to pages. Said together, thirty-two nodes' figures cost little more than one node's.
-Nodes whose clocks differ lose only that.
+corosync's token rotates about thirty times at full speed after each message, and each message updates the open pages.
+Simultaneous reports from thirty-two nodes cost little more than one. Nodes whose clocks differ lose only that saving.
 """
 
 from __future__ import annotations
 
 BEAT_S = 2.0
 AFTER_S = 0.005  # so that a timer that is a little early is not before the beat
+REPORT_AFTER_S = 0.1  # most measurements have ended by then
 
 
 def until_beat_s(every_s: float, now_s: float) -> float:
     """Seconds from `now_s` (unix) to the next beat, of which there is one every `every_s`."""
     return every_s - now_s % every_s + AFTER_S
+
+
+def until_report_s(now_s: float) -> float:
+    """Seconds until the last beat's measurements are reported, or 0 if that time has passed."""
+    return max(REPORT_AFTER_S - now_s % BEAT_S, 0.0)

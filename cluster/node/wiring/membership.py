@@ -36,7 +36,7 @@ class MembershipServices(ProtectionServices):
         self.departures = Departures(store, store.document, host)
         self.expected = Expected(options, store, board, self.backend, self.cluster_log.write)
         self.witness = Witness(options, store, board, host, self.tasks, self.sender.say, self.publisher.current)
-        self.links = LinkWatch(options.name, store, store.document, self.sender.say)
+        self.links = LinkWatch(options.name, store, store.document, self.sender.send)
         self.partitions = PartitionHealing(
             options,
             store,
