@@ -3,7 +3,7 @@
 import re
 
 from tests.hosts import ceph
-from tests.hosts.lab import in_parallel
+from tests.hosts.lab import both_releases, in_parallel
 from tests.hosts.node import WAIT_S, Node, wait_for
 
 VMID, POOL, CEPHFS = 100, "ceph", "/mnt/pve/cephfs"
@@ -170,6 +170,7 @@ def single_node_gets_a_file_system(node):
     file_system_is_mounted(node)
 
 
+@both_releases
 def test_a_single_node_runs_a_guest_on_its_own_ceph(lab):
     prepare(node := lab.node())
     single_node_gets_a_pool(node)

@@ -12,6 +12,7 @@ import pytest
 
 from lab.kernel import LabError
 from tests.hosts import ceph
+from tests.hosts.lab import both_releases
 from tests.hosts.node import wait_for
 
 FSID = "11111111-2222-4333-8444-555555555555"
@@ -86,7 +87,7 @@ def installation_outlives_the_daemon(node, call):
     node.shell("until grep -qs Unpacking /var/lib/quire/apt/log; do sleep 1; done")
     call.kill()
     call("install")
-    assert call("installed_version").startswith("18.")
+    assert call("installed_version") == node.run("ceph-osd", "--version").split()[2]
 
 
 def monitor_starts(node, call):
@@ -230,6 +231,7 @@ STEPS = (
 )
 
 
+@both_releases
 def test_ceph_from_installation_to_purge(lab):
     node = lab.node()
     node.run("systemctl", "stop", "quire-web", "quire-node")
