@@ -16,10 +16,11 @@ from cluster.availability.files import COMMANDS
 from cluster.availability.status import AgentStatus, Disarm, Status
 from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
+from cluster.guests.ownership import named_images
 from cluster.guests.volume_ids import storage_of
-from cluster.guests.without_quorum import shared_disk
+from cluster.guests.without_quorum import attached_disks, shared_disk
 from cluster.message import Message
-from cluster.storage import definition
+from cluster.storage import definition, edits
 
 DISARMED = Message(
     "Automatic guest operations will be suspended on this node, because the cluster may still use the same disks. "
@@ -59,13 +60,21 @@ def may_conflict(files: Mapping[str, bytes], node: str) -> bool:
     """Whether this node and the cluster could both act on a guest."""
     guests = (config.parse(data, kind) for path, data in files.items() if (kind := _guest_kind(path, node)))
     has_ha = bool(resources.parse(files.get(resources.PATH, b""))[0])
-    return has_ha or any(uses_shared_storage(each, files.get(definition.PATH)) for each in guests)
+    return has_ha or any(may_share_disks(each, files.get(definition.PATH)) for each in guests)
 
 
-def uses_shared_storage(guest: config.GuestConfig, storage_cfg: bytes | None) -> bool:
-    shared = _shared_storages(storage_cfg)
-    detached = [*unfinished.volumes(guest), *(value for key, value in guest.main.items() if key.startswith("unused"))]
-    return bool(shared_disk(guest, shared)) or any(storage_of(each) in shared for each in detached)
+def may_share_disks(guest: config.GuestConfig, storage_cfg: bytes | None) -> bool:
+    """A missing `shared` flag on a directory or device proves nothing: the cluster may have set it since."""
+    attached = (each["volume"] for each in attached_disks(guest).values() if each.get("media") != "cdrom")
+    volumes = {*attached, *named_images(guest), *unfinished.volumes(guest)} - {"none", "cdrom"}
+    return bool(shared_disk(guest, ())) or not _local_storages(storage_cfg).issuperset(map(storage_of, volumes))
+
+
+def inherited_sharing(restored_cfg: bytes, clusters_cfg: bytes | None) -> dict[str, bytes]:
+    """The files to write after an undone join, if the cluster has marked even `local` as shared."""
+    if definition.LOCAL in _local_storages(restored_cfg) - _local_storages(clusters_cfg):
+        return {definition.PATH: edits.changed(restored_cfg, definition.LOCAL, {"shared": "1"}, ())}
+    return {}
 
 
 def is_input(path: str, node: str) -> bool:
@@ -88,8 +97,9 @@ def without_operations(files: Mapping[str, bytes]) -> tuple[dict[str, bytes], li
 
 
 @lru_cache(maxsize=1)
-def _shared_storages(storage_cfg: bytes | None) -> frozenset[str]:
-    return frozenset(each.name for each in definition.storages(storage_cfg or b"") if each.shared)
+def _local_storages(storage_cfg: bytes | None) -> frozenset[str]:
+    unshared = (each for each in definition.storages(storage_cfg or b"") if not each.shared)
+    return frozenset(each.name for each in unshared if each.can.is_pool or each.name == definition.LOCAL)
 
 
 def _guest_kind(path: str, node: str) -> Kind | None:

@@ -49,14 +49,14 @@ def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: b
         return Message("It is replicated to another node. {advice}", advice=advice)
     if key := shared_disk(guest.config, shared_storages):
         return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
-    if all(disk.get("media") == "cdrom" for disk in _disks(guest.config).values()):
+    if all(disk.get("media") == "cdrom" for disk in attached_disks(guest.config).values()):
         return Message("It has no local disk, so it could run on another node. {advice}", advice=advice)
     return ""
 
 
 def shared_disk(config: GuestConfig, shared_storages: Collection[str]) -> str:
     """The key of a disk that other nodes can open, or ""."""
-    for key, disk in _disks(config).items():
+    for key, disk in attached_disks(config).items():
         if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
             return key
     return ""
@@ -64,7 +64,7 @@ def shared_disk(config: GuestConfig, shared_storages: Collection[str]) -> str:
 
 def may_move(config: GuestConfig, changed: GuestConfig) -> bool:
     """Whether a change moves the guest's disks, or begins an operation that might."""
-    return "lock" in changed.main or _disks(changed) != _disks(config)
+    return "lock" in changed.main or attached_disks(changed) != attached_disks(config)
 
 
 def boot_wait_s(datacenter_cfg: bytes) -> float:
@@ -73,7 +73,7 @@ def boot_wait_s(datacenter_cfg: bytes) -> float:
     return int(text) if is_whole(text) else math.inf
 
 
-def _disks(config: GuestConfig) -> dict[str, dict[str, str]]:
+def attached_disks(config: GuestConfig) -> dict[str, dict[str, str]]:
     """The properties of the drives and mount points, without ISO images."""
     disks = {}
     for key, value in config.main.items():

@@ -246,10 +246,12 @@ class NodeHost:
         """The cluster keeps the imported guests. A survivor of a lost cluster had the same Ceph before it joined."""
         files = lockout.on_leaving(self._local_store.tree.read, self.name, self._member_names())
         fsid = ceph_config.setting(self._local_store.tree, "fsid")
+        storages = self._local_store.tree.read(definition.PATH)
         await self._local_store.restore(backup)
         tree = self._local_store.tree
         files = files if fsid and ceph_config.setting(tree, "fsid") == fsid else {}
-        restored = files_in(tree)
+        files |= store_copies.inherited_sharing(tree.read(definition.PATH) or b"", storages)
+        restored = files_in(tree) | files
         files |= store_copies.disarmed(restored, self.name) | store_copies.without_operations(restored)[0]
         if files and not self._local_store.clustered:
             await self.store_write_all(files)

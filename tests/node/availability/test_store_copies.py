@@ -1,5 +1,6 @@
 """A copy of a cluster's store does not show where the guests run now, so HA must not start them on its own."""
 
+import time
 from pathlib import Path
 from unittest.mock import AsyncMock
 
@@ -13,7 +14,9 @@ from cluster.control.availability_requests import ChangeResource, Command
 from cluster.control.guest_requests import CreateGuest
 from cluster.control.job_requests import Rescue
 from cluster.control.membership_requests import LeaveCluster, RemoveNode
+from cluster.control.storage_requests import StorageAdd, StorageChange
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from cluster.node.guests.lifecycle.deleted import KEPT_S
 from tests.node.ceph.guests import run
 from tests.node.ceph.rig import cluster
 
@@ -148,11 +151,17 @@ async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_eithe
         ("alpha/qemu-server", "unused0: nas:100/vm-100-disk-0.raw", True),
         ("alpha/qemu-server", "lock: create\n[special:unfinished]\nunfinished-images: nas:100/vm-100-disk-0.raw", True),
         ("alpha/deleted-guests", "scsi0: nas:100/vm-100-disk-0.raw", True),
+        ("alpha/qemu-server", "scsi0: san:100/vm-100-disk-0.raw", True),
+        ("alpha/qemu-server", "scsi0: /dev/disk/by-id/san", True),
+        ("alpha/lxc", "rootfs: local:100/vm-100-disk-0.raw\nmp0: /mnt/san/data,mp=/srv", True),
+        ("alpha/qemu-server", "[before]\nvmstate: nas:100/vm-100-state-before.raw", True),
+        ("alpha/qemu-server", "scsi0: tank:vm-100-disk-0\nide2: none,media=cdrom\nide3: cdrom\nide0: none", False),
         ("beta/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", False),
     ],
 )
-def test_only_an_own_guest_on_shared_storage_is_a_conflict(path, settings, expected):
-    files = {"storage.cfg": b"nfs: nas\n\tserver nas\n\texport /srv\n", f"nodes/{path}/100.conf": settings.encode()}
+def test_only_an_own_guest_on_storage_that_may_be_shared_is_a_conflict(path, settings, expected):
+    storages = b"nfs: nas\n\tserver nas\n\texport /srv\n\ndir: san\n\tpath /mnt/san\n\nzfspool: tank\n\tpool tank\n"
+    files = {"storage.cfg": storages, f"nodes/{path}/100.conf": settings.encode()}
     assert may_conflict(files, "alpha") is expected
 
 
@@ -165,6 +174,26 @@ async def test_undoing_a_join_disarms_ha(made_trio, tmp_path):
         files, host = rig["alpha"].ha_files, rig["alpha"].host
         await host.restore_store(await host.backup_store(), keep=True)
         assert files.status.disarm and rig["alpha"].availability.report.summary(0).is_copy
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("storage", ["san", "local"])
+async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_trio, tmp_path, monkeypatch, storage):
+    async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
+        host, guests = rig["alpha"].host, rig["alpha"].guests
+        await run(rig, LeaveCluster())
+        await rig.ask(StorageAdd("root@pam", "san", "dir", {"path": str(tmp_path / "san"), "content": "images"}))
+        await rig.until(lambda: rig["alpha"].storages.room("san"))
+        assert await run(rig, CreateGuest({"memory": "64", "scsi0": f"{storage}:0.001"}, 100)) == "OK"
+        (image,) = tmp_path.rglob("vm-100-disk-0.*")
+        await guests.deleted.delete(100, "root@pam")
+        backup = await host.backup_store()
+        await rig.ask(StorageChange("root@pam", storage, {"shared": "1"}))
+        await host.restore_store(backup, keep=True)
+        monkeypatch.setattr(guests.deleted, "_now_s", lambda: time.time() + KEPT_S)
+        guests.deleted.purge_expired()
+        await rig.until(lambda: not guests.tasks.is_held(100))
+        assert image.exists()
 
 
 @pytest.mark.slow

@@ -156,7 +156,7 @@ class GuestFiles:
 
     def is_contested(self, config: GuestConfig) -> bool:
         """Whether a former cluster may be using this guest's volumes, so that nothing automatic must change them."""
-        return self.is_unconfirmed_copy() and store_copies.uses_shared_storage(config, self.read(definition.PATH))
+        return self.is_unconfirmed_copy() and store_copies.may_share_disks(config, self.read(definition.PATH))
 
     def is_migrating(self, guest_id: int) -> bool:
         return self.kind(guest_id) is not None and self.settings(guest_id).get("lock") == "migrate"
