@@ -47,8 +47,8 @@ class MachineBackups(Protocol):
     async def thaw(self, guest_id: int) -> None:
         """Where they are frozen, and its agent answers."""
 
-    async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
-        """These disks take in what they read from other files. → how much is done; 1 when they stand by themselves."""
+    async def pull(self, guest_id: int, path: str, limit_kib_s: int = 0) -> float:
+        """Starts or polls the copy of a disk's backing chain into the disk. Returns the progress, 1 at the end."""
 
     async def screen(self, guest_id: int) -> bytes:
         """A binary PPM."""

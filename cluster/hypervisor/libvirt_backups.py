@@ -32,7 +32,6 @@ class LibvirtBackups:
     ) -> None:  # fmt: skip
         self._libvirt, self._uri, self._monitor, self._ask_agent = libvirt, uri, monitor, ask_agent
         self._pulled: set[tuple[int, str]] = set()
-        self._flushed: set[tuple[int, str]] = set()  # complete, while other disks of the VM are still being copied
 
     async def begin(
         self,
@@ -114,19 +113,13 @@ class LibvirtBackups:
         except QuireError as error:
             log.info("VM %d is not thawed: %s", guest_id, error.message)
 
-    async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
-        rate = (limit_kib_s << 10) // max(len(paths), 1)  # the disks are copied concurrently
-        own = {(guest_id, path) for path in paths}
+    async def pull(self, guest_id: int, path: str, limit_kib_s: int = 0) -> float:
         try:
             disks = await self._disks(guest_id)
-            shares = [await self._pull(guest_id, path, disks[path], rate) if path in disks else 1.0 for path in paths]
+            return await self._pull(guest_id, path, disks[path], limit_kib_s << 10) if path in disks else 1.0
         except BaseException:
-            self._pulled -= own
+            self._pulled.discard((guest_id, path))
             raise
-        finally:
-            if not self._pulled & own:
-                self._flushed -= own
-        return sum(shares) / len(shares) if shares else 1.0
 
     def streaming(self) -> set[int]:
         """The guests with a `pull` in progress."""
@@ -140,11 +133,9 @@ class LibvirtBackups:
         was_begun = (guest_id, path) in self._pulled
         self._pulled.discard((guest_id, path))
         if (await self._disks(guest_id))[path].find("backingStore/source") is None:
-            if was_begun or (guest_id, path) not in self._flushed:
-                # QEMU drops the backup from the image's header, and keeps the tables of what it has copied in memory.
-                node = _inserted(await self._monitor(guest_id, "query-block"), disk)["node-name"]
-                await flush(self._monitor, guest_id, node)
-                self._flushed.add((guest_id, path))
+            # QEMU drops the backup from the image's header, and keeps the tables of what it has copied in memory.
+            node = _inserted(await self._monitor(guest_id, "query-block"), disk)["node-name"]
+            await flush(self._monitor, guest_id, node)
             return 1.0
         if was_begun:
             raise TaskFailed("QEMU could not copy the whole disk. Is the storage full, or the backup gone?")

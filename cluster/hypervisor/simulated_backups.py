@@ -37,7 +37,7 @@ class SimulatedBackups:
     async def thaw(self, guest_id: int) -> None:
         await self._note(guest_id, "thaw")
 
-    async def pull(self, guest_id: int, paths: Sequence[str], limit_kib_s: int = 0) -> float:
+    async def pull(self, guest_id: int, path: str, limit_kib_s: int = 0) -> float:
         return 1.0
 
     async def screen(self, guest_id: int) -> bytes:

@@ -193,7 +193,7 @@ def test_a_machine_starts_from_its_backup_at_once_and_stands_by_itself_afterward
     assert len(alpha.get("/nodes/alpha/storage/local/content", vmid=web.vmid)) == 2
 
 
-def test_a_live_restore_of_disks_that_end_at_different_times_survives_a_crash_afterwards(alpha, host):
+def test_a_live_restore_of_several_disks_survives_a_crash_afterwards(alpha, host):
     web = Machine(alpha, next(IDS)).create(scsi1="local:0.0625")
     web.ask("one")
     write(web, "scsi1", "write -q -P 1 0 8M")

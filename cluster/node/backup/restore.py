@@ -295,12 +295,15 @@ class Restores:
         recorded = int(text) if is_whole(text := unfinished.get(config, unfinished.LIMIT)) else None
         limit = self._guests.disks.limit(task, "restore", (storage, *lent.values()), recorded)
         try:
-            while (share := await hypervisor.backups.pull(guest_id, [*paths.values()], limit)) < 1:
-                task.step(Message("Copying disks"), share)
-                await asyncio.sleep(PULL_LOOK_S)
+            for done, path in enumerate(paths.values()):  # in turn, so that each gets the whole bandwidth limit
+                while (share := await hypervisor.backups.pull(guest_id, path, limit)) < 1:
+                    task.step(Message("Copying disks"), (done + share) / len(paths))
+                    await asyncio.sleep(PULL_LOOK_S)
             left = {} if hypervisor.opens_disks else paths
         except NotFound:
             task.log("The VM is not running, so its disks are copied without it.")
+            if limit:
+                task.warn(Message("The bandwidth limit does not apply while the VM is stopped."))
             left = paths
         with self._archives.open(storage) as archive:
             for key, path in left.items():

@@ -7,7 +7,7 @@ import pytest
 from cluster.control.backup_requests import RestoreBackup
 from cluster.control.guest_requests import UnlockGuest
 from cluster.control.storage_requests import StorageChange
-from cluster.errors import Conflict, TaskFailed
+from cluster.errors import Conflict, NotFound, TaskFailed
 from tests.node.backup.office import ROOT
 from tests.node.backup.test_backups import office  # noqa: F401
 
@@ -30,7 +30,14 @@ async def test_the_copy_gets_the_bandwidth_limit(backed_up, monkeypatch):
     node, volume = backed_up
     monkeypatch.setattr(node.daemon.guests.hypervisor.backups, "pull", pull := AsyncMock(return_value=1.0))
     await node.done(RestoreBackup(volume, "qemu", 101, live=True, limit_kib_s=100))
-    pull.assert_awaited_once_with(101, [str(node.image(101))], 100)
+    pull.assert_awaited_once_with(101, str(node.image(101)), 100)
+
+
+async def test_the_copy_for_a_stopped_vm_warns_that_it_has_no_bandwidth_limit(backed_up, monkeypatch):
+    node, volume = backed_up
+    monkeypatch.setattr(node.daemon.guests.hypervisor.backups, "pull", AsyncMock(side_effect=NotFound("not running")))
+    assert await node.outcome(RestoreBackup(volume, "qemu", 101, live=True, limit_kib_s=100)) == "WARNINGS: 1"
+    assert node.holds(101, 1) and "limit does not apply" in node.log()
 
 
 async def test_a_disk_that_still_names_the_backup_keeps_it_and_stays_locked(backed_up, monkeypatch):
