@@ -13,6 +13,11 @@ from cluster.ceph.summary_types import LOCKED_OUT, Finding, Severity, State
 from cluster.message import Message, joined
 
 UNREACHABLE = "UNREACHABLE"
+_NO_STANDBY = (
+    Message("No standby manager"),
+    Message("Guests do not need a manager, but usage and the state of the data are unknown without one."),
+    Message("Start a manager, or create one on another node."),
+)
 _ORDER: tuple[Severity, ...] = ("error", "warning", "info")
 _BLOCKING = {"PG_AVAILABILITY", "OBJECT_UNFOUND", "POOL_FULL", "FS_WITH_FAILED_MDS"}  # only warnings to Ceph
 _INFORMATIONAL = {HOST_NOOUT, "OBJECT_MISPLACED"}
@@ -70,6 +75,8 @@ def notices(maps: Maps, today: date, *, is_external: bool = False) -> list[Findi
     found, versions = [], releases.running_versions(maps)
     if len(versions) > 1 and all(each.code != "DAEMON_OLD_VERSION" for each in maps.checks):  # Ceph waits a week
         found.append(_finding("MIXED_VERSIONS", "warning", TEXTS["DAEMON_OLD_VERSION"], joined(versions, ", ")))
+    if len(maps.managers) == 1 < len(maps.monitors):  # as after a canceled deployment
+        found.append(_finding("NO_STANDBY_MANAGER", "info", _NO_STANDBY))
     if versions and (cause := releases.end_of_life(versions[0], today)):
         fix = Message("Upgrade the external cluster.") if is_external else releases.upgrade_advice(versions[0])
         found.append(_finding("END_OF_LIFE", "info", (Message("Ceph release past its end of life"), cause, fix)))

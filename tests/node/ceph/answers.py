@@ -27,7 +27,7 @@ class Answers(dict):
             "pgmap": {"pgs_by_state": [{"state_name": "active+clean", "count": 32}]},
         }
         self["mon dump"] = {"mons": [{"name": names[at], "rank": at} for at in range(3)], "quorum": [0, 1, 2]}
-        self["mgr dump"] = {"active_name": names[0], "available": True}
+        self["mgr dump"] = {"active_name": names[0], "available": True, "standbys": [{"name": names[1]}]}
         self["osd tree"] = {"nodes": buckets + leaves}
         self["osd df"] = {"nodes": [{"id": each, "kb_used": 3 * stored // len(osds) >> 10} for each in osds]}
         self["osd metadata"] = [{"id": each, "ceph_version_short": "18.2.7"} for each in osds]

@@ -50,9 +50,11 @@ def shut_down(node):
 async def test_maintenance_sets_noout_for_its_host_and_clears_only_its_own_flag(rig, monkeypatch):
     client = rig["beta"].ceph.client
     await client.command("osd set-group", flags="noout", who=["gamma"])
-    for request, expected in ((BeginMaintenance(), ("beta", "gamma")), (EndMaintenance(), ("gamma",))):
-        assert [await run(rig, request, each) for each in ("beta", "gamma")] == ["OK", "OK"]
-        assert await flagged(rig) == expected
+    # Ceph can spare either node, but not both.
+    assert [await run(rig, BeginMaintenance(), each) for each in ("beta", "gamma")] == ["OK", "WARNINGS: 1"]
+    assert await flagged(rig) == ("beta", "gamma")
+    assert [await run(rig, EndMaintenance(), each) for each in ("beta", "gamma")] == ["OK", "OK"]
+    assert await flagged(rig) == ("gamma",)
     await client.command("osd unset-group", flags="noout", who=["gamma"])
 
     # HA's mode, on a node that dies before it has recorded Ceph's answer.

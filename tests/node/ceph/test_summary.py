@@ -97,6 +97,12 @@ def test_mixed_versions_and_the_end_of_life_are_noticed():
     assert mixed["summary"] == "16.2.15, 18.2.7" and "Pacific" in outdated["cause"] and "Debian 13" in outdated["fix"]
 
 
+def test_a_single_manager_beside_several_monitors_is_noticed():
+    answers = Answers()
+    answers["mgr dump"]["standbys"] = []
+    assert [each["code"] for each in health.notices(answers.maps(), date(2025, 1, 1))] == ["NO_STANDBY_MANAGER"]
+
+
 def test_an_osd_shows_its_data_disk_and_not_its_db_disk():
     answers, ids = Answers(), "nvme0n1=Fast_Disk_N1,sdb=ATA_Big_Disk_WD-42"
     answers["osd metadata"][0] |= {"devices": "nvme0n1,sdb", "bluestore_bdev_devices": "sdb", "device_ids": ids}

@@ -50,7 +50,8 @@ class CephDowntime(NodeService):
         self.context, self._store, self._node = context, store, context.node
         self._due, self._powering, self._problem = asyncio.Event(), asyncio.Lock(), ""
         self.noout, self.absences = HostNoout(context), Absences(context, boot_id, is_shutting_down)
-        self.noout.wanted_by(partial(reasons.is_in_maintenance, ha))
+        self._is_in_maintenance = partial(reasons.is_in_maintenance, ha)
+        self.noout.wanted_by(self._is_in_maintenance)
         self.noout.wanted_by(lambda node: reasons.is_updating(store.tree, node) or node in self.absences.all())
         self.update_owner = update_owner(context.node)
         context.lock.keep_while(lambda owner: owner == self.update_owner)  # until `_settle` releases it
@@ -132,6 +133,13 @@ class CephDowntime(NodeService):
         task.log(f"Ceph's noout flag is {'set' if self.noout.state(self._node) else 'no longer needed'} for this node.")
         if is_entering and (obstacle := await self.power_obstacle()):
             task.warn(Message("Do not reboot or shut down the node yet. {reason}", reason=obstacle))
+        elif is_entering and (others := self._others_in_maintenance()):
+            task.warn(
+                Message(
+                    "Other Ceph nodes are in maintenance mode: {nodes}. Reboot or shut down only one node at a time.",
+                    nodes=safety.names(others),
+                )
+            )
 
     async def watch(self) -> None:
         while True:
@@ -141,6 +149,11 @@ class CephDowntime(NodeService):
             else:
                 await self._due.wait()
             await asyncio.sleep(PAUSE_S)
+
+    def _others_in_maintenance(self) -> list[str]:
+        tree = self._store.tree
+        others = (each for each in placement.nodes(tree) if each != self._node and placement.daemons_of(tree, each))
+        return list(filter(self._is_in_maintenance, others))
 
     def _wake(self) -> None:
         if self._is_in_use():
