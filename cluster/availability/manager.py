@@ -17,7 +17,14 @@ class Manager:
         """Whether HA is unused and fully wound down, so that the driver can stop ticking."""
         lease = self.agent.lease
         is_wound_down = lease.is_released and not lease.published.guards and not self.agent.in_progress
-        return is_wound_down and not self._files.is_in_use()
+        return is_wound_down and not self._files.is_in_use() and not self._shows_a_mode()
+
+    def _shows_a_mode(self) -> bool:
+        """Even without HA guests, the end of maintenance mode, a restart or being disarmed must be published."""
+        status = self._files.status
+        return self.agent.lease.published.mode != "active" or any(
+            state == "maintenance" or status.wants_maintenance(node) for node, state in status.node_status.items()
+        )
 
     def on_completed(self, completed: Completed, observed: Observation) -> None:
         effect = completed.effect
