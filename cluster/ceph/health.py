@@ -75,7 +75,7 @@ def notices(maps: Maps, today: date, *, is_external: bool = False) -> list[Findi
     found, versions = [], releases.running_versions(maps)
     if len(versions) > 1 and all(each.code != "DAEMON_OLD_VERSION" for each in maps.checks):  # Ceph waits a week
         found.append(_finding("MIXED_VERSIONS", "warning", TEXTS["DAEMON_OLD_VERSION"], joined(versions, ", ")))
-    if len(maps.managers) == 1 < len(maps.monitors):  # as after a canceled deployment
+    if sum(each.is_up for each in maps.managers) == 1 < len(maps.monitors):  # as after a canceled deployment
         found.append(_finding("NO_STANDBY_MANAGER", "info", _NO_STANDBY))
     if versions and (cause := releases.end_of_life(versions[0], today)):
         fix = Message("Upgrade the external cluster.") if is_external else releases.upgrade_advice(versions[0])

@@ -8,6 +8,8 @@ import msgspec
 import pytest
 
 from cluster.ceph import health
+from cluster.ceph.locating import located
+from cluster.ceph.maps import Daemon
 from cluster.ceph.recovery import RecoveryTracker
 from cluster.ceph.summary_types import Summary
 from cluster.errors import Unavailable
@@ -101,6 +103,8 @@ def test_a_single_manager_beside_several_monitors_is_noticed():
     answers = Answers()
     answers["mgr dump"]["standbys"] = []
     assert [each["code"] for each in health.notices(answers.maps(), date(2025, 1, 1))] == ["NO_STANDBY_MANAGER"]
+    with_stopped = located(answers.maps(), {Daemon("mgr", "other"): "other"}, with_stopped=True)
+    assert len(with_stopped.managers) == 2 and health.notices(with_stopped, date(2025, 1, 1))
 
 
 def test_an_osd_shows_its_data_disk_and_not_its_db_disk():
