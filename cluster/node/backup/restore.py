@@ -23,6 +23,7 @@ from cluster.guests.changes import check_protected
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive
+from cluster.guests.machine import disk_size
 from cluster.guests.ownership import own_volumes
 from cluster.guests.properties import parse_properties
 from cluster.guests.restrictions import Origin
@@ -294,11 +295,13 @@ class Restores:
         paths, storage = await self._guests.disks.paths(lent), unfinished.get(config, unfinished.ARCHIVE)
         recorded = int(text) if is_whole(text := unfinished.get(config, unfinished.LIMIT)) else None
         limit = self._guests.disks.limit(task, "restore", (storage, *lent.values()), recorded)
+        sizes, done = {key: disk_size(config.main[key]) or 1 for key in paths}, 0
         try:
-            for done, path in enumerate(paths.values()):  # in turn, so that each gets the whole bandwidth limit
+            for key, path in paths.items():  # in turn, so that each gets the whole bandwidth limit
                 while (share := await hypervisor.backups.pull(guest_id, path, limit)) < 1:
-                    task.step(Message("Copying disks"), (done + share) / len(paths))
+                    task.step(Message("Copying disks"), (done + share * sizes[key]) / sum(sizes.values()))
                     await asyncio.sleep(PULL_LOOK_S)
+                done += sizes[key]
             left = {} if hypervisor.opens_disks else paths
         except NotFound:
             task.log("The VM is not running, so its disks are copied without it.")
