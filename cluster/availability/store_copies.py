@@ -18,7 +18,7 @@ from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
 from cluster.guests.ownership import named_images
 from cluster.guests.volume_ids import storage_of
-from cluster.guests.without_quorum import attached_disks, shared_disk
+from cluster.guests.without_quorum import attached_disks, is_diskless, shared_disk
 from cluster.message import Message
 from cluster.storage import definition, edits
 
@@ -60,7 +60,10 @@ def may_conflict(files: Mapping[str, bytes], node: str) -> bool:
     """Whether this node and the cluster could both act on a guest."""
     guests = (config.parse(data, kind) for path, data in files.items() if (kind := _guest_kind(path, node)))
     has_ha = bool(resources.parse(files.get(resources.PATH, b""))[0])
-    return has_ha or any(may_share_disks(each, files.get(definition.PATH)) for each in guests)
+    return has_ha or any(
+        may_share_disks(each, files.get(definition.PATH)) or (each.main.get("onboot") == "1" and is_diskless(each))
+        for each in guests
+    )
 
 
 def may_share_disks(guest: config.GuestConfig, storage_cfg: bytes | None) -> bool:

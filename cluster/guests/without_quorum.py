@@ -49,7 +49,7 @@ def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: b
         return Message("It is replicated to another node. {advice}", advice=advice)
     if key := shared_disk(guest.config, shared_storages):
         return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
-    if all(disk.get("media") == "cdrom" for disk in attached_disks(guest.config).values()):
+    if is_diskless(guest.config):
         return Message("It has no local disk, so it could run on another node. {advice}", advice=advice)
     return ""
 
@@ -60,6 +60,10 @@ def shared_disk(config: GuestConfig, shared_storages: Collection[str]) -> str:
         if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
             return key
     return ""
+
+
+def is_diskless(config: GuestConfig) -> bool:
+    return all(disk.get("media") == "cdrom" for disk in attached_disks(config).values())
 
 
 def may_move(config: GuestConfig, changed: GuestConfig) -> bool:

@@ -26,7 +26,6 @@ from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
 from cluster.node.store import permissions
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.machine import CONFIGURATION
 from cluster.replica.tree import Tree
 from cluster.storage.ceph import lockout
 from cluster.store import exchange
@@ -83,8 +82,8 @@ class ExchangeHandlers:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
         files = await asyncio.to_thread(files_of, foreign)
-        is_copy = CONFIGURATION in files or isinstance(request, Rescue)
-        guards = store_copies.disarmed(files, self.options.name) if is_copy else {}
+        # Even a standalone node's guests may have moved to a cluster since the export.
+        guards = store_copies.disarmed(files, self.options.name)
         if record := lockout.on_restoring(files.get, self.store.tree.read):
             guards[lockout.PATH] = record
         abandoned, operation_notes = await asyncio.to_thread(store_copies.without_operations, files)

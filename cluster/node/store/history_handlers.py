@@ -10,6 +10,7 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TypeVar
 
+from cluster.availability import status, store_copies
 from cluster.control import store_requests as requests
 from cluster.corosync import conf
 from cluster.deadline import time_limit
@@ -84,9 +85,11 @@ class HistoryHandlers:
     @handles(requests.StoreRestore, permissions.root)
     async def restore(self, request: requests.StoreRestore) -> requests.Restored:
         path, is_ceph_file = clean(request.path), mirrors_ceph(self.store.tree)
+        is_suspended = store_copies.is_unconfirmed(self.store.tree.read(status.PATH))
 
         def is_excluded(each: str) -> bool:
-            return (each != path and is_ceph_file(each)) or (not path and _is_excluded(each))
+            is_kept = is_ceph_file(each) or (is_suspended and each == status.PATH)
+            return (each != path and is_kept) or (not path and _is_excluded(each))
 
         def query(history: History) -> list[AnyOperation]:
             index = history.point(request.revision).index

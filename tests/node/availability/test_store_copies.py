@@ -38,6 +38,14 @@ async def import_an_export(rig, monkeypatch, request=StoreImport):
     await rig.ask(request(name="copy.db", force=True))
 
 
+async def import_a_standalone_export(rig, monkeypatch):
+    """The node may have been in a cluster between the export and the import."""
+    await run(rig, LeaveCluster())
+    exported = Path((await rig.ask(StoreExport()))["file"])
+    exported.rename(Path((await rig.ask(StoreExchange()))["folder"], "copy.db"))
+    await rig.ask(StoreImport(name="copy.db", force=True))
+
+
 async def rescue_from_an_export(rig, monkeypatch):
     await import_an_export(rig, monkeypatch, Rescue)
 
@@ -124,7 +132,9 @@ async def test_no_guest_starts_at_boot_until_ha_is_armed(made_trio, tmp_path, mo
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("copy", [leave_by_force, leave_after_a_removal, rescue_from_an_export])
+@pytest.mark.parametrize(
+    "copy", [leave_by_force, leave_after_a_removal, rescue_from_an_export, import_a_standalone_export]
+)
 async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_either(
     made_trio, tmp_path, monkeypatch, copy
 ):
@@ -156,6 +166,8 @@ async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_eithe
         ("alpha/lxc", "rootfs: local:100/vm-100-disk-0.raw\nmp0: /mnt/san/data,mp=/srv", True),
         ("alpha/qemu-server", "[before]\nvmstate: nas:100/vm-100-state-before.raw", True),
         ("alpha/qemu-server", "scsi0: tank:vm-100-disk-0\nide2: none,media=cdrom\nide3: cdrom\nide0: none", False),
+        ("alpha/qemu-server", "onboot: 1\nboot: order=net0\nide2: none,media=cdrom", True),
+        ("alpha/qemu-server", "boot: order=net0", False),
         ("beta/qemu-server", "onboot: 1\nscsi0: nas:100/vm-100-disk-0.raw", False),
     ],
 )

@@ -10,7 +10,7 @@ from cluster.availability.store_copies import without_operations
 from cluster.control.availability_requests import Command
 from cluster.control.backup_requests import BackUp
 from cluster.control.storage_requests import StorageChange
-from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
+from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport, StoreRestore
 from cluster.errors import Unavailable
 from cluster.guests import unfinished
 from cluster.guests.config import parse
@@ -84,6 +84,13 @@ async def test_the_trash_expires_only_after_the_confirmation(former, monkeypatch
     await confirm(former)
     guests.deleted.purge_expired()
     await former.until(lambda: not image.exists())
+
+
+async def test_a_restore_from_the_history_keeps_the_suspension(office):  # noqa: F811
+    before = ".".join(map(str, office.daemon.local_store.revision))
+    await office.daemon.host.store_write_all({status.PATH: COPY, "note": b"later"})
+    assert "note" in (await office.ask(StoreRestore("", before)))["paths"]
+    assert office.daemon.guests.files.is_unconfirmed_copy()
 
 
 async def test_an_import_does_not_resume_an_operation_from_the_time_of_the_export(former):
