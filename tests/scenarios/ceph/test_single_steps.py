@@ -72,12 +72,15 @@ def test_a_daemon_that_is_killed_while_it_creates_an_osd_leaves_no_orphan(nodes)
     def local():
         return gamma.command("ls", "/var/lib/ceph/osd").stdout.split()
 
+    def is_recovered():
+        """A restarted node serves an older store until it has caught up."""
+        return all("creating" not in str(each.get("/quire/store/file", path="nodes/gamma/ceph.json")) for each in nodes)
+
     post(gamma, "osd", dev=f"{DEVICES}/sdb")
     eventually("the OSD has an ID", local, WAIT_S)
     gamma.kill()
     gamma.start_again()
-    record = "nodes/gamma/ceph.json"
-    eventually("the recovery", lambda: "creating" not in str(gamma.get("/quire/store/file", path=record)), WAIT_S, 1)
+    eventually("the recovery", is_recovered, WAIT_S, 1)
     assert len(local()) == len(ceph(gamma, "osd", "ls")) == ("osd.0" in keys(gamma))
     print("The OSD was", "kept" if local() else "rolled back")
     finish(*(post(each, "osd", dev=f"{DEVICES}/sdb") for each in (nodes[:2] if local() else nodes)))
