@@ -114,6 +114,7 @@ def test_one_of_two_nodes_is_replaced_and_the_old_installation_stays_out():
         alpha.post("/cluster/config/nodes/beta/retire", address=address, link0=address)  # an interrupted first attempt
         alpha.sign_in()
         hosts.join("beta", replace=1)
+        alpha.sign_in()  # the replacement has rotated the ticket key again
         assert [row["nodeid"] for row in alpha.get("/cluster/config/nodes")] == ["1", "3"]
         assert lab.path("alpha", corosync.KEY).read_bytes() != old_key
         assert "nothing to undo" in alpha.pvecm("undo", "removal", "beta").stderr
