@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from typing import TypedDict
 
-VERSION = "0.4.0"
+VERSION = "0.5.0"
 API_VERSION = "9.2.11"  # the interfaces are those of this release
 JOIN_API_VERSION = 1  # pvecm apiver
 

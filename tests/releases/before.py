@@ -11,9 +11,14 @@ from pathlib import Path
 from demo.visitor import ROOT
 
 HERE = Path(__file__).parent
-COMMITS = {"0.1.0": "a90391a", "0.2.0": "f2a1d4b", "0.3.0": "4f571e9"}
-VERSION = "0.3.0"
+COMMITS = {"0.1.0": "a90391a", "0.2.0": "f2a1d4b", "0.3.0": "4f571e9", "0.4.0": "3499784"}
+VERSION = "0.4.0"
 RELEASES = sorted(path.name.removesuffix(".interface.xz") for path in HERE.glob("*.interface.xz"))
+
+
+def recorded(kind: str) -> list[str]:
+    """The releases with a sample of this kind."""
+    return [each for each in RELEASES if (HERE / f"{each}.{kind}.txz").exists()]
 
 
 def unpack(name: str, folder: Path) -> None:

@@ -1,7 +1,7 @@
 """Record a release for the tests in this folder: `python -m tests.releases.pack COMMIT`.
 
-A clone may have no history, so the records are files. Every release keeps its interface, a sample store and a
-sample node. docs/internals/compatibility.md has the steps that follow.
+A clone may have no history, so the records are files. Every release keeps its interface and a sample of a
+store, a node and a cluster. docs/internals/compatibility.md has the steps that follow.
 """
 
 from __future__ import annotations
@@ -21,7 +21,7 @@ PROGRAM = ("cluster", "datacenter", "templates", "static", "locale", "manage.py"
 
 
 def output(*command: str | Path, cwd: Path = ROOT, stdin: bytes = b"") -> bytes:
-    return subprocess.run(command, cwd=cwd, input=stdin, stdout=subprocess.PIPE, check=True, timeout=120).stdout
+    return subprocess.run(command, cwd=cwd, input=stdin, stdout=subprocess.PIPE, check=True, timeout=600).stdout
 
 
 def interface_of(checkout: Path) -> bytes:
@@ -40,7 +40,9 @@ def pack(commit: str) -> None:
         with tarfile.open(HERE / f"{version}.store.txz", "w:xz") as archive:
             archive.add(checkout / "sample", ".")
         (checkout / ".venv").symlink_to(ROOT / ".venv")
-        output(checkout / ".venv/bin/python", HERE / "sample_node.py", HERE / f"{version}.node.txz", cwd=checkout)
+        for kind in ("node", "cluster"):
+            script, sample = HERE / f"sample_{kind}.py", HERE / f"{version}.{kind}.txz"
+            output(checkout / ".venv/bin/python", script, sample, cwd=checkout)
     program = output("git", "archive", commit, *PROGRAM)
     (HERE / f"{version}.tar.xz").write_bytes(lzma.compress(program, preset=9 | lzma.PRESET_EXTREME))
 

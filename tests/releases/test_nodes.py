@@ -16,10 +16,15 @@ from tests.releases.sample_node import DELETED, NODE, PASSWORD, PLANNED, POOL, R
 pytestmark = pytest.mark.slow
 
 
-@pytest.fixture(scope="module", params=sorted(path.name for path in before.HERE.glob("*.node.txz")))
-def state(request):
+@pytest.fixture(scope="module", params=before.recorded("node"))
+def release(request):
+    return request.param
+
+
+@pytest.fixture(scope="module")
+def state(release):
     with tempfile.TemporaryDirectory(prefix="quire-t") as folder:  # short enough for sockets
-        before.unpack(request.param, Path(folder))
+        before.unpack(f"{release}.node.txz", Path(folder))
         yield Path(folder)
 
 
@@ -64,10 +69,12 @@ def test_permissions_granted_in_advance_let_a_user_create_the_guest(alice):
     assert alice.get(f"{NODE}/qemu/{PLANNED}/config")["name"] == "planned"
 
 
-def test_permissions_of_a_deleted_guest_do_not_reach_a_new_one_unnoticed(node):
+def test_permissions_of_a_deleted_guest_do_not_reach_a_new_one_unnoticed(release, node):
+    is_left = release == "0.3.0"  # later releases delete them with the guest
     upid = node.post(f"{NODE}/qemu", vmid=DELETED)
-    assert node.task_end(upid) == "WARNINGS: 1"
-    assert any(USER in line["t"] for line in node.get(f"{NODE}/tasks/{upid}/log"))
+    assert node.task_end(upid) == ("WARNINGS: 1" if is_left else "OK")
+    assert any(USER in line for line in node.task_log(upid)) == is_left
+    assert is_left or f"/vms/{DELETED}" not in [row["path"] for row in node.get("/access/acl")]
     assert DELETED not in [member["vmid"] for member in node.get(f"/pools/{POOL}")["members"]]
 
 
