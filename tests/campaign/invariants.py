@@ -1,0 +1,214 @@
+"""The invariants. Each is checked on the hosts' files and processes, or by a call whose result is known beforehand.
+
+1. A healthy, fully connected majority accepts writes within 30 s, whatever the other nodes do.
+2. When the conditions end, every member returns within 60 s, without a manual step.
+3. Where that cannot be safe, the node's page names the true cause, and its advice works (`advice.py`).
+4. No acknowledged write is lost, and all stores end equal.
+5. No guest runs twice, and every HA guest runs.
+6. A revoked key, token, ticket or node stays revoked.
+7. No volume, backup or trash entry disappears earlier than promised.
+8. After a task that ended OK, its effect is there. After one that failed, nothing is half done.
+"""
+
+import re
+
+from demo.places import MOUNT
+from tests.campaign import advice, facts
+from tests.campaign.advice import CONF, KEY
+from tests.campaign.hosts import FAILURES
+from tests.campaign.node import running_copies
+from tests.campaign.world import ANY, Missing, Violation
+
+WRITABLE_S, RETURN_S, FAILOVER_S = 30.0, 60.0, 90.0
+STORE = "/quire/store/file"
+
+
+def write(world, host):
+    """Each write that is acknowledged must be there at the end. One file for each host keeps the store small."""
+    path, content = f"{facts.NOTE}{host}", str(world.number())
+    if not host.is_clustered:
+        return Missing(f"{host} is standalone")
+    with world.promising({("file", path): content}):
+        revision = host.put(STORE, path=path, content=content)["revision"]
+    return revision
+
+
+def writers(world, hosts):
+    """The hosts that accept a write, and the errors of the others."""
+    accepted, errors = [], []
+    for host in hosts:
+        try:
+            result = write(world, host)
+        except FAILURES as error:
+            result = Missing(f"{host}: {error}")
+        if result:
+            accepted.append(host)
+        else:
+            errors.append(str(result))
+    return accepted, "; ".join(errors)
+
+
+def check_now(world):
+    """The invariants that hold while conditions do."""
+    no_guest_ran_twice(world)
+    majority_writes(world)
+    no_guest_ran_twice(world)
+
+
+def majority_writes(world):
+    def accepts():
+        candidates = [host for host in world.members if not world.impaired[host]]
+        if not world.is_majority(candidates):
+            return True
+        candidates = [host for host in candidates if not advice.due(world, host)]
+        accepted, errors = writers(world, candidates)
+        if accepted:
+            world.observe(accepted[-1])
+        candidates = [host for host in candidates if host in world.members]
+        if not world.is_majority(candidates):
+            return True
+        return (world.is_majority(accepted) and set(world.healthy) & set(candidates) <= set(accepted)) or Missing(
+            errors
+        )
+
+    world.require(1, "the healthy majority accepts writes", accepts, WRITABLE_S)
+
+
+def no_guest_ran_twice(world):
+    if (log := world.site.folder / "duplicates").exists():
+        raise Violation(5, log.read_text().splitlines()[0])
+
+
+def settle(world):
+    """All invariants, once no condition holds. Afterwards the promises are the observed facts."""
+    for host in list(world.separate):
+        world.require(2, f"{host} accepts a write", lambda host=host: host.put(STORE, path="new", content=""), RETURN_S)
+        world.retire(host)
+    complete_operations(world)
+    files = members_return(world)
+    if not are_guests_in_place(world):
+        world.require(
+            5, "guests run where they belong", lambda: common_files(world) and are_guests_in_place(world), FAILOVER_S
+        )
+        files = world.require(4, "all stores are equal", lambda: common_files(world), RETURN_S)
+    no_guest_ran_twice(world)
+    promises_hold(world, files)
+    revocations_hold(world)
+    nothing_disappeared(world, files)
+    world.allowed = {key: {value} for key, value in world.facts.items()}
+    world.was_disturbed = world.is_unsettled = False
+
+
+def complete_operations(world):
+    """An administrator repeats or cancels what was interrupted, which must then succeed."""
+    while world.unfinished:
+        what, complete = world.unfinished.popitem()
+        world.require(8, what, lambda complete=complete: complete() or True, 2 * RETURN_S)
+
+
+def members_return(world):
+    before = world.followed.total()
+
+    def are_back():
+        accepted, errors = writers(world, [host for host in world.site.hosts if host.is_on])
+        if accepted:
+            conf = accepted[-1].path(f"{MOUNT}/corosync.conf").read_bytes()
+            others = {key: value for key, value in world.facts.items() if key[0] not in ("member", "votes", "links")}
+            world.facts = others | facts.facts_in(world.site, {"corosync.conf": conf})
+        outsiders = [host for host in world.site.hosts if host.is_on and host not in world.members]
+        if revived := [host for host in accepted if host in outsiders]:
+            return Missing(f"{revived[0]} is not a member, but accepts writes")
+        for host in world.site.hosts:
+            if host.is_on and host not in accepted and (due := advice.due(world, host)):
+                advice.follow(world, host, due)
+                return Missing(f"the advice {due} on {host} did not help: {errors}")
+        if not set(world.members) <= set(accepted):
+            return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
+        for host in (*world.members, *outsiders):
+            if tasks := host.get("/nodes/localhost/tasks", source="active"):
+                return Missing(f"{tasks[0]['upid']} is still running")
+        if any(host.is_clustered for host in outsiders):
+            return Missing(errors)
+        for host in outsiders:
+            host.put(STORE, path="standalone", content="")
+            world.retire(host)
+        return common_files(world)
+
+    followed = None
+    while followed != (followed := world.followed.total()) and followed - before <= len(world.site.hosts):
+        if result := world.until(are_back, RETURN_S):  # the time starts again after a manual step
+            return result
+    raise Violation(3 if followed > before else 2, f"not every member has returned: {result}")
+
+
+def common_files(world):
+    first, *others = world.members
+    files = facts.files_of(first)
+    for host in others:
+        if differing := sorted({path for path, _ in files.items() ^ facts.files_of(host).items()}):
+            return Missing(f"{first} and {host} differ in {differing}")
+    keys = {host.path(KEY).read_bytes() for host in world.members}
+    if len(keys) > 1:
+        return Missing("the members have different corosync keys")
+    for host in world.members:
+        if host.path(CONF).read_bytes() != files["corosync.conf"]:
+            return Missing(f"the corosync.conf of {host} differs from the store's")
+    if "priv/link-trial.json" in files:
+        return Missing("a link change is still pending")
+    world.facts = facts.facts_in(world.site, files)
+    return files
+
+
+def are_guests_in_place(world):
+    copies = running_copies(world.site.folder)
+    for vmid, host in copies:
+        if world.facts.get(("guest", vmid)) != host:
+            return Missing(f"guest {vmid} runs on {host}, but belongs to {world.facts.get(('guest', vmid))}")
+    for vmid in set(facts.of_kind(world.facts, "ha")) & set(world.guests()):
+        if vmid not in dict(copies):
+            return Missing(f"the HA guest {vmid} does not run")
+    return True
+
+
+def promises_hold(world, files):
+    if world.was_disturbed:
+        world.may_move(
+            vmid for (kind, vmid), values in list(world.allowed.items()) if kind == "ha" and values != {None}
+        )
+    for key in sorted(world.facts.keys() | world.allowed.keys(), key=str):
+        found, allowed = world.facts.get(key), world.allowed.get(key, {None})
+        if found not in allowed and ANY not in allowed:
+            invariant = 4 if key[0] == "file" else 7 if allowed == {facts.TRASH} else 8
+            raise Violation(invariant, f"{key[0]} {key[1]} is {found!r}, and not {' or '.join(map(repr, allowed))}")
+
+    def are_unlocked(current=None):
+        current = current or facts.files_of(world.members[0])
+        owners = facts.hosts_by_node(world.site, current)
+        for path, data in current.items():
+            found = facts.CONFIG.fullmatch(path)
+            if found and found[1] in owners and re.search(rb"^lock: ", data, re.MULTILINE):
+                return Missing(f"{path} is locked")
+        return True
+
+    if not are_unlocked(files):
+        world.require(8, "no guest stays locked", are_unlocked, RETURN_S)
+
+
+def revocations_hold(world):
+    def has_new_key():
+        return all(host.path(KEY).read_bytes() not in world.revoked_keys for host in world.members)
+
+    world.require(6, "no member uses a revoked corosync key", has_new_key, RETURN_S)
+    host = world.pick(world.members)
+    for what, headers in list(world.revoked_credentials.items())[-6:]:
+        world.require(6, f"{host} refuses {what}", lambda headers=headers: host.status_with(headers) == 401, 5)
+    if world.revoked_join_tokens:
+        rows = world.require(2, f"{host} lists the join tokens", lambda: [host.get("/cluster/config/tokens")], RETURN_S)
+        if valid := world.revoked_join_tokens & {row["name"] for row in rows[0] if row["state"] == "good"}:
+            raise Violation(6, f"the revoked join token {min(valid)} is valid")
+
+
+def nothing_disappeared(world, files):
+    for vmid, path in (*facts.volumes_in(world.site, files), *((vmid, path) for path, vmid in world.backups.items())):
+        if not path.exists():
+            raise Violation(7, f"{path.name} of guest {vmid} is gone")

@@ -1,0 +1,60 @@
+"""Operations that take a node out of service for a while."""
+
+from demo.places import MOUNT
+from demo.visitor import Refused
+from tests.campaign.operations.table import administrator, operation
+from tests.campaign.world import DISTURBED_TASK_S, TASK_S, Unfinished
+
+
+@operation("maintenance-mode")
+def maintenance_mode(world):
+    host = world.pick(set(world.healthy) - world.witnesses)
+    yield host
+    world.may_move(world.guests())
+
+    def end():
+        if host in world.members and host.path(f"{MOUNT}/local/maintenance").exists():
+            world.finish(host, host.delete("/nodes/localhost/maintenance"))
+
+    with world.completed_by(f"{host} exits maintenance mode", end):
+        world.task(host, "/nodes/localhost/maintenance")
+        end()
+
+
+@operation("reboot")
+def reboot(world):
+    host = administrator(world)
+    yield host
+    boot = world.lab.init_pid(host.name)
+    world.may_move(world.guests())
+    world.finish(host, host.post("/nodes/localhost/status", command="reboot", force=1))
+    if not world.until(lambda: world.lab.init_pid(host.name) not in (boot, None), DISTURBED_TASK_S):
+        raise Unfinished(f"{host} has not rebooted")
+    world.await_daemons(host)
+
+
+@operation("rolling-update")
+def rolling_update(world):
+    actor = administrator(world)
+    yield actor
+    world.may_move(world.guests())
+
+    def result():
+        update = world.members[0].get("/cluster/updates/rolling")
+        return update if update and update["state"] in ("done", "failed", "paused", "canceled") else None
+
+    def cancel():
+        if (update := world.members[0].get("/cluster/updates/rolling")) and update["state"] not in ("done", "canceled"):
+            world.members[0].put("/cluster/updates/rolling", command="cancel")
+        for host in world.members:
+            if host.path(f"{MOUNT}/local/maintenance").exists():
+                world.finish(host, host.delete("/nodes/localhost/maintenance"))
+
+    with world.completed_by("the rolling update is canceled", cancel):
+        actor.post("/cluster/updates/rolling", reboot="always", shutdown=1)
+        world.until(lambda: not result(), 5)
+        update = world.until(result, DISTURBED_TASK_S if world.conditions else TASK_S * len(world.members))
+        if not update:
+            raise Unfinished("the rolling update has not ended")
+        if update["state"] != "done":
+            raise Refused(0, update["message"], {})
