@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import Any, NotRequired, TypedDict
+from typing import Any, Literal, NotRequired, TypedDict
 
 from cluster.message import with_guest_name
 
@@ -344,6 +344,9 @@ class PartialPartition:
     withdrawn: tuple[str, ...]
 
 
+Exclusion = Literal["", "removed", "not-listed", "keys-refused"]
+
+
 @dataclass(frozen=True, slots=True)
 class ClusterState:
     """Everything a page needs about the cluster, seen from one node. `name` is empty on a stand-alone node.
@@ -369,6 +372,7 @@ class ClusterState:
     encrypted: bool | None = None
     availability: AvailabilityState | None = None  # while guests are protected
     partition: PartialPartition | None = None
+    exclusion: Exclusion = ""  # why the members do not accept this node; `problem` explains it
 
     @property
     def in_cluster(self) -> bool:

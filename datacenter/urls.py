@@ -73,6 +73,7 @@ urlpatterns = [
     path("datacenter/cluster/keys", key_rotation.rotate, name="rotate-keys"),
     path("datacenter/cluster/links/history", link_history.link_history, name="link-history"),
     path("datacenter/cluster/links", link_dialog.change, name="change-links"),
+    path("datacenter/cluster/links/repair", link_dialog.repair, name="repair-links"),
     path("datacenter/cluster/links/trial", link_dialog.confirm, name="confirm-links"),
     path("datacenter/cluster/expected", expected.expected, name="expected"),
     path("datacenter/cluster/witness", witness.set_up, name="set-up-witness"),

@@ -356,6 +356,7 @@ ENDPOINTS = {
     "POST /cluster/config/answer-file": ("Create an answer file with a join token, which installs a new node or reinstalls a dead one.", "name password reinstall:boolean gone:boolean cidr gateway nic domain dns disks filesystem=ext4|xfs overwrite:boolean hours:integer link#8"),
     "GET /cluster/config/links/history": ("Get the latency history of a link between two nodes.", "node peer link:integer timeframe=day|hour"),
     "PUT /cluster/config/links": ("Update the links of the running cluster, pending confirmation.", "link#8 confirm-s:integer at-once:boolean"),
+    "POST /cluster/config/links/repair": ("Change link addresses on this node while it has no quorum.", "link#8"),
     "GET /cluster/config/links/plan": ("Preview the steps and warnings for a link change.", "link#8 confirm-s:integer at-once:boolean"),
     "GET /cluster/config/links/trial": ("Get the link change that is pending confirmation.", ""),
     "POST /cluster/config/links/trial": ("Confirm the pending link change.", ""),

@@ -66,6 +66,23 @@ def change(values: Values, daemon: BlockingClient) -> int:
     return run_task(values, daemon, {"method": "cluster.change-links", "links": given_links(values), **fields})
 
 
+@COMMANDS.add(
+    "links repair",
+    "Change link addresses on a node without quorum, for example after all addresses have changed.",
+    *(option(f"link{link}", "NODE=ADDRESS,NODE=ADDRESS,…") for link in LINKS),
+    DRY_RUN,
+    failed=1,
+)
+def repair(values: Values, daemon: BlockingClient) -> int:
+    request = {"method": "cluster.repair-links", "links": given_links(values), **flags(values, "dry-run")}
+    plan = daemon.call(request, REQUEST_S)
+    if values.get("dry-run"):
+        return show_plan(plan, values)
+    lines = ["This node now uses the new addresses. Run the same command on every node that stays offline."]
+    present(plan, values, lines)
+    return 0
+
+
 @COMMANDS.add("links confirm", "Confirm the pending link change.", DRY_RUN, failed=1)
 def confirm(values: Values, daemon: BlockingClient) -> int:
     return _conclude(values, daemon, "cluster.confirm-links", "Confirm the pending link change.")

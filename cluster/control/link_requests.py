@@ -79,6 +79,14 @@ class ChangeLinks(Request[TaskStarted], tag="cluster.change-links"):
     user: str = "root@pam"
 
 
+class RepairLinks(Request[LinkChangePreview], tag="cluster.repair-links"):
+    """Changes link addresses in this host's corosync.conf while the node has no quorum, and restarts corosync."""
+
+    links: dict[int, str]
+    dry_run: bool = False
+    user: str = "root@pam"
+
+
 class ConfirmLinks(Request[None], tag="cluster.confirm-links"):
     user: str = "root@pam"
 

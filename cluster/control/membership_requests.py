@@ -270,10 +270,24 @@ class Admission(msgspec.Struct, frozen=True):
 
 
 class MembershipStatus(msgspec.Struct, frozen=True):
-    """Neither field is set if the member knows of no removal."""
+    """Only a member with quorum grants an `admission`. Any other returns the corosync.conf of its host as
+    `configuration`. No field is set if the member does not know the sender."""
 
     removed: Removal | None = None
     admission: Admission | None = None
+    configuration: str = ""
+
+    @property
+    def is_final(self) -> bool:
+        return self.removed is not None or self.admission is not None
+
+
+class MembershipQuery(msgspec.Struct, frozen=True):
+    """The body of `PeerStanding`. `configuration` is the corosync.conf of the sender's host; 0.4.0 sends none."""
+
+    node: str
+    fingerprint: str
+    configuration: str | None = None
 
 
 class PeerStanding(Request[MembershipStatus], tag="peer.standing"):

@@ -24,7 +24,7 @@ from cluster.control.pinned import (
     place,
     probe_fingerprint,
 )
-from cluster.control.proof import ReplayCache, check_proof, proof
+from cluster.control.proof import ReplayCache, check_proof, proof, send_proven
 from cluster.errors import InvalidInput, PeerError, PeerRefused
 from cluster.secret import Secret
 
@@ -176,25 +176,27 @@ async def fetch(
 ) -> bytes:
     """Fetches what node `node_id` lacks from a member. Raises PeerError, PeerRefused."""
     peer = Peer(address, port, fingerprint, deadline_s=deadline_s, size_max=size_max, connect_s=connect_s)
-    headers = {
-        "Content-Type": "application/octet-stream",
-        NODE_HEADER: str(node_id),
-        PROOF_HEADER: proof(authkey, node_id, time.time(), body),
-    }
-    answer = await _exchange(peer, "POST", path, headers, body)
+    answer = await _post_proven(peer, path, "application/octet-stream", node_id, authkey, body)
     if answer.status == 200 and answer.content_type == "application/octet-stream":
         return answer.body
     peer._data_of(answer)
     raise PeerError(f"{peer.where} answered {answer.status} with an unexpected response.")
 
 
-async def standing(
-    address: str, port: int, fingerprint: str, node_id: int, signature: str, body: bytes, deadline_s: float
-) -> Any:
+async def standing(peer: Peer, node_id: int, authkey: bytes, body: bytes) -> Any:
     """Queries whether this node is still a member. Raises PeerError, PeerRefused."""
-    peer = Peer(address, port, fingerprint, deadline_s=deadline_s)
-    headers = {"Content-Type": "application/json", NODE_HEADER: str(node_id), PROOF_HEADER: signature}
-    return peer._data_of(await _exchange(peer, "POST", STANDING_PATH, headers, body))
+    return peer._data_of(await _post_proven(peer, STANDING_PATH, "application/json", node_id, authkey, body))
+
+
+async def _post_proven(peer: Peer, path: str, content_type: str, node_id: int, authkey: bytes, body: bytes) -> Answer:
+    async def send(signature: str) -> Answer:
+        headers = {"Content-Type": content_type, NODE_HEADER: str(node_id), PROOF_HEADER: signature}
+        answer = await _exchange(peer, "POST", path, headers, body)
+        if answer.status == 401:
+            peer._data_of(answer)  # raises the refusal
+        return answer
+
+    return await send_proven(authkey, node_id, body, send)
 
 
 async def _exchange(peer: Peer, method: str, path: str, headers: Mapping[str, str], body: bytes | None) -> Answer:

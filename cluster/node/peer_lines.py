@@ -13,7 +13,7 @@ from cluster import codec
 from cluster.control.line import Line
 from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
-from cluster.control.proof import NOT_PROVEN, proof
+from cluster.control.proof import NOT_PROVEN, send_proven
 from cluster.errors import InvalidInput, Unauthenticated
 from cluster.node.ceph.operations.messages import CephCall
 from cluster.node.evacuation.messages import EvacuationCall
@@ -80,14 +80,14 @@ class PeerLines:
 
     async def _open(self, said: Announcement, wanted: Wanted) -> Line:
         body = codec.to_json(wanted)
-        headers = {
-            NODE_HEADER: str(self._node_id()), ASKED_HEADER: base64.b64encode(body).decode(),
-            PROOF_HEADER: proof(self._key(), self._node_id(), time.time(), body),
-        }  # fmt: skip
         connect_s = CONNECT_S if isinstance(wanted, ConsoleWanted) else DEADLINE_S  # a task can wait for a busy node
-        return await open_line(
-            said.address, said.port, said.fingerprint, LINE_PATH, headers, connect_s=connect_s, deadline_s=DEADLINE_S
-        )
+        node_id, target = self._node_id(), (said.address, said.port, said.fingerprint, LINE_PATH)
+
+        async def send(proof: str) -> Line:
+            headers = {NODE_HEADER: str(node_id), ASKED_HEADER: base64.b64encode(body).decode(), PROOF_HEADER: proof}
+            return await open_line(*target, headers, connect_s=connect_s, deadline_s=DEADLINE_S)
+
+        return await send_proven(self._key(), node_id, body, send)
 
 
 def read(body: bytes) -> Wanted:

@@ -13,7 +13,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods, require_POST
 
-from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RevertLinks
+from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RepairLinks, RevertLinks
 from cluster.errors import QuireError
 from cluster.model import LINKS_MAX, ClusterState
 from datacenter import gateway
@@ -94,6 +94,28 @@ async def change(request: Any) -> HttpResponse:
     except QuireError as error:
         return fragment(request, "_errors.html", status=422, error=error)
     return await task_window(request, begun["upid"], replaces_dialog=True)
+
+
+@require_http_methods(["GET", "POST"])
+@page
+@needs(ROOT)
+async def repair(request: Any) -> HttpResponse:
+    """The dialog shows the committed addresses, and this host's may differ already, so all of them are sent."""
+    forms = [each for each in link_forms((await load_snapshot()).cluster) if not each.new]
+    if request.method == "GET":
+        template = "membership/_repair_links.html"
+        return dialogs.custom_form(request, template, _("Repair links"), _("Repair"), links=forms)
+    links = {
+        link.number: ",".join(
+            f"{name}={request.POST.get(f'link{link.number}-{name}', '')}" for name, _ in link.addresses
+        )
+        for link in forms
+    }
+    try:
+        await gateway.call(RepairLinks(links=links, user=request.quire_user.username), timeout_s=TIMEOUT_S)
+    except QuireError as error:
+        return dialogs.refusal(request, error)
+    return HttpResponse(status=204)
 
 
 @require_POST

@@ -58,7 +58,7 @@ class PartitionScenario(FaultScenario):
             policy.links.tick(peers, self.reach[number], standing, now_ms, policy.is_active)
             for peer in peers if (outgoing := policy.links.outgoing()) else ():
                 if (number, peer) not in self.cuts:
-                    self.policy(peer).links.on_reports(outgoing, now_ms)
+                    self.policy(peer).links.on_reports(outgoing)
                     self.policy(peer).links.on_probe(number)
             policy.step(len(self.names) // 2 + 1)
 

@@ -54,7 +54,7 @@ def due(world, host):
             return ("removed", "keys-refused") if is_locked_out else ("removed",)
         if is_locked_out and others:
             return ("keys-refused",)
-        if not set(world.facts["links", host.name]) & set(host.links.values()):
+        if not any(links and links[0] in host.links.values() for links in world.allowed["links", host.name]):
             return ("address-changed",)
     return ()
 
@@ -133,7 +133,10 @@ def restart_corosync(world, host):
     host.path(BROKEN).unlink(missing_ok=True)
 
 
-@action("withdrawn", "no-quorum", "votes-missing")
+@action(
+    "withdrawn",
+    "no-quorum",
+)
 def repair_network_and_start_nodes(world, host):
     faults.heal(world.lab)
     world.boot(*world.held_off)

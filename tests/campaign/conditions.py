@@ -214,7 +214,11 @@ def partition(world, host):
         yield
         nft(world.lab.netns(host.name), ["delete table ip isolated"])
         if len(world.conditions) == 1:
-            follow_advice(world, host, "no-quorum", "votes-missing")
+            follow_advice(
+                world,
+                host,
+                "no-quorum",
+            )
         faults.heal(world.lab)
 
 
@@ -347,7 +351,12 @@ def disk_full(world, host, reboots=False):
     with impairing(world, host):
         fill_disk(host)
         if reboots:
+            host.stop_daemon(signal.SIGTERM)
+            host.command("sync", "-f", advice.FILLER)
             world.power_off(host)
+            world.lab.start(host.name)
+            fill_disk(host)  # whatever filled it takes the space that the shutdown has freed
+            host.start_daemon()
             world.boot(host)
         yield
         world.await_daemons(host)
@@ -416,7 +425,7 @@ def half_lost(world, host):
     survivor = lose(world, lost)[0]
     is_half = 2 * sum(votes[each.name] for each in lost) == sum(votes.values())
     if is_half:
-        advice.await_banner(world, survivor, ("no-quorum", "votes-missing"))
+        advice.await_banner(world, survivor, ("no-quorum",))
         world.followed["remove a lost node"] += 1
     for each in lost:
         words = ["pvecm", "delnode", world.name_of(each), *(["--gone-for-good"] if is_half and each is lost[0] else [])]
@@ -434,7 +443,7 @@ def majority_lost(world, host):
         return
     kept = {key: values for key, values in world.allowed.items() if key[0] in ("user", "token", "file")}
     lose(world, rest)
-    advice.await_banner(world, host, ("no-quorum", "votes-missing"))
+    advice.await_banner(world, host, ("no-quorum",))
     world.followed["found a new cluster"] += 1
     advice.leave(world, host)
     world.require(3, "the survivor is writable", lambda: host.post("/cluster/ha/status/arm-ha") or True, 30)

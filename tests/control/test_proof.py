@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+import time
+
 import pytest
 
-from cluster.control.proof import WINDOW_S, ReplayCache, check_proof, proof
+from cluster.control.proof import WINDOW_S, ReplayCache, check_proof, proof, send_proven
 from cluster.errors import Busy, Unauthenticated
 
 KEY, NOW_S, BODY = b"k" * 256, 1_700_000_000.0, b"have: 3"
@@ -27,6 +29,27 @@ def test_clocks_may_differ_by_the_window(ahead_s: int) -> None:
 def test_t64_clocks_that_differ_by_more_are_named_as_the_cause(ahead_s: int) -> None:
     with pytest.raises(Unauthenticated, match="clocks"):
         check(proof(KEY, 2, NOW_S + ahead_s, BODY))
+
+
+@pytest.mark.parametrize("receiver_ahead_s", [-40 * 365 * 86400, -3 * 3600, 0, 30 * 86400])
+async def test_a_member_is_believed_whatever_the_receivers_clock_shows(receiver_ahead_s: int) -> None:
+    async def receive(text: str) -> str:
+        check(text, now_s=time.time() + receiver_ahead_s)
+        return "served"
+
+    assert await send_proven(KEY, 2, BODY, receive) == "served"
+    with pytest.raises(Unauthenticated) as refused:
+        await send_proven(b"another key", 2, BODY, receive)
+    assert not refused.value.fields
+
+
+def test_a_clock_that_was_set_back_does_not_fill_the_memory() -> None:
+    seen = ReplayCache(size_max=2)
+    for now_s in (NOW_S + 86400, *(NOW_S + number * 3 * WINDOW_S for number in range(4))):
+        check_proof(KEY, proof(KEY, 2, now_s, BODY), 2, BODY, now_s, seen)
+    with pytest.raises(Busy):
+        for _ in range(2):
+            check_proof(KEY, proof(KEY, 2, now_s, BODY), 2, BODY, now_s, seen)
 
 
 def test_another_node_body_or_key_is_not_believed() -> None:

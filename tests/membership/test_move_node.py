@@ -39,7 +39,8 @@ def test_a_machine_that_has_another_address_says_so_and_how_to_change_it() -> No
     own = {"127.0.0.1": "127.0.0.1/8", "192.168.1.9": "192.168.1.9/24", "10.0.0.33": "10.0.0.33/24"}
     assert lost_addresses(THREE, "gamma", own) == (
         "This host no longer has 10.0.0.3, its address on link 0; it has 10.0.0.33. Restore the address, or "
-        "change the link from another node: pvecm links set --link0 gamma=10.0.0.33"
+        "change the link. If no node has quorum, use Repair links or pvecm links repair. Otherwise run this on a node "
+        "with quorum: pvecm links set --link0 gamma=10.0.0.33"
     )
 
 

@@ -7,9 +7,9 @@ import pytest
 
 from cluster.membership.partitions import reports
 from cluster.membership.partitions.choice import choose
-from cluster.membership.partitions.connectivity import CLOCK_WINDOW_MS, MEMORY_TICKS, Connectivity
+from cluster.membership.partitions.connectivity import FRESH_TICKS, MEMORY_TICKS, Connectivity
 from cluster.membership.partitions.reports import Report, Standing
-from cluster.membership.partitions.withdrawal import HOLD_TICKS, Withdrawal, is_enabled
+from cluster.membership.partitions.withdrawal import HOLD_TICKS, UNHELPFUL_TICKS, Withdrawal, is_enabled
 
 SETTLED = 20  # ticks; corosync's first membership change takes 28
 
@@ -40,6 +40,7 @@ class Mesh:
         self.connected = {each: self.nodes - {each} for each in self.nodes}
         self.off, self.stalled, self.loses_probes = set(), set(), False
         self.now_ms = self.changes = self.sent = 0
+        self.clocks_ms = {}
 
     @property
     def withdrawn(self):
@@ -65,12 +66,14 @@ class Mesh:
         policy, peers = self.policies[node], self.nodes - {node}
         was_active = policy.is_active
         self.connected[node] ^= {each for each in self.connected[node] ^ self.reach(node) if self.dice.random() < 0.5}
-        policy.links.tick(peers, self.connected[node], self.standings[node], self.now_ms, was_active)
+        policy.links.tick(
+            peers, self.connected[node], self.standings[node], self.now_ms + self.clocks_ms.get(node, 0), was_active
+        )
         outgoing = policy.links.outgoing()
         for peer in peers if outgoing else ():
             self.sent += 1
             if (node, peer) not in self.cuts:
-                self.policies[peer].links.on_reports(outgoing, self.now_ms)
+                self.policies[peer].links.on_reports(outgoing)
                 if not self.loses_probes:
                     self.policies[peer].links.on_probe(node)
         policy.step(len(self.nodes) // 2 + 1)
@@ -174,13 +177,54 @@ def test_the_choice_among_32_nodes_is_bounded_and_connected():
     assert len(chosen) == 17 and is_connected(chosen, pairs)
 
 
-def test_forged_and_old_reports_are_ignored():
-    report, links = Report(2, 0, Standing(), frozenset({1}), frozenset({1}), False), Connectivity(1)
+def test_forged_reports_are_ignored():
+    report = Report(2, 0, Standing(), frozenset({1}), frozenset({1}), False)
     datagram = reports.encode([report], b"key")
     assert reports.decode(datagram, b"key") == [report]
     assert reports.decode(datagram, b"other") == reports.decode(datagram[:-1], b"key") == []
-    links.on_reports([report], CLOCK_WINDOW_MS)
-    assert links.fresh() == []
+
+
+def test_recorded_reports_do_not_withdraw_a_node_whose_links_work():
+    policy = Withdrawal(Connectivity(3))
+    for tick in range(3 * SETTLED):
+        unheard = {1: frozenset({3}), 2: frozenset()}
+        policy.links.on_reports(Report(node, tick, Standing(), lost, lost, False) for node, lost in unheard.items())
+        policy.links.tick({1, 2}, {1, 2}, Standing(), tick, False)
+        policy.step(2)
+        assert not policy.is_active
+
+
+def test_a_partial_partition_is_healed_whatever_the_clocks_show():
+    mesh = Mesh(3, directed((1, 3)))
+    mesh.clocks_ms = {1: 3 * 3_600_000, 3: -30 * 86_400_000}
+    assert mesh.run(SETTLED).majority() == {1, 2}
+
+
+def test_a_node_that_reboots_with_an_earlier_clock_is_heard_again():
+    links, late = Connectivity(1), Report(2, 86_400_000, Standing(), frozenset(), frozenset(), False)
+    early = Report(2, 0, Standing(), frozenset(), frozenset({1}), False)
+    links.on_reports([late, early])
+    assert links.fresh() == [late]
+    for tick in range(FRESH_TICKS + 1):
+        links.tick({2}, set(), Standing(), tick, False)
+    links.on_reports([early])
+    assert early in links.fresh()
+
+
+@pytest.mark.parametrize("unable", [Standing(config_version=3), Standing(config_version=4, is_stable=False)])
+@pytest.mark.parametrize("size", [4, 5])
+def test_a_healthy_node_does_not_withdraw_for_one_that_cannot_be_a_member(unable, size):
+    mesh = Mesh(size, directed((3, size)))
+    mesh.standings = dict.fromkeys(mesh.nodes, Standing(config_version=4)) | {3: unable}
+    assert mesh.run(SETTLED).withdrawn == {3}
+
+
+def test_a_withdrawal_is_undone_if_the_chosen_majority_stays_read_only():
+    mesh = Mesh(3, directed((1, 3)))
+    mesh.standings = dict.fromkeys(mesh.nodes, Standing(is_writable=False))
+    assert mesh.run(SETTLED).withdrawn == {3}
+    assert mesh.run(UNHELPFUL_TICKS).withdrawn == set()
+    assert mesh.run(HOLD_TICKS - 2 * SETTLED).withdrawn == set()
 
 
 @pytest.mark.parametrize(

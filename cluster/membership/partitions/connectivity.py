@@ -12,7 +12,7 @@ from cluster.membership.partitions.reports import Report, Standing
 
 MISSES, FRESH_TICKS, MEMORY_TICKS = 3, 12, 240
 FLAPS = 3  # a link that fails this often within MEMORY_TICKS counts as broken in between, too
-CLOCK_WINDOW_MS = 60_000
+SET_BACK_MS = 30_000  # a report that is older by this much is from a clock that was set back
 
 
 class Connectivity:
@@ -23,16 +23,23 @@ class Connectivity:
         self._misses = Counter[int]()
         self._failures: defaultdict[int, deque[int]] = defaultdict(lambda: deque(maxlen=FLAPS))
         self._time_ms = 0
+        self._incomplete_at = -MEMORY_TICKS  # the last tick at which corosync lacked a link
 
     def on_probe(self, sender: int, link: int = 0) -> None:
         self._probes[sender][link] = self.ticks
 
-    def on_reports(self, reports: Iterable[Report], now_ms: int) -> None:
+    def on_reports(self, reports: Iterable[Report]) -> None:
         for report in reports:
-            known = self._reports.get(report.node_id)
-            is_new = known is None or known[1].time_ms < report.time_ms
-            if is_new and report.node_id != self.node_id and abs(report.time_ms - now_ms) < CLOCK_WINDOW_MS:
+            if report.node_id != self.node_id and self._is_new(report):
                 self._reports[report.node_id] = self.ticks, report
+
+    def _is_new(self, report: Report) -> bool:
+        """A report's time is only compared with that of the same node's earlier reports."""
+        if report.node_id not in self._reports:
+            return True
+        known_ms = self._reports[report.node_id][1].time_ms
+        is_silent = not self.has_reported(report.node_id, self.ticks - FRESH_TICKS)
+        return report.time_ms > known_ms or (is_silent and report.time_ms < known_ms - SET_BACK_MS)
 
     def tick(self, peers: Set[int], connected: Set[int], standing: Standing, now_ms: int, is_withdrawn: bool) -> None:
         """Counts the missed probes, and updates this node's report."""
@@ -49,8 +56,9 @@ class Connectivity:
         self._reports = {
             each: self._reports[each] for each in peers if self.has_reported(each, self.ticks - MEMORY_TICKS)
         }
-        was_set_back = self._time_ms - now_ms > CLOCK_WINDOW_MS // 2
-        self._time_ms = now_ms if was_set_back else max(now_ms, self._time_ms + 1)
+        self._time_ms = max(now_ms, self._time_ms + 1)
+        if peers - connected:
+            self._incomplete_at = self.ticks
         unheard = frozenset(filter(self._is_unheard, peers))
         heard_on = {peer: self._heard_on(peer, self.ticks - MISSES) for peer in peers - connected}
         own = Report(
@@ -60,6 +68,11 @@ class Connectivity:
 
     def has_reported(self, node_id: int, since_tick: int) -> bool:
         return node_id in self._reports and self._reports[node_id][0] >= since_tick
+
+    @property
+    def has_lacked_a_link(self) -> bool:
+        """Without this first-hand evidence, reports of a broken link may be recordings that someone sends again."""
+        return self._incomplete_at > self.ticks - MEMORY_TICKS
 
     def fresh(self) -> list[Report]:
         return [report for tick, report in self._reports.values() if tick >= self.ticks - FRESH_TICKS]

@@ -13,12 +13,17 @@ PURPOSE, MAC_BYTES = b"quire link reports 1\n", 32
 
 
 class Standing(msgspec.Struct, array_like=True, frozen=True):
-    """What a node contributes to a majority. `votes` is 0 while its store has failed."""
+    """What a node contributes to a majority. `votes` is 0 while its store has failed.
+
+    `config_version` is 0 for release 0.4.0. `is_stable` is false while its corosync does not stay up."""
 
     votes: int = 1
     ha_guests: int = 0
     guests: int = 0
     is_witness: bool = False
+    config_version: int = 0
+    is_stable: bool = True
+    is_writable: bool = True
 
 
 class Report(msgspec.Struct, array_like=True, frozen=True):

@@ -17,6 +17,7 @@ from cluster.membership.partitions.reports import Report
 OPTION = "partition-healing"
 SETTLE_TICKS = 4  # how long a choice must hold before a node acts on it
 HOLD_TICKS, HOLD_TICKS_MAX = 120, 2400  # how long the links must work before a node rejoins
+UNHELPFUL_TICKS = 80  # how long the chosen majority may stay read-only before a withdrawal is undone
 
 
 @lru_cache(maxsize=1)  # called at every tick
@@ -35,6 +36,16 @@ def broken_links(reports: Sequence[Report]) -> frozenset[Pair]:
     return frozenset((each.node_id, peer) for each in reports for peer in each.unheard & running)
 
 
+def _majority(reports: Sequence[Report], broken: frozenset[Pair], needed_votes: int) -> frozenset[int]:
+    """Prefers the nodes that can really be members, and among them those that have not withdrawn."""
+    version = max((each.standing.config_version for each in reports), default=0)
+    able = [each for each in reports if each.standing.config_version in (0, version) and each.standing.is_stable]
+    for candidates in ([each for each in able if not each.is_withdrawn], able, reports):
+        if majority := choose({each.node_id: each.standing for each in candidates}, broken, needed_votes):
+            return majority
+    return frozenset()
+
+
 class Withdrawal:
     def __init__(self, links: Connectivity, *, is_active: bool = False) -> None:
         self.links, self.is_active = links, is_active
@@ -42,10 +53,16 @@ class Withdrawal:
         self._rejoined_at: int | None = None
         self._plan: tuple[frozenset[int], int] | None = None
         self._rounds = self._round_began_at = 0
+        self._unhelpful_ticks = self._stays_until = 0
 
     def step(self, needed_votes: int) -> None:
         """Call after each tick of `links`."""
         links, plan = self.links, self._next_change(needed_votes)
+        self._unhelpful_ticks = self._unhelpful_ticks + 1 if self.is_active and not self._has_helped() else 0
+        if self._unhelpful_ticks >= UNHELPFUL_TICKS:
+            self._switch()
+            self._stays_until = links.ticks + self._hold_ticks
+            return
         if plan is None or plan != self._plan:
             self._plan, self._rounds, self._round_began_at = plan, 0, links.ticks
             return
@@ -56,16 +73,18 @@ class Withdrawal:
         if self._rounds >= delay_ticks:
             self._switch()
 
+    def _has_helped(self) -> bool:
+        return any(each.standing.is_writable for each in self.links.fresh() if not each.is_withdrawn)
+
     def _next_change(self, needed_votes: int) -> tuple[frozenset[int], int] | None:
         """The majority for whose sake this node withdraws or rejoins, and the delay. None if nothing should change."""
         me, reports = self.links.node_id, self.links.fresh() + (self.links.silent() if self.is_active else [])
         broken = broken_links(reports)
-        if not broken and not self.is_active:
+        if not self.is_active and not (
+            broken and self.links.has_lacked_a_link and self.links.ticks >= self._stays_until
+        ):
             return None
-        majority = choose(
-            {each.node_id: each.standing for each in reports if not each.is_withdrawn}, broken, needed_votes
-        )
-        majority = majority or choose({each.node_id: each.standing for each in reports}, broken, needed_votes)
+        majority = _majority(reports, broken, needed_votes)
         if not self.is_active:
             lost = majority & cut_from(me, broken)
             return (majority, SETTLE_TICKS) if lost and lost != majority else None

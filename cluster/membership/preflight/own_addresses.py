@@ -25,7 +25,8 @@ def lost_addresses(document: Document | None, name: str, own: Mapping[str, str])
     problems = joined((_lost(number, address, found.get(number, "")) for number, address in sorted(lost.items())), "; ")
     options = " ".join(f"--link{number} {name}={found.get(number) or 'ADDRESS'}" for number in sorted(lost))
     return Message(
-        "{problems}. Restore the address, or change the link from another node: pvecm links set {options}",
+        "{problems}. Restore the address, or change the link. If no node has quorum, use Repair links or pvecm links "
+        "repair. Otherwise run this on a node with quorum: pvecm links set {options}",
         problems=problems,
         options=options,
     )

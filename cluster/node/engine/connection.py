@@ -23,7 +23,7 @@ class Service(Protocol):
 
     async def start(self) -> None: ...
 
-    async def stop(self) -> None: ...
+    async def stop(self, timeout_s: float | None = None) -> None: ...
 
 
 class NoService:
@@ -32,7 +32,7 @@ class NoService:
     async def start(self) -> None:
         return
 
-    async def stop(self) -> None:
+    async def stop(self, timeout_s: float | None = None) -> None:
         return
 
 

@@ -8,6 +8,7 @@ from collections.abc import Callable, Sequence
 from pathlib import Path
 
 from cluster.membership.preflight.own_addresses import lost_addresses
+from cluster.membership.versions import newest
 from cluster.message import Message, listed
 from cluster.model import HostNote
 from cluster.node.host.interfaces import local_addresses, local_networks
@@ -62,7 +63,7 @@ class HostNotes(NodeService):
 def lost_link_addresses(options: Options, store: LocalStore) -> str:
     if options.engine != "corosync" or not store.is_open:
         return ""
-    return lost_addresses(store.document(), options.name, local_networks())
+    return lost_addresses(newest(store.document(), store.own_copy()), options.name, local_networks())
 
 
 def _is_missing(address: str, here: Sequence[str] | dict[str, str]) -> bool:

@@ -122,7 +122,7 @@ class LinkChanges(NodeService):
     def _is_over(self, unix_s: float) -> None:
         """Reports a reverted change for a while."""
         pending, self._pending = self._pending, None
-        if pending is not None and self._local_store.tree.read(CONFIGURATION) != pending[0].wanted.encode():
+        if pending is not None and self._local_store.tree.read(CONFIGURATION) == pending[0].fallback.encode():
             self._reverted = LinkTrialState(pending[0].user, pending[0].deadline_s, unix_s)
             self._on_change()
         elif self._reverted is not None and unix_s > (self._reverted.back_s or 0.0) + REPORT_REVERT_S:
@@ -131,11 +131,11 @@ class LinkChanges(NodeService):
 
     async def _go_back_alone(self, trial: Trial) -> None:
         """The store is reverted later, once it is writable."""
-        path = self._options.configuration
-        if not path.exists() or path.read_bytes() == trial.fallback.encode():
+        path, local, fallback = self._options.configuration, self._local_store.own_copy(), conf.parse(trial.fallback)
+        if local is None or local.config_version >= fallback.config_version:
             return
         log.warning("The link change was not confirmed and this node has no quorum; reverting locally.")
-        for document in way_back(conf.parse(path.read_bytes()), conf.parse(trial.fallback)):
+        for document in way_back(local, fallback):
             write_durably(path, conf.render(document).encode(), 0o644)
             await self._local_store.connection.engine.reload()
 

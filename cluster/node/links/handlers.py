@@ -18,6 +18,7 @@ from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.links.changes import LinkChanges
 from cluster.node.links.history import FRAMES, LinkHistoryRings
+from cluster.node.links.repair import LinkRepair
 from cluster.node.links.watch import LinkWatch
 from cluster.node.membership.preconditions import cluster_document
 from cluster.node.status.board import Board
@@ -32,6 +33,7 @@ class LinkHandlers:
     monitor: LinkWatch
     history: LinkHistoryRings
     changes: LinkChanges
+    link_repair: LinkRepair
 
     @handles(requests.Links, require.no_user)
     async def list_links(self, request: requests.Links) -> list[LinkRow]:
@@ -65,6 +67,18 @@ class LinkHandlers:
     @handles(requests.ChangeLinks, require.root)
     async def change(self, request: requests.ChangeLinks) -> TaskStarted:
         return {"upid": self.changes.begin(request)}
+
+    @handles(requests.RepairLinks, require.root)
+    async def repair(self, request: requests.RepairLinks) -> requests.LinkChangePreview:
+        if request.dry_run:
+            await self.link_repair.plan(request.links)
+        else:
+            await self.link_repair.repair(request.links, request.user)
+        steps: list[str] = [
+            Message("Write the addresses to this host's corosync.conf, and restart corosync"),
+            Message("Commit the file once the nodes have quorum"),
+        ]
+        return {"steps": steps, "warnings": []}
 
     @handles(requests.ConfirmLinks, require.root)
     async def confirm(self, request: requests.ConfirmLinks) -> None:

@@ -45,9 +45,18 @@ class NodeLinkHost(ChangingHost):
         data = self._local_store.tree.read(link_trial.PATH)
         if data is None:
             raise NotFound(Message("No link change is pending."))
+        current = self._local_store.tree.read(CONFIGURATION) or b""
+        operations: list[AnyOperation] = [Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)]
         if (trial := link_trial.decode(data)) is not None:
-            link_trial.check_whole(trial, self._local_store.tree.read(CONFIGURATION) or b"")
-        await self._host.commit([Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)])
+            link_trial.check_whole(trial, current)
+            if len(self._local_store.replica.members) < len(self._local_store.nodes()):
+                # A missing node reverts on its own, and the higher version of its file must not win later.
+                final = conf.raise_version(conf.parse(current), conf.parse(trial.fallback).config_version)
+                operations += [
+                    Expect(CONFIGURATION, digest_of(current)),
+                    Write(CONFIGURATION, conf.render(final).encode()),
+                ]
+        await self._host.commit(operations)
         await self.cluster_log("the change of links is confirmed")
 
     async def go_back(self) -> None:

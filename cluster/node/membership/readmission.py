@@ -1,34 +1,36 @@
-"""Queries the other members whether this node still belongs to the cluster.
+"""The one way for a node to return: it compares its corosync.conf and key with the members', and adopts what is newer.
 
-A node that was removed while it was offline detects that before it starts corosync, and a node whose removal was undone
-is readmitted. Members are authenticated by their certificates in the local store. `status_handlers.py` responds."""
+It does so before it starts corosync, and for as long as it is read-only. Each query also offers the sender's file, and
+the members contact a missing node, which may know none of them. A node that was removed learns that the same way."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
-import time
-from collections.abc import Callable
+from collections.abc import Callable, Collection
 
 import msgspec
 
 from cluster import codec
-from cluster.control import peer
-from cluster.control.membership_requests import Admission, MembershipStatus
-from cluster.control.proof import proof
-from cluster.corosync.conf import Document, parse
-from cluster.errors import FingerprintMismatch, QuireError
-from cluster.membership.removal import tombstone
+from cluster.control.membership_requests import Admission, Removal
+from cluster.corosync.conf import Document
+from cluster.errors import QuireError, Unavailable
+from cluster.formats.text import read_text
+from cluster.membership import versions
 from cluster.membership.workflow.journal import read_record, replace_durably
-from cluster.message import Message, joined
-from cluster.node.certificates import certificate_authority, custom, first_start
-from cluster.node.engine.corosync_files import write_durably
+from cluster.message import Message, joined, listed
+from cluster.node.access.keys import corosync_key
+from cluster.node.engine.corosync_files import CONFIGURATION_MODE, KEY_MODE, write_durably
+from cluster.node.host.interfaces import local_addresses
+from cluster.node.membership.member_queries import MemberQueries, Responses
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
-POLL_S = 5.0
-CERTIFICATES_MAX = 3
+POLL_S = 3.0
+OFFER_EVERY = 4  # polls between two offers to the missing nodes
+STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
+NAMED_MAX = 4
 
 log = logging.getLogger(__name__)
 
@@ -44,21 +46,37 @@ class RemovalNotice(msgspec.Struct, frozen=True):
 
 
 class Readmission:
-    def __init__(self, options: Options, local_store: LocalStore, document: Callable[[], Document | None]) -> None:
-        self._options, self._local_store, self._document = options, local_store, document
+    def __init__(self, options: Options, local_store: LocalStore, busy: Callable[[], bool]) -> None:
+        self._options, self._local_store, self._busy = options, local_store, busy
+        self._queries = MemberQueries(options, local_store)
         self._path = options.state_dir / "removed.json"
         self._notice = read_record(self._path, RemovalNotice, "this node's removal")
         self.admitted = False  # readmitted, but the local store does not show that yet
         self._in_doubt = False  # read-only at the last poll
-        self._strangers: dict[str, str] = {}  # the addresses at which another certificate was presented
+        self._polls = 0
+        self._responses = Responses()
+        self._offered: Document | None = None
+        self._installing = asyncio.Lock()
 
     @property
-    def strangers(self) -> str:
-        """A warning if an unknown certificate is presented at a member's address while this node is read-only."""
-        if not self._strangers or not self._local_store.is_open or self._local_store.replica.writable:
+    def refusal(self) -> str:
+        """A warning if this node is read-only, and running members have other keys or an unknown certificate."""
+        found = self._responses
+        if found.statuses or not self._local_store.is_open or self._local_store.replica.writable:
             return ""
-        nodes = ", ".join(f"{name} at {address}" for name, address in sorted(self._strangers.items()))
-        rotated = Message("This also happens if this node was removed or replaced, and the keys were then rotated.")
+        if found.other_keys:
+            return Message(
+                "This node reaches {names}, but their cluster keys differ. One side has started from an earlier copy "
+                "of its disk, or was removed.",
+                names=listed(sorted(found.other_keys), NAMED_MAX),
+            )
+        if not found.strangers:
+            return ""
+        nodes = ", ".join(f"{name} at {address}" for name, address in sorted(found.strangers.items()))
+        rotated = Message(
+            "This also happens if the keys were rotated, and this node was removed, replaced or started from an "
+            "earlier copy of its disk."
+        )
         unknown = Message(
             "An unknown certificate is presented by {nodes}: the node has separated from the cluster or was "
             "reinstalled. Remove it once the cluster has quorum, or leave the cluster with this node too.",
@@ -77,9 +95,25 @@ class Readmission:
         self._path.unlink(missing_ok=True)
         self._notice = None
 
+    def own_file(self) -> str:
+        document = self._local_store.own_copy()
+        return read_text(document.source).text if document is not None else ""
+
+    def on_offer(self, configuration: str) -> None:
+        """The file of a node that has the cluster's key. It is considered at the next poll."""
+        offered = versions.parse_or_none(configuration)
+        if offered is not None and self._in_doubt and self.is_usable(offered):
+            self._offered = versions.newest(self._offered, offered)
+
+    def is_usable(self, document: Document) -> bool:
+        node_id = self._local_store.node_id()
+        if self._options.engine != "corosync":  # every loopback address exists
+            return versions.entry_of(document, node_id) is not None
+        return versions.is_usable(document, node_id, local_addresses())
+
     async def first_look(self) -> None:
         """Runs before corosync is started."""
-        if self._local_store.clustered and not self._local_store.replica.blank:
+        if self._local_store.clustered:
             await self._look(FIRST_LOOK_S)
 
     async def watch(self) -> None:
@@ -89,128 +123,83 @@ class Readmission:
 
     async def look_again(self) -> None:
         """Queries only if the store was read-only twice in a row, because every membership change pauses it briefly."""
-        local_store = self._local_store
+        store, self._polls = self._local_store, self._polls + 1
         self.admitted = self.admitted and self._is_out()
-        member = local_store.is_open and local_store.clustered and not local_store.replica.blank
-        in_doubt, self._in_doubt = self._in_doubt, member and not local_store.replica.writable
+        is_member = store.is_open and store.clustered and not self._busy()
+        was_in_doubt, self._in_doubt = self._in_doubt, is_member and not store.replica.writable
         if not self._in_doubt:
-            self._strangers = {}
-        if (member and self.notice is not None) or (in_doubt and self._in_doubt):
+            self._responses, self._offered = Responses(), None
+        if (is_member and self.notice is not None) or (was_in_doubt and self._in_doubt):
             await self._look(LATER_S)
+        elif is_member and not self._in_doubt and self._polls % OFFER_EVERY == 0:
+            present = store.replica.members
+            if store.node_id() == min(present):
+                await self._query(present, LATER_S)
+
+    async def _query(self, skipped: Collection[int], deadline_s: float) -> Responses:
+        documents = filter(None, (self._local_store.document(), self._local_store.own_copy()))
+        return await self._queries.query(documents, skipped, self.own_file(), deadline_s)
 
     async def _look(self, deadline_s: float) -> None:
         """Failures are logged, and retried at the next poll."""
+        replica = self._local_store.replica
         try:
-            await self._query_members(deadline_s)
+            self._responses = await self._query((), deadline_s)
+            if self._local_store.replica is replica and not self._busy():
+                await self._apply(self._responses)
         except (QuireError, OSError) as error:
-            log.warning("Could not check whether this node is still a member: %s", error)
+            log.warning("Could not compare this node's configuration with the members': %s", error)
 
-    async def _query_members(self, deadline_s: float) -> None:
-        own = self._own_certificates()
-        strangers: dict[str, str] = {}
-        queries = [asyncio.create_task(self._ask(*one, own, deadline_s, strangers)) for one in self._members()]
-        try:
-            for answer in asyncio.as_completed(queries):
-                status = await answer
-                if status is not None:
-                    strangers.clear()  # a member responded; a stale store may have outdated certificates
-                    await self._apply(*status)
-                    return
-        finally:
-            self._strangers = strangers
-            for task in queries:
-                task.cancel()
-
-    def _members(self) -> list[tuple[str, str, str]]:
-        """The name, address and fingerprint of the other nodes, with one entry for each address."""
-        document, found = self._document(), []
-        for node in document.nodes() if document is not None else ():
-            certificate = self._local_store.tree.read(first_start.certificate_paths(node.name)[0])
-            if node.name == self._options.name or certificate is None:
-                continue
-            try:
-                given = custom.given(self._local_store.tree, node.name)
-                addresses = certificate_authority.addresses(certificate)
-                known = certificate_authority.fingerprint(given[0] if given else certificate)
-            except ValueError:
-                log.info("The certificate of %s in this node's store is invalid; skipping the node.", node.name)
-                continue
-            # The web server's address need not be a link address.
-            at = dict.fromkeys([*addresses, *(link.address for link in node.links)])
-            found += [(node.name, address, known) for address in at]
-        return found
-
-    async def _ask(
-        self, name: str, address: str, fingerprint: str, own: list[bytes], deadline_s: float, strangers: dict[str, str]
-    ) -> tuple[str, MembershipStatus] | None:
-        try:
-            for certificate in own:
-                status = await self._ask_as(certificate, address, fingerprint, deadline_s)
-                if status != MembershipStatus():
-                    return name, status
-            return None
-        except FingerprintMismatch:
-            strangers[name] = address
-            return None
-        except (QuireError, OSError, TimeoutError, ValueError) as error:  # ValueError: malformed data
-            log.debug("%s did not report whether this node is a member: %s", name, error)
-            return None
-
-    async def _ask_as(self, own: bytes, address: str, fingerprint: str, deadline_s: float) -> MembershipStatus:
-        number = self._local_store.replica.node_id
-        key = self._options.authkey.read_bytes() if self._options.authkey.exists() else b""
-        body = codec.to_json({"node": self._options.name, "fingerprint": certificate_authority.fingerprint(own)})
-        signed = proof(key, number, time.time(), body)
-        status = await peer.standing(address, self._options.port, fingerprint, number, signed, body, deadline_s)
-        return msgspec.convert(status, MembershipStatus)
-
-    def _own_certificates(self) -> list[bytes]:
-        """The certificates that the members may have for this node: uncommitted, current and archived."""
-        path, local_store = first_start.certificate_paths(self._options.name)[0], self._local_store
-        kept = (local_store.tree.read(path), local_store.tree.read(tombstone.archived(path, self._options.name)))
-        found = [*local_store.replica.machine.uncommitted_writes(path), *(one for one in kept if one is not None)]
-        return found[:CERTIFICATES_MAX]
-
-    async def _apply(self, by: str, status: MembershipStatus) -> None:
-        document = self._document()
-        if status.removed is not None:
-            name = document.cluster_name if document is not None else ""
-            notice = RemovalNotice(self._local_store.replica.uuid, name, status.removed.time_s, status.removed.user, by)
-            self._save(notice)
-        elif status.admission is not None and not self.admitted:
-            other = self._is_listed_elsewhere(status.admission.corosync_conf) or self._has_another_key(status.admission)
-            if other or self.notice is not None or self._is_out():
-                await self._readmit(status.admission)
+    async def _apply(self, responses: Responses) -> None:
+        offered, self._offered = self._offered, None
+        for name, status in responses.statuses.items():
+            if status.removed is not None:
+                self._save_notice(name, status.removed)
+                return
+            if status.admission is not None:
+                await self.readmit(status.admission)
+                return
+        files = [offered, *(versions.parse_or_none(each.configuration) for each in responses.statuses.values())]
+        newest = versions.newest(*filter(self.is_usable, filter(None, files)))
+        is_needed = not self._local_store.replica.writable and self.notice is None
+        if newest and is_needed and versions.supersedes(newest, self._local_store.own_copy(), is_committed=False):
+            await self.install(read_text(newest.source).text)
 
     def _is_out(self) -> bool:
         """Whether the local store shows that this node was removed."""
-        return self._local_store.is_open and self._document() is not None and not self._local_store.is_listed
+        store = self._local_store
+        return store.is_open and store.document() is not None and not store.is_listed
 
-    def _is_listed_elsewhere(self, configuration: str) -> bool:
-        """Whether the cluster has other link addresses for this node than the local corosync.conf."""
-        path = self._options.configuration
-        here = parse(path.read_bytes()).node(self._options.name) if path.exists() else None
-        listed = parse(configuration).node(self._options.name)
-        return here is not None and listed is not None and here.links != listed.links
+    def _save_notice(self, by: str, removal: Removal) -> None:
+        if self.notice is not None:
+            return
+        log.warning("%s reports that this node was removed from the cluster.", by)
+        document = self._local_store.document()
+        name = document.cluster_name if document is not None else ""
+        self._notice = RemovalNotice(self._local_store.replica.uuid, name, removal.time_s, removal.user, by)
+        replace_durably(self._path, codec.to_json(self._notice))
 
-    def _has_another_key(self, admission: Admission) -> bool:
-        """The key was rotated while this node was offline."""
-        path = self._options.authkey
-        return path.exists() and path.read_bytes() != admission.corosync_authkey.encode("latin-1")
-
-    def _save(self, notice: RemovalNotice) -> None:
-        if self.notice is None:
-            log.warning("%s reports that this node was removed from the cluster.", notice.by)
-        self._notice = notice
-        replace_durably(self._path, codec.to_json(notice))
-
-    async def _readmit(self, admission: Admission) -> None:
-        """Installs the current key and configuration, and restarts corosync."""
-        write_durably(self._options.authkey, admission.corosync_authkey.encode("latin-1"), 0o400)
-        write_durably(self._options.configuration, admission.corosync_conf.encode(), 0o644)
+    async def readmit(self, admission: Admission) -> None:
+        """Adopts what a member with quorum has."""
+        key, committed = admission.corosync_authkey.encode("latin-1"), versions.parse_or_none(admission.corosync_conf)
+        has_other_key = key != corosync_key(self._options.authkey)
+        is_newer = committed and versions.supersedes(committed, self._local_store.own_copy(), is_committed=True)
+        if not (has_other_key or is_newer or self.notice is not None or (self._is_out() and not self.admitted)):
+            return
+        if has_other_key:
+            write_durably(self._options.authkey, key, KEY_MODE)
         self.forget()
         self.admitted = self._is_out()
         log.warning("This node was readmitted with the cluster's current configuration.")
-        if not self._local_store.connection.idle:  # a running corosync has read the previous file
-            await self._local_store.connection.disconnect(stop_service=True)
-        self._local_store.connection.connect_in_background()
+        await self.install(admission.corosync_conf if is_newer else "")
+
+    async def install(self, configuration: str) -> None:
+        """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
+        async with self._installing:
+            if configuration:
+                try:
+                    write_durably(self._options.configuration, configuration.encode(), CONFIGURATION_MODE)
+                except OSError as error:
+                    raise Unavailable(f"{self._options.configuration} cannot be written: {error.strerror}.") from None
+                log.warning("Restarting corosync with a newer corosync.conf.")
+            await self._local_store.restart_engine(STOP_S)

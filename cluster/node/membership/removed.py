@@ -14,6 +14,7 @@ from cluster.corosync.conf import Document
 from cluster.engine.base import EngineLost
 from cluster.membership.removal import tombstone
 from cluster.message import Message
+from cluster.model import Exclusion
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
@@ -38,7 +39,7 @@ class Removed(NodeService):
     ) -> None:
         self._name, self._local_store, self._busy = options.name, local_store, busy
         self._renamed = renamed
-        self.readmission = Readmission(options, local_store, local_store.document)
+        self.readmission = Readmission(options, local_store, busy)
 
     @property
     def sentence(self) -> str:
@@ -56,7 +57,7 @@ class Removed(NodeService):
             )
         if self._local_store.is_listed and self.readmission.notice is None:
             return ""
-        if self.readmission.notice is None and not was_removed(self._local_store.tree, self._name):
+        if self._is_only_omitted():
             return Message(
                 "corosync.conf no longer lists {name}, although the node was not removed. The node rejoins "
                 "automatically when its entry is restored.",
@@ -68,6 +69,16 @@ class Removed(NodeService):
             name=self._name,
             cluster_name=document.cluster_name,
         )
+
+    @property
+    def exclusion(self) -> Exclusion:
+        if not self.sentence:
+            return "keys-refused" if self.readmission.refusal else ""
+        document = self._local_store.document()
+        return "not-listed" if self._is_only_omitted() and document and not self._copied_from(document) else "removed"
+
+    def _is_only_omitted(self) -> bool:
+        return self.readmission.notice is None and not was_removed(self._local_store.tree, self._name)
 
     def _copied_from(self, document: Document) -> str:
         """If this host is a clone under an unknown name, the node that it was cloned from."""

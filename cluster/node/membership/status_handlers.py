@@ -1,23 +1,22 @@
 """Reports to a starting node whether it is still a member, if it presents the fingerprint of its certificate.
 
-A node whose removal was undone gets the current corosync key if it proves that it has an earlier one. A node that
-corosync.conf lists again gets the configuration if it proves that it has the current key. Nobody else learns anything.
+A node whose removal was undone gets the current corosync key if it proves that it has an earlier one. Nodes that have
+the current key exchange their corosync.conf, also without quorum. No other sender receives any data.
 """
 
 from __future__ import annotations
 
-import contextlib
 import hmac
 import time
 from dataclasses import dataclass, field
 
 import msgspec
 
-from cluster.control.membership_requests import Admission, MembershipStatus, PeerStanding, Removal
-from cluster.control.proof import ReplayCache, check_proof
+from cluster.control.membership_requests import Admission, MembershipQuery, MembershipStatus, PeerStanding, Removal
+from cluster.control.proof import ReplayCache, check_proof, is_made_with
 from cluster.corosync import names
 from cluster.corosync.conf import Document
-from cluster.errors import InvalidInput, Unauthenticated
+from cluster.errors import InvalidInput
 from cluster.formats.text import read_text
 from cluster.membership.keys import KEY, KEY_FORMER, KEY_OLDER, older_keys
 from cluster.membership.removal import tombstone
@@ -25,26 +24,33 @@ from cluster.node.access import require
 from cluster.node.access.keys import Keys
 from cluster.node.certificates import certificate_authority, first_start
 from cluster.node.dispatch import handles
+from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.tree import Tree
-
-
-class Query(msgspec.Struct):
-    node: str
-    fingerprint: str
 
 
 @dataclass(frozen=True)
 class MembershipStatusHandlers:
     store: LocalStore
     keys: Keys
+    readmission: Readmission
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerStanding, require.no_user)
     async def status(self, request: PeerStanding) -> MembershipStatus:
-        query, unknown = _read_query(request.body), MembershipStatus()
-        document, tree = self.store.document(), self.store.tree
+        query = _read_query(request.body)
+        status = self._standing(request, query)
+        if status.is_final or query.configuration is None or not self.store.clustered:
+            return status
+        if was_removed(self.store.tree, query.node) or not (key := self.keys.corosync()):
+            return status
+        check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
+        self.readmission.on_offer(query.configuration)
+        return MembershipStatus(configuration=self.readmission.own_file())
+
+    def _standing(self, request: PeerStanding, query: MembershipQuery) -> MembershipStatus:
+        document, tree, unknown = self.store.document(), self.store.tree, MembershipStatus()
         if document is None:
             return unknown
         certificate = tree.read(first_start.certificate_paths(query.node)[0])
@@ -84,15 +90,14 @@ def _check_knew_a_key(tree: Tree, current: bytes, request: PeerStanding, seen: R
     proof, now_s = request.proof.reveal(), time.time()
     former = tree.read(KEY_FORMER)
     for key in (*([former] if former is not None else []), *older_keys(tree.read(KEY_OLDER))):
-        with contextlib.suppress(Unauthenticated):
-            check_proof(key, proof, request.node_id, request.body, now_s, seen)
-            return
+        if is_made_with(key, proof, request.node_id, request.body):
+            current = key
     check_proof(current, proof, request.node_id, request.body, now_s, seen)
 
 
-def _read_query(body: bytes) -> Query:
+def _read_query(body: bytes) -> MembershipQuery:
     try:
-        query = msgspec.json.decode(body, type=Query)
+        query = msgspec.json.decode(body, type=MembershipQuery)
     except msgspec.DecodeError as error:
         raise InvalidInput("The membership query is malformed.") from error
     names.node_name(query.node)

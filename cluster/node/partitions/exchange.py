@@ -48,7 +48,7 @@ class Exchange:
     def receive(self, links: Connectivity) -> None:
         if datagrams := {datagram for each in self._sockets for datagram in each.received_reports()}:
             key = self._key()
-            links.on_reports((report for each in datagrams for report in reports.decode(each, key)), now_ms())
+            links.on_reports(report for each in datagrams for report in reports.decode(each, key))
         for each in self._sockets:
             for peer in each.probed_by():
                 links.on_probe(peer, each.link)

@@ -31,6 +31,7 @@ from cluster.node.store.local_store import LocalStore
 from cluster.replica import electorate
 
 IDLE_S, NODES_MIN = 1.0, 3
+STABLE_TICKS = 28  # one membership change: a corosync that the members refuse exits sooner
 STOP_S = 0.5  # corosync cannot exit cleanly without a working ring
 REASON = Message("This node has withdrawn from the cluster, because it reaches only some of the other nodes.")
 
@@ -53,6 +54,7 @@ class PartitionHealing(NodeService):
     changed: Callable[[], None]
     shown: PartialPartition | None = field(default=None, init=False)
     _policy: Withdrawal | None = field(default=None, init=False)
+    _connected_ticks: int = field(default=0, init=False)
     _is_marked: bool = field(default=False, init=False)
     _recent: deque[PartialPartition | None] = field(default_factory=lambda: deque(maxlen=withdrawal.SETTLE_TICKS))
 
@@ -100,7 +102,8 @@ class PartitionHealing(NodeService):
             self._policy = Withdrawal(Connectivity(me), is_active=bool(self.store.suspension))
         policy, links = self._policy, self._policy.links
         self.exchange.receive(links)
-        standing = self._standing(votes.get(me, 0))
+        self._connected_ticks = self._connected_ticks + 1 if self.store.connection.connected else 0
+        standing = self._standing(votes.get(me, 0), document.config_version)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
         policy.step(electorate.needed(votes))
@@ -110,9 +113,17 @@ class PartitionHealing(NodeService):
         elif self.store.suspension and not policy.is_active:
             self._rejoin()
 
-    def _standing(self, votes: int) -> Standing:
+    def _standing(self, votes: int, version: int) -> Standing:
         guests, is_witness = self.running_guests(), roles.is_witness(self.store.tree, self.options.name)
-        return Standing(0 if self.health.trouble else votes, sum(map(self.has_ha, guests)), len(guests), is_witness)
+        return Standing(
+            votes=0 if self.health.trouble else votes,
+            ha_guests=sum(map(self.has_ha, guests)),
+            guests=len(guests),
+            is_witness=is_witness,
+            config_version=version,
+            is_stable=bool(self.store.suspension) or self._connected_ticks >= STABLE_TICKS,
+            is_writable=self.store.replica.writable,
+        )
 
     async def _withdraw(self) -> None:
         log.warning("%s", REASON)

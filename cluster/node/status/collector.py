@@ -63,9 +63,8 @@ class StateCollector(NodeService):
         store, me = self.store, self.announcer.myself
         if not store.is_open:
             return
-        problem = (
-            self.removed.sentence or store.suspension or store.connection.problem or self.removed.readmission.strangers
-        )
+        removed = self.removed
+        problem = removed.sentence or store.suspension or removed.readmission.refusal or store.connection.problem
         state = cluster_state(
             me(), self.engine, store.document(), self.view.current(), self.board, store.replica, problem, self.trends.of
         )
@@ -79,6 +78,7 @@ class StateCollector(NodeService):
             encrypted=self.files.encrypted,
             availability=self.availability.summary,
             partition=self.partitions.shown,
+            exclusion=removed.exclusion,
         )
         state = replace(state, witness=self.witness.shown(state))
         self.collected.emit(state)

@@ -108,6 +108,13 @@ class LocalStore(NodeService):
         """The committed corosync.conf, or the last one that could be read; None on a stand-alone node."""
         return self._configuration().document
 
+    def own_copy(self) -> conf.Document | None:
+        """The corosync.conf that this host's corosync reads, or None if it is missing or invalid."""
+        try:
+            return _parsed(text) if (text := self._read_own_copy()) else None
+        except (QuireError, OSError):
+            return None
+
     @property
     def configuration_fault(self) -> str:
         """An error message if the committed corosync.conf is invalid, otherwise empty."""
@@ -176,6 +183,16 @@ class LocalStore(NodeService):
         self.suspension = reason
         await self.connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(reason))
+
+    async def restart_engine(self, stop_s: float) -> None:
+        """corosync reads new addresses only when it starts."""
+        connection = self.connection
+        await connection.disconnect(stop_service=False)
+        self._on_engine_event(EngineLost(Message("corosync is restarting.")))
+        try:
+            await connection.service.stop(stop_s)
+        finally:
+            connection.connect_in_background()
 
     def resume(self) -> None:
         self.suspension = ""

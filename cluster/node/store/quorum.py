@@ -20,11 +20,11 @@ class StoreQuorum:
     store: LocalStore
     state: Callable[[], ClusterState | None]
     removal: Callable[[], str]
-    unknown_certificates: Callable[[], str]
+    refusal: Callable[[], str]
 
     def exclusion(self) -> str:
         """Why this node may no longer be a member. After a key rotation, it cannot verify a notice of its removal."""
-        return self.removal() or ("" if self.is_overridden() else self.unknown_certificates())
+        return self.removal() or ("" if self.is_overridden() else self.refusal())
 
     async def leads(self) -> bool:
         return self.is_present() and self.store.node_id() == min(self.store.replica.members) and await self.confirm()

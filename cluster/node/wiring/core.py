@@ -90,7 +90,7 @@ class CoreServices:
         self.renaming = Renaming(options, given_name, store, self.archive, busy, self.background.ended.set)
         self.removed = removed = Removed(options, store, busy, self.renaming.pending)
         self.quorum = StoreQuorum(
-            store, self.publisher.current, lambda: removed.sentence, lambda: removed.readmission.strangers
+            store, self.publisher.current, lambda: removed.sentence, lambda: removed.readmission.refusal
         )
         self.files = OwnFiles(options, store, self.served, busy, self.renaming.pending)
         store.committed.connect(self.files.committed)

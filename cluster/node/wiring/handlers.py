@@ -140,9 +140,11 @@ def _membership(node: Services) -> list[object]:
             store, host, node.files.corosync_key, node.tasks, node.publisher.current, node.workflow_running.is_set
         ),
         RoleHandlers(store),
-        MembershipStatusHandlers(store, node.keys),
+        MembershipStatusHandlers(store, node.keys, node.removed.readmission),
         VoteHandlers(node.witness, node.expected, node.publisher, node.quorum),
-        LinkHandlers(options.name, store, node.board, node.links, node.link_history, node.link_changes),
+        LinkHandlers(
+            options.name, store, node.board, node.links, node.link_history, node.link_changes, node.link_repair
+        ),
         check_handlers(node),
         _missing_disks(node),
     ]

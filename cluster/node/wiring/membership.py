@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from cluster.node.links.changes import LinkChanges
 from cluster.node.links.host import NodeLinkHost
+from cluster.node.links.repair import LinkRepair
 from cluster.node.links.watch import LinkWatch
 from cluster.node.membership.departures import Departures
 from cluster.node.membership.expected_votes import Expected
@@ -49,5 +50,7 @@ class MembershipServices(ProtectionServices):
             write_log=self.cluster_log.write,
             changed=self.refresh.soon,
         )
+        busy = self.workflow_running.is_set
+        self.link_repair = LinkRepair(options, store, host, self.removed.readmission, self.check, busy)
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

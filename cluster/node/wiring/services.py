@@ -48,6 +48,7 @@ class Services(InstallationServices):
             self.links,
             self.departures,
             self.link_changes,
+            self.link_repair,
             self.expected,
             self.witness,
             self.renaming,

@@ -16,6 +16,7 @@ from cluster.control.link_requests import (
     Links,
     LinkTrial,
     PlanLinks,
+    RepairLinks,
     RevertLinks,
 )
 from cluster.model import LinkTrialState
@@ -50,8 +51,8 @@ async def node_links(_call: Call, params: NodeParameters) -> list[LinkRow]:
     return [row for row in await gateway.call(Links()) if row["node"] == params.node]
 
 
-class ChangeParameters(Parameters, kw_only=True):
-    """A link is written as `NODE=ADDRESS,NODE=ADDRESS,priority=N`, or as `remove`."""
+class LinkParameters(Parameters, kw_only=True):
+    """A link is written as `NODE=ADDRESS,NODE=ADDRESS`."""
 
     link0: LinkWish | None = None
     link1: LinkWish | None = None
@@ -61,12 +62,21 @@ class ChangeParameters(Parameters, kw_only=True):
     link5: LinkWish | None = None
     link6: LinkWish | None = None
     link7: LinkWish | None = None
-    confirm_s: Count = msgspec.field(default=60, name="confirm-s")
-    at_once: bool = msgspec.field(default=False, name="at-once")
 
     def wishes(self) -> dict[int, str]:
         texts = {number: getattr(self, f"link{number}") for number in range(8)}
         return {number: text for number, text in texts.items() if text is not None}
+
+
+class ChangeParameters(LinkParameters, kw_only=True):
+    """A link is written as `NODE=ADDRESS,NODE=ADDRESS,priority=N`, or as `remove`."""
+
+    confirm_s: Count = msgspec.field(default=60, name="confirm-s")
+    at_once: bool = msgspec.field(default=False, name="at-once")
+
+
+async def repair(call: Call, params: LinkParameters) -> None:
+    await gateway.call(RepairLinks(links=params.wishes(), user=call.user), timeout_s=CHANGE_TIMEOUT_S)
 
 
 async def plan(_call: Call, params: ChangeParameters) -> LinkChangePreview:
@@ -99,6 +109,10 @@ ENDPOINTS = (
     Endpoint(
         "PUT", "/cluster/config/links", "Update the links of the running cluster, pending confirmation.", change, ROOT,
         ChangeParameters, str,
+    ),
+    Endpoint(
+        "POST", "/cluster/config/links/repair", "Change link addresses on this node while it has no quorum.", repair,
+        ROOT, LinkParameters,
     ),
     Endpoint(
         "GET", "/cluster/config/links/plan", "Preview the steps and warnings for a link change.", plan, AUDIT,

@@ -95,7 +95,7 @@ async def test_undoing_the_removal_or_joining_again_ends_the_lockout(rig):
     await rig.ask(UndoRemoval("delta"))
     conf, key = alpha.local_store.tree.read("corosync.conf"), alpha.options.authkey.read_bytes()
     admission = Admission(corosync_conf=conf.decode(), corosync_authkey=key.decode("latin-1"))
-    await delta.removed.readmission._readmit(admission)  # the rig has no web server
+    await delta.removed.readmission.readmit(admission)  # the rig has no web server
     await rig.until(lambda: delta.local_store.replica.writable and delta.storages.room("ceph"))
     await rig.ask(ALLOCATE, "delta")
 

@@ -296,7 +296,7 @@ async def ask(office: Office, shown: bytes) -> str:
     keys = SimpleNamespace(corosync=alpha.disk.read_bytes)
     body = msgspec.json.encode({"node": "gamma", "fingerprint": seen})
     request = PeerStanding(3, Secret(proof(shown, 3, now_s, body)), body)
-    said = await MembershipStatusHandlers(alpha.local_store, keys).status(request)
+    said = await MembershipStatusHandlers(alpha.local_store, keys, readmission=None).status(request)
     return said.admission.corosync_authkey
 
 
