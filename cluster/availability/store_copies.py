@@ -18,7 +18,7 @@ from cluster.guests import config, unfinished
 from cluster.guests.keys import Kind
 from cluster.guests.ownership import named_images
 from cluster.guests.volume_ids import storage_of
-from cluster.guests.without_quorum import attached_disks, is_diskless, shared_disk
+from cluster.guests.without_quorum import is_diskless, shared_disk
 from cluster.message import Message
 from cluster.storage import definition, edits
 
@@ -68,9 +68,8 @@ def may_conflict(files: Mapping[str, bytes], node: str) -> bool:
 
 def may_share_disks(guest: config.GuestConfig, storage_cfg: bytes | None) -> bool:
     """A missing `shared` flag on a directory or device proves nothing: the cluster may have set it since."""
-    attached = (each["volume"] for each in attached_disks(guest).values() if each.get("media") != "cdrom")
-    volumes = {*attached, *named_images(guest), *unfinished.volumes(guest)} - {"none", "cdrom"}
-    return bool(shared_disk(guest, ())) or not _local_storages(storage_cfg).issuperset(map(storage_of, volumes))
+    local, volumes = _local_storages(storage_cfg), {*named_images(guest), *unfinished.volumes(guest)}
+    return bool(shared_disk(guest, local)) or not local.issuperset(map(storage_of, volumes))
 
 
 def inherited_sharing(restored_cfg: bytes, clusters_cfg: bytes | None) -> dict[str, bytes]:

@@ -15,7 +15,7 @@ from cluster.guests.config import GuestConfig
 from cluster.guests.firmware import TPM_DISK
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
-from cluster.guests.volume_ids import is_iso, storage_of
+from cluster.guests.volume_ids import is_iso, is_of_host, storage_of
 from cluster.message import Message
 
 BOOT_WAIT_OPTION, BOOT_WAIT_S = "onboot-quorum-wait", 60
@@ -31,7 +31,7 @@ class Guest:
     is_in_doubt: bool
 
 
-def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: bool) -> str:
+def refusal(guest: Guest, local_storages: Collection[str], *, others_are_off: bool) -> str:
     """Why the guest must wait for quorum, or "". `others_are_off` is the administrator's statement."""
     values = guest.config.main
     if guest.has_ha:
@@ -47,17 +47,21 @@ def refusal(guest: Guest, shared_storages: Collection[str], *, others_are_off: b
     advice = Message("If the missing nodes are powered off, lower the expected votes to start it.")
     if guest.has_replica:
         return Message("It is replicated to another node. {advice}", advice=advice)
-    if key := shared_disk(guest.config, shared_storages):
+    if key := shared_disk(guest.config, local_storages):
+        if is_of_host(attached_disks(guest.config)[key]["volume"]):
+            return Message("Its disk {key} is a host path, which may be shared. {advice}", key=key, advice=advice)
         return Message("Its disk {key} is on shared storage. {advice}", key=key, advice=advice)
     if is_diskless(guest.config):
         return Message("It has no local disk, so it could run on another node. {advice}", advice=advice)
     return ""
 
 
-def shared_disk(config: GuestConfig, shared_storages: Collection[str]) -> str:
-    """The key of a disk that other nodes can open, or ""."""
+def shared_disk(config: GuestConfig, local_storages: Collection[str]) -> str:
+    """The key of a disk that other nodes may be able to open, or "". A host path may lead to a share or a SAN."""
     for key, disk in attached_disks(config).items():
-        if is_true(disk.get("shared")) or storage_of(disk["volume"]) in shared_storages:
+        volume = disk["volume"]
+        is_optical = volume in ("none", "cdrom") or (disk.get("media") == "cdrom" and is_of_host(volume))
+        if is_true(disk.get("shared")) or not (is_optical or storage_of(volume) in local_storages):
             return key
     return ""
 

@@ -41,7 +41,7 @@ PARTITION_MUTANTS = {
         "if observed.quorum_critical and", "if len(observed.in_ring) == 1 or observed.quorum_critical and",
     ),
     "a withdrawn node counts as fenced": MUTANTS["the master does not wait"],
-    "shared disks start without quorum": (without_quorum, "shared_disk", "in shared_storages", "in ()"),
+    "shared disks start without quorum": (without_quorum, "shared_disk", "in local_storages", "or True"),
     "a migrating guest starts without quorum": (without_quorum, "refusal", '== "migrate"', '== ""'),
     "an uncommitted lock is ignored": (without_quorum, "refusal", "guest.is_in_doubt or", ""),
     "no node withdraws": (Withdrawal, "step", "self._switch()", "pass"),

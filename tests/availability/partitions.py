@@ -122,7 +122,7 @@ class PartitionScenario(FaultScenario):
             uncommitted = StoreQuorum(daemon.process, None, None, None).uncommitted()
             in_doubt = any(start_rule.puts_in_doubt(each, found) for each in uncommitted)
             guest = without_quorum.Guest(found.config, has_ha=False, has_replica=False, is_in_doubt=in_doubt)
-            if not (without_quorum.refusal(guest, {"nas"}, others_are_off=False) if no_quorum else LOCK in config):
+            if not (without_quorum.refusal(guest, {"local"}, others_are_off=False) if no_quorum else LOCK in config):
                 self.cluster.begin(daemon.machine, sid)
 
         daemon.ask(ReadRequested, ReadCancelled, confirmed)

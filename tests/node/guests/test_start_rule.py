@@ -21,12 +21,14 @@ JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
     ("line", "starts", "starts_if_others_are_off"),
     [
         ("scsi0: local:100/vm-100-disk-0.raw", True, True),
-        ("scsi0: /dev/sdb", True, True),
-        ("ide2: nas:iso/debian.iso,media=cdrom\nscsi0: /dev/sdb", True, True),
+        ("scsi0: /dev/disk/by-id/wwn-0x5000c500a1b2c3d4", False, True),
+        ("scsi0: /mnt/pve/nas/images/100/vm-100-disk-0.raw", False, True),
+        ("ide2: nas:iso/debian.iso,media=cdrom\nscsi0: local:100/vm-100-disk-0.raw", True, True),
+        ("ide0: cdrom,media=cdrom\nide1: /dev/sr0,media=cdrom\nide2: none\nscsi0: local:100/a.raw", True, True),
         ("ide2: local:iso/debian.iso,media=cdrom\nide3: none,media=cdrom", False, True),
         ("net0: virtio", False, True),
-        ("unused0: nas:100/vm-100-disk-0.raw\nscsi0: /dev/sdb", True, True),
-        ("mp0: /srv,mp=/srv", True, True),
+        ("unused0: nas:100/vm-100-disk-0.raw\nscsi0: local:100/vm-100-disk-1.raw", True, True),
+        ("mp0: /srv,mp=/srv", False, True),
         ("scsi0: nas:100/vm-100-disk-0.raw", False, True),
         ("scsi0: size=1G,file=nas:vm-100-disk-0", False, True),
         ("scsi0: /dev/mapper/lun,shared=1", False, True),
@@ -42,7 +44,7 @@ JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
 def test_which_settings_need_quorum(line, starts, starts_if_others_are_off):
     config = parse(line.encode(), Kind.CONTAINER if line.startswith("mp") else Kind.MACHINE)
     guest = Guest(config, has_ha=False, has_replica=False, is_in_doubt=False)
-    assert [not refusal(guest, {"nas"}, others_are_off=off) for off in (False, True)] == [
+    assert [not refusal(guest, {"local"}, others_are_off=off) for off in (False, True)] == [
         starts,
         starts_if_others_are_off,
     ]
@@ -51,6 +53,13 @@ def test_which_settings_need_quorum(line, starts, starts_if_others_are_off):
 @pytest.mark.parametrize(("text", "seconds"), [("0", 0), ("90 # UPS\r", 90), ("Forever", math.inf), ("-1", math.inf)])
 def test_the_wait_at_boot_is_read_from_the_datacenter_options(text, seconds):
     assert (boot_wait_s(b""), boot_wait_s(f"onboot-quorum-wait: {text}\n".encode())) == (60, seconds)
+
+
+async def test_a_vm_with_a_disk_given_by_its_host_path_waits_for_quorum(office):
+    await office.files.change(100, lambda config: config.main.update(scsi1="/mnt/pve/nas/a.raw"), ROOT)
+    office.quorum.present = False
+    office.power.start(100, ROOT)
+    assert "Its disk scsi1 is a host path" in await office.tasks.outcome() and not await office.hypervisor.running()
 
 
 async def test_a_local_vm_starts_without_a_write_and_warns_about_pending_changes(office):

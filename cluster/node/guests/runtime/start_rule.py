@@ -99,9 +99,9 @@ class StartRule:
             has_replica=any(job.guest_id == guest_id for job in jobs.read_jobs(files.read(jobs.PATH) or b"")),
             is_in_doubt=awaits_replica or any(puts_in_doubt(each, found) for each in self.quorum.uncommitted()),
         )
-        shared = {each.name for each in self.storages() if each.shared}
+        local = {each.name for each in self.storages() if not each.shared}
         return self.quorum.exclusion() or without_quorum.refusal(
-            guest, shared, others_are_off=self.quorum.others_are_off()
+            guest, local, others_are_off=self.quorum.others_are_off()
         )
 
 
