@@ -3,10 +3,11 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 from functools import lru_cache
 
+from cluster.access.names import split_token
 from cluster.backup.calendar import CalendarEvent, read_event
 from cluster.backup.retention import OPTIONS, Retention
 from cluster.errors import InvalidInput, wrong_field
@@ -129,6 +130,21 @@ def changed(before: Mapping[str, str], given: Mapping[str, str]) -> dict[str, st
     kept |= {key: "1" for key in ("all", "disable") if kept.get(key) == ""}  # a bare key is true
     cleared = dict.fromkeys(SELECTIONS if selections else (), "")
     return {key: value.strip() for key, value in {**kept, **cleared, **given}.items() if value.strip()}
+
+
+def without_owners(data: bytes, auth_ids: Collection[str]) -> bytes:
+    """For deleted users and API tokens, because their IDs may be used again.
+
+    A token's schedule passes to its user. It is disabled, because the user may have more privileges."""
+    for section in parse(data).sections if auth_ids else ():
+        owner = section.properties.get("owner", "")
+        user = split_token(owner)[0]
+        if user in auth_ids:
+            data = replaced(data, section.kind, section.name, None)
+        elif owner in auth_ids:
+            section.properties |= {"owner": user, "disable": "1"}
+            data = replaced(data, section.kind, section.name, section)
+    return data
 
 
 def without_guest(data: bytes, guest_id: int) -> bytes:

@@ -7,6 +7,7 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
+from cluster.access.names import is_self_or_token
 from cluster.errors import wrong_field
 from datacenter.api import internal_call
 from datacenter.api.guests.snapshot_schedules import ALL, ONE
@@ -28,7 +29,8 @@ TIMES = (
 )
 MAY_CREATE = Guard(lambda privs, row: privs.holds_within("VM.Snapshot"), _("Requires VM.Snapshot on a guest."))
 MAY_EDIT = Guard(
-    lambda privs, row: row.get("owner") == privs.user or privs.holds("Sys.Modify"), _("Requires Sys.Modify on /.")
+    lambda privs, row: is_self_or_token(privs.user, row.get("owner", "")) or privs.holds("Sys.Modify"),
+    _("Requires Sys.Modify on /."),
 )
 _FIELDS = (
     Field("schedule", _("Schedule"), hint=_("In each node's time zone."), required=True, suggestions=TIMES),

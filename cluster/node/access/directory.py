@@ -10,7 +10,7 @@ from collections.abc import Callable
 from dataclasses import dataclass
 from typing import Any, Generic, TypeVar
 
-from cluster.access import domains, hashes, reserve, saved_keys, sessions, tfa, user_cfg
+from cluster.access import domains, hashes, reserve, sessions, tfa, user_cfg
 from cluster.access.hashes import Hashes
 from cluster.access.sessions import Sessions
 from cluster.access.tfa import SecondFactors
@@ -19,10 +19,10 @@ from cluster.conflicts import read_modify_write
 from cluster.errors import Busy
 from cluster.formats.sections import Section
 from cluster.message import Message
+from cluster.node.access import user_records
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
-from cluster.store_files import guest_lifecycle
 
 T = TypeVar("T")
 
@@ -111,9 +111,12 @@ class Draft:
         self.tree = tree
         self._copies: dict[_File[Any], tuple[Any, bytes]] = {}  # each with its rendering before the edit
         self._raw: dict[str, bytes | None] = {}
+        self._former_ids: set[str] = set()
 
     @property
     def users(self) -> UserConfig:
+        if _USERS not in self._copies:
+            self._former_ids = user_records.auth_ids(self._copy(_USERS))
         return self._copy(_USERS)
 
     @property
@@ -148,8 +151,7 @@ class Draft:
                 check(file.path, before, text)
                 changed[file.path] = text
         if user_cfg.PATH in changed:
-            changed.update(guest_lifecycle.pruned_trash(self.tree, self.users))
-            changed.update(dict.fromkeys(self._orphaned_keys()))
+            changed |= user_records.pruned(self.tree, self._former_ids, self.users)
         changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}
         operations: list[AnyOperation] = [
             Expect(path, "" if (old := self.tree.read(path)) is None else digest_of(old)) for path in changed
@@ -159,11 +161,6 @@ class Draft:
                 operations.append(Mkdir(path.rpartition("/")[0], parents=True))
             operations.append(Remove(path, missing_ok=True) if new is None else Write(path, new))
         return operations
-
-    def _orphaned_keys(self) -> list[str]:
-        """The saved SSH keys of deleted users, which must not pass to a new user with the same name."""
-        stored = {f"{saved_keys.FOLDER}/{each.name}" for each in self.tree.listing(saved_keys.FOLDER) or ()}
-        return sorted(stored.difference(map(saved_keys.path_of, self.users.users))) if stored else []
 
     def _copy(self, file: _File[T]) -> T:
         if file not in self._copies:

@@ -94,6 +94,7 @@ class UserHandlers:
 
         def edit(draft: Draft) -> None:
             edits.add_user(draft.users, request.userid, user, request.groups)
+            _delete_hash(draft, request.userid)  # left behind if an earlier user was deleted in an editor
             if stored is not None:
                 put_hash(draft, request.userid, stored)
 
@@ -158,10 +159,14 @@ def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
     for token in edits.user(draft.users, userid).tokens:
         draft.tokens.of.pop(f"{userid}!{token}", None)
     edits.remove_user(draft.users, userid)
-    if realm_of(userid) == "pve":
-        draft.shadow.of.pop(userid.rpartition("@")[0], None)
+    _delete_hash(draft, userid)
     draft.factors.forget(userid)
     sessions.end_in(draft, userid)
+
+
+def _delete_hash(draft: Draft, userid: str) -> None:
+    if realm_of(userid) == "pve":
+        draft.shadow.of.pop(userid.rpartition("@")[0], None)
 
 
 def _text(request: requests.UserAdd | requests.UserChange, name: str) -> str:

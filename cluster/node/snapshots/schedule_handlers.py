@@ -11,6 +11,7 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 
 from cluster.access import pools, user_cfg
+from cluster.access.names import is_self_or_token
 from cluster.control import snapshot_requests as requests
 from cluster.control.snapshot_requests import ScheduleRow
 from cluster.errors import Conflict, NotFound, wrong_field
@@ -43,6 +44,10 @@ def _may_snapshot(rights: Rights, request: require.ForUser) -> None:
         rights.demand(request.user, "/vms", "VM.Snapshot")
 
 
+def _owns(user: str, section: Section) -> bool:
+    return is_self_or_token(user, section.properties.get("owner", ""))
+
+
 @dataclass(frozen=True)
 class ScheduleHandlers:
     store: Store
@@ -60,7 +65,7 @@ class ScheduleHandlers:
         is_auditor, rows = self.rights.may(request.user, "/", "Sys.Audit"), []
         for name in sorted(self.selection.schedules().sections):
             section = self.selection.schedules().sections.get(name)
-            if section and (is_auditor or section.properties.get("owner") == request.user):
+            if section and (is_auditor or _owns(request.user, section)):
                 rows.append(self._row(section, request.user, last_s.get(name)))
                 await asyncio.sleep(0)  # each may cover thousands of guests
         return rows
@@ -107,7 +112,7 @@ class ScheduleHandlers:
 
     def _editable(self, name: str, user: str) -> Section:
         section = self.selection.schedules().sections.get(name)
-        if section is None or section.properties.get("owner") != user:
+        if section is None or not _owns(user, section):
             self.rights.demand(user, "/", "Sys.Modify")
         if section is None:
             raise NotFound(Message("Snapshot schedule {name} does not exist.", name=name))
@@ -123,7 +128,7 @@ class ScheduleHandlers:
         schedule = schedules.checked(after := Section(KIND, before.name, values))
         if schedule.enabled and schedule.event.next_after(now_s, None) is None:
             raise wrong_field("schedule", Message("This schedule never runs."))
-        if schedule.owner != user:  # the editor must not gain the owner's privileges
+        if not _owns(user, after):  # the editor must not gain the owner's privileges
             covered = (f"/vms/{each}" for each in self.selection.guests(schedule, self.files.ids()))
             self.rights.demand_on_each(user, ("/vms", *covered), "VM.Snapshot")
         if schedule.pool not in ("", old.get("pool")):
