@@ -5,6 +5,7 @@ from __future__ import annotations
 import ctypes
 import errno
 import os
+import re
 import socket
 import stat
 import subprocess
@@ -18,6 +19,7 @@ import pytest
 from tests.store.mounted import Mounted, mounted
 
 LIMIT = 1 << 20
+ROOT = Path(__file__).resolve().parents[2]
 
 
 @pytest.fixture(scope="module")
@@ -243,6 +245,15 @@ def test_a_lock_ends_on_request_after_120_seconds_and_not_before(mount: Mounted)
     assert mount.content("priv/lock") is None and "priv/lock/storage" not in mount.command("entries")
     path.mkdir()  # the next one takes it
     path.rmdir()
+
+
+def test_the_manual_s_lock_example_takes_over_an_expired_lock(mount: Mounted) -> None:
+    (example,) = re.findall("```sh\n(lock=.*?)```", (ROOT / "docs/reference/files.md").read_text(), re.DOTALL)
+    (mount.path / "counter").write_text("1\n")
+    (mount.path / "priv/lock/counter").mkdir()
+    mount.command("later", 121)
+    subprocess.run(["sh", "-c", example.replace("/etc/pve", str(mount.path))], check=True, timeout=60)
+    assert (mount.path / "counter").read_text() == "2\n" and not (mount.path / "priv/lock/counter").exists()
 
 
 def test_a_refresh_renews_a_lock(mount: Mounted) -> None:
