@@ -6,6 +6,7 @@ from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
 from cluster.access import names, text, totp
+from cluster.access.stored_secrets import Addresses
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats import sections
 from cluster.formats.key_values import read_property_string
@@ -19,6 +20,7 @@ REQUIRED = {
     "ad": ("domain", "server1"),
     "openid": ("client-id", "issuer-url"),
 }
+LDAP_MODES = ("ldap", "ldaps", "ldap+starttls")
 KINDS = ("pam", "pve", *REQUIRED)
 FLAGS = ("default", "autocreate", "verify", "secure", "case-sensitive", "query-userinfo")
 ON_BY_DEFAULT = ("verify", "query-userinfo", "case-sensitive")  # an unverified certificate proves nothing
@@ -63,6 +65,30 @@ def _demand(written: str) -> Demand:
     except (ValueError, KeyError):
         return Demand("")
     return found if found.step_s > 0 and found.digits in totp.DIGITS_SHOWN else Demand("")
+
+
+def ldap_mode(settings: Mapping[str, str]) -> str:
+    mode = settings.get("mode", "").lower() or ("ldaps" if settings.get("secure", "0") != "0" else "ldap")
+    return mode if mode in LDAP_MODES else "ldaps"
+
+
+def ldap_port(settings: Mapping[str, str]) -> str:
+    return settings.get("port") or ("636" if ldap_mode(settings) == "ldaps" else "389")
+
+
+def ldap_hosts(settings: Mapping[str, str]) -> list[str]:
+    return [settings[key] for key in ("server1", "server2") if settings.get(key)]
+
+
+def addresses(realm: Section) -> Addresses:
+    """Where the realm's secret is sent. An issuer's path counts, because its document names the token endpoint."""
+    settings = realm.properties
+    if realm.kind == "openid":
+        return frozenset({(settings.get("issuer-url", "").rstrip("/"),)})
+    mode = ldap_mode(settings)
+    is_verified = mode != "ldap" and settings.get("verify") != "0"
+    trust = ("verified", settings.get("capath", "")) if is_verified else ()
+    return frozenset((mode, host, ldap_port(settings), *trust) for host in ldap_hosts(settings))
 
 
 def spelled(realms: Mapping[str, Section], users: Collection[str], typed: str) -> str:

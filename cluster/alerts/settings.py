@@ -11,6 +11,7 @@ from collections.abc import Iterable, Mapping
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
+from cluster.access.stored_secrets import Addresses
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import CRITICAL, DURATIONS, KINDS, SEVERITIES, THRESHOLDS, USAGE_PERCENT
 from cluster.errors import InvalidInput, wrong_field
@@ -189,6 +190,26 @@ def _one_of(choices: Iterable[str]) -> str:
 def secret_of(target: Section, secrets: bytes | None) -> str:
     stored = (one for one in parse(secrets or b"").sections if (one.kind, one.name) == (target.kind, target.name))
     return next((one.properties.get("secret", "") for one in stored), "")
+
+
+def smtp_mode(target: Section) -> str:
+    return target.properties.get("mode", "starttls")
+
+
+def smtp_port(target: Section) -> str:
+    return target.properties.get("port", {"tls": "465", "starttls": "587"}.get(smtp_mode(target), "25"))
+
+
+def addresses(target: Section) -> Addresses:
+    """Where the target's secret is sent. A URL's path does not count, so that an ntfy topic can change."""
+    if target.kind == "smtp":
+        return frozenset({(smtp_mode(target), target.properties.get("server", "").lower(), smtp_port(target))})
+    try:
+        parts = urlsplit(target.properties.get("url", ""))
+        port = parts.port or (443 if parts.scheme == "https" else 80)
+    except ValueError:  # in a hand-edited file
+        return frozenset()
+    return frozenset({(parts.scheme, parts.hostname or "", str(port))})
 
 
 def is_address(text: str) -> bool:

@@ -9,8 +9,9 @@ from collections.abc import Callable, Mapping
 from dataclasses import replace
 from functools import lru_cache
 
+from cluster.access.stored_secrets import Addresses
 from cluster.errors import wrong_field
-from cluster.formats import ceph_conf
+from cluster.formats import ceph_conf, ceph_monitors
 from cluster.formats.text import read_text
 from cluster.message import Message
 from cluster.storage.definition import REPOSITORY, Storage
@@ -37,6 +38,24 @@ _CEPH_KEY_BYTES = 28  # type, time, length and a 128-bit key
 def files_of(kind: str, settings: Mapping[str, str]) -> Mapping[str, str]:
     """The file of each secret parameter, with `{}` for the storage's name."""
     return _RESTIC if REPOSITORY in settings else _BY_KIND.get(kind, {})
+
+
+def addresses(storage: Storage) -> Addresses:
+    """Where the storage's secrets are used. All mount options count, because many select a server or a protocol."""
+    settings = storage.properties
+    connection = (settings.get("options", ""), settings.get("smbversion", "default"))
+    if KEYRING in files_of(storage.kind, settings):
+        servers = _monitors(settings.get("monhost", ""))
+    else:
+        servers = [settings.get(REPOSITORY) or settings.get("server", "")]
+    return frozenset((each, *connection) for each in servers)
+
+
+def _monitors(monhost: str) -> list[str]:
+    try:
+        return ceph_monitors.mon_host(monhost).split(",")
+    except ValueError:  # also without `monhost`, which selects those in ceph.conf
+        return [monhost]
 
 
 def stored_form(kind: str, key: str, value: str, settings: Mapping[str, str]) -> bytes:

@@ -177,7 +177,7 @@ def _fields(kind: str) -> tuple[Field, ...]:
 
 
 async def _create(request: Any, params: dict[str, Any]) -> None:
-    """The API would replace a setting of the same name, and send its secret to the new address."""
+    """The API would replace a setting of the same name."""
     if any(row["id"] == params["id"] for row in await _of(request, params["type"])):
         raise wrong_field("id", gettext("'{name}' already exists").format(name=params["id"]))
     await internal_call.ask(request, "PUT", SETTING, params)

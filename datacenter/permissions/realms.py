@@ -55,15 +55,18 @@ _SERVER = (
         optional=True,
     ),
 )
+_BIND = (
+    Field("bind_dn", _("Bind DN"), hint=_("Default: anonymous bind."), optional=True),
+    Field("password", _("Bind password"), "password", optional=True, autocomplete="new-password"),
+)
 _LDAP = (
     *_SERVER,
     Field("base_dn", _("Base DN"), hint=_("Example: dc=example,dc=org")),
     Field("user_attr", _("User name attribute"), value="uid"),
     Field("filter", _("User filter"), optional=True),
-    Field("bind_dn", _("Bind DN"), hint=_("Default: anonymous bind."), optional=True),
-    Field("password", _("Bind password"), "password", optional=True, autocomplete="new-password"),
+    *_BIND,
 )
-_AD = (*_SERVER, Field("domain", _("Domain")))
+_AD = (*_SERVER, Field("domain", _("Domain")), *_BIND)
 _OPENID = (
     Field("issuer-url", _("Issuer URL"), hint=_("Example: https://id.example.org")),
     Field("client-id", _("Client ID")),
@@ -97,6 +100,7 @@ async def _settings(request: Any, row: Values) -> Values:
     """Truths are texts in the file; the digest sees to it that nobody else's change is lost."""
     found = await internal_call.ask(request, "GET", _ONE, {"realm": row["realm"]})
     shown = {key: "" if value in ("0", 0) else value for key, value in found.items()}
+    shown.setdefault("mode", "ldaps" if found.get("secure") else "ldap")
     return {**shown, "tfa": "tfa" in found, _HAD_DEMAND: "1" if "tfa" in found else ""}
 
 

@@ -13,6 +13,7 @@ from contextlib import contextmanager
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from cluster.access.domains import ldap_hosts, ldap_mode, ldap_port
 from cluster.errors import Unavailable
 from cluster.formats.text import read_text
 from cluster.message import Message
@@ -22,7 +23,6 @@ if TYPE_CHECKING:
 
 TIMEOUT_S = 5
 SHARED = "/etc/pve/"  # such paths are read from the store, not through the mount
-MODES = ("ldap", "ldaps", "ldap+starttls")
 UNAVAILABLE = Message("No directory server of this realm is available. Try again later, or ask an administrator.")
 
 log = logging.getLogger(__name__)
@@ -113,7 +113,7 @@ def bound(
     )
     try:
         connection.open(read_server_info=False)
-        if _mode(settings) == "ldap+starttls" and not connection.start_tls(read_server_info=False):
+        if ldap_mode(settings) == "ldap+starttls" and not connection.start_tls(read_server_info=False):
             raise LDAPStartTLSError("StartTLS failed")
         if not connection.bind(read_server_info=False):
             raise LDAPBindError("the server returned a referral")
@@ -142,17 +142,15 @@ def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]
 
     from cluster.node.access.ldap_tls import Tls
 
-    mode = _mode(settings)
-    port = int(settings.get("port") or (636 if mode == "ldaps" else 389))
+    mode, port = ldap_mode(settings), int(ldap_port(settings))
     try:
         tls = Tls(**_trust(settings, authorities)) if mode != "ldap" else None
     except (LDAPException, UnicodeDecodeError):
         log.warning("The CA certificates for directory server %s cannot be read.", settings.get("server1"))
         raise Unavailable(UNAVAILABLE) from None
-    hosts = [settings[key] for key in ("server1", "server2") if settings.get(key)]
     return [
         ldap3.Server(host, port, use_ssl=mode == "ldaps", tls=tls, connect_timeout=TIMEOUT_S, get_info=ldap3.NONE)
-        for host in hosts
+        for host in ldap_hosts(settings)
     ]
 
 
@@ -168,11 +166,6 @@ def _trust(settings: Settings, authorities: bytes | None) -> dict[str, Any]:
             raise LDAPSSLConfigurationError("there is no such file in the configuration")
         return {"validate": ssl.CERT_REQUIRED, "ca_certs_data": authorities.decode("ascii")}
     return {"validate": ssl.CERT_REQUIRED, "ca_certs_path" if Path(path).is_dir() else "ca_certs_file": path or None}
-
-
-def _mode(settings: Settings) -> str:
-    mode = settings.get("mode", "").lower() or ("ldaps" if settings.get("secure", "0") != "0" else "ldap")
-    return mode if mode in MODES else "ldaps"
 
 
 def _entry(server: ldap3.Server, settings: Settings, secret: bytes, name: str) -> str | None:

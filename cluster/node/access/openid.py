@@ -202,6 +202,7 @@ def _fetch(request: urllib.request.Request) -> Document:
         with urllib.request.build_opener(_NoRedirects).open(request, timeout=TIMEOUT_S) as answer:
             found = json.loads(answer.read(RESPONSE_BYTES_MAX))
     except urllib.error.HTTPError as error:
+        error.close()
         if error.code in (400, 401, 403):
             raise Unauthenticated(REFUSED) from None
         raise Unavailable(Message("The provider returned an invalid response.")) from None

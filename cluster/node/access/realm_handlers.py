@@ -6,7 +6,7 @@ import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cluster.access import domains, realm_sync
+from cluster.access import domains, realm_sync, stored_secrets
 from cluster.control import realm_requests as requests
 from cluster.control.access_requests import flag
 from cluster.control.responses import TaskStarted
@@ -86,10 +86,18 @@ class RealmHandlers:
         await self._save(request, edit)
 
     async def _save(self, request: requests.RealmAdd | requests.RealmChange, edit: Callable[[Draft], None]) -> None:
+        def checked(draft: Draft) -> Section:
+            before = self.directory.realms().get(request.realm)
+            edit(draft)
+            after = domains.parse(domains.render(draft.realms))[request.realm]
+            kept = _kept_secrets(draft, after, request)
+            former = domains.addresses(before) if before else None
+            stored_secrets.check_kept(kept, former, domains.addresses(after), request.user)
+            return after
+
         if request.check_connection:
-            edit(draft := self.directory.draft())
-            await self.passwords.check_connection(draft.realms[request.realm], request.password)
-        await self.directory.change(edit, user=request.user)
+            await self.passwords.check_connection(checked(self.directory.draft()), request.password)
+        await self.directory.change(checked, user=request.user)
 
     @handles(requests.RealmRemove, _may_allocate)
     async def remove(self, request: requests.RealmRemove) -> None:
@@ -108,9 +116,10 @@ class RealmHandlers:
             raise InvalidInput("This realm cannot be synchronized.", fields={"realm": reason})
         options = realm_sync.read_options(request.options, realm.properties.get("sync-defaults-options", ""))
         reader = Reader(realm.name, realm.kind, dict(realm.properties))
+        secret, authorities = credentials(directory, realm)  # by the task's start, they may be another server's
 
         async def work(task: TaskContext) -> None:
-            found = await asyncio.to_thread(reader.read, *credentials(directory, realm))
+            found = await asyncio.to_thread(reader.read, secret, authorities)
             task.log(f"Found {len(found.users)} users and {len(found.groups)} groups in the directory.")
             for name in reader.skipped:
                 task.warn(f"Skipping {name}: not a valid user or group name.")
@@ -129,6 +138,12 @@ class RealmHandlers:
 
         kind = "auth-realm-sync-test" if request.trial else "auth-realm-sync"
         return {"upid": self.tasks.start(kind, realm.name, request.user, work)}
+
+
+def _kept_secrets(draft: Draft, realm: Section, request: requests.RealmAdd | requests.RealmChange) -> list[str]:
+    if realm.kind in ("ldap", "ad"):
+        return ["password"] if request.password is None and draft.tree.read(ldap.secret_path(realm.name)) else []
+    return [key for key in SECRET_KEYS if realm.properties.get(key) and key not in request.settings]
 
 
 def _public_row(realm: Section) -> requests.RealmRow:

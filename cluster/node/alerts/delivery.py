@@ -19,7 +19,7 @@ from typing import Any
 from urllib.parse import urlsplit
 
 from cluster.alerts.notification import shortened
-from cluster.alerts.settings import HEARTBEAT, NEEDED, TEMPLATE, fill, recipients
+from cluster.alerts.settings import HEARTBEAT, NEEDED, TEMPLATE, fill, recipients, smtp_mode, smtp_port
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.outgoing.connection import TIMEOUT_S, Resolve, open_line
@@ -70,8 +70,7 @@ def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Re
 
 
 def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Delivery:
-    given, mode = target.properties, target.properties.get("mode", "starttls")
-    port = int(given.get("port", {"tls": "465", "starttls": "587"}.get(mode, "25")))
+    given, mode, port = target.properties, smtp_mode(target), int(smtp_port(target))
     to, context = recipients(given["to"]), ssl.create_default_context()
     mail = EmailMessage()
     mail["Subject"], mail["From"], mail["To"] = values["title"], given["from"], ", ".join(to)

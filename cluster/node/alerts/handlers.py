@@ -30,11 +30,11 @@ class AlertHandlers:
     async def set(self, request: AlertSet) -> None:
         section = Section(request.type, request.id, dict(request.properties))
         secret = None if request.value is None else request.value.reveal()
-        await self.alerting.change(section, request.type, request.id, secret, request.user)
+        await self.alerting.put(section, secret, request.user)
 
     @handles(AlertRemove, _modify)
     async def remove(self, request: AlertRemove) -> None:
-        await self.alerting.change(None, request.type, request.id, None, request.user)
+        await self.alerting.remove(request.type, request.id, request.user)
 
     @handles(AlertTest, _modify)
     async def test(self, request: AlertTest) -> TestResult:

@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from cluster.access import user_cfg
-from cluster.alerts import conditions, resolution, routing, settings
+from cluster.alerts import conditions, edits, resolution, routing, settings
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
@@ -22,10 +22,10 @@ from cluster.alerts.retries import Retries, Retry
 from cluster.alerts.sender import Sender, has_quorum
 from cluster.alerts.usage_conditions import UsageConditions
 from cluster.control.alert_requests import AlertOverview, AlertRule
-from cluster.errors import Forbidden, InvalidInput, NotFound, wrong_field
+from cluster.errors import Forbidden, NotFound, wrong_field
 from cluster.events import task_text
 from cluster.events.recorded import Recorded
-from cluster.formats.sections import Section, parse, render
+from cluster.formats.sections import Section
 from cluster.health import releases
 from cluster.message import Message, clipped, joined
 from cluster.model import AlertState, ClusterState, TaskState
@@ -35,12 +35,14 @@ from cluster.node.alerts.subjects import Subjects
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
+from cluster.node.proposals import propose
 from cluster.node.status.board import Board
 from cluster.node.status.messages import AlertsSaid, encode
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.operations import Mkdir, Write
+from cluster.node.store.operations import writes
 from cluster.replica.tree import AnyOperation
+from cluster.replication.records import unchanged
 from cluster.store_files.masks import Secrets
 
 LOOK_EVERY_S = 1.0
@@ -300,7 +302,11 @@ class Alerting(NodeService):
         )
 
     async def deliver(self, target: Section, values: dict[str, str]) -> Delivery:
-        return await asyncio.to_thread(deliver, target, self._secret(target), values)
+        """A retry's `target` may be outdated, and the secret belongs to the current address."""
+        current = self.settings.find(target.kind, target.name)
+        if current and settings.addresses(current) != settings.addresses(target):
+            target = current
+        return await asyncio.to_thread(deliver, target, self._secret(target) if current else "", values)
 
     def _values(self, notification: Notification) -> dict[str, str]:
         one, state = notification.first, self._state()
@@ -374,32 +380,24 @@ class Alerting(NodeService):
         values |= {"status": "test", "word": "test", "severity": "info"}
         return await self.deliver(target, values)
 
-    async def change(self, section: Section | None, kind: str, name: str, secret: str | None, user: str) -> None:
-        """Creates or replaces a setting; None deletes it. Raises InvalidInput, NotFound."""
-        if section is not None:
-            settings.check(section)
-            self._check_routing(section)
-            if (vmid := section.properties.get("vmid")) and int(vmid) not in self._guests.ids():
-                raise wrong_field("vmid", Message("Guest {vmid} does not exist.", vmid=vmid))
-            if section.is_on("local") and user != "root@pam":
-                raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
-        tree = self._local_store.tree
-        kept = parse(tree.read(settings.PATH) or b"").sections
-        others = [one for one in kept if (one.kind, one.name) != (kind, name)]
-        if section is None and len(others) == len(kept):
-            raise NotFound(Message("There is no such alert setting."))
-        if len(others) >= settings.SECTIONS_MAX:
-            raise InvalidInput(Message("The limit of {count} alert settings is reached.", count=settings.SECTIONS_MAX))
-        work: list[AnyOperation] = [Write(settings.PATH, render([*others, *([section] if section else [])]))]
-        if kind in settings.TARGETS and (secret is not None or section is None):
-            hidden = [
-                one
-                for one in parse(tree.read(settings.SECRETS) or b"").sections
-                if (one.kind, one.name) != (kind, name)
-            ]
-            if secret and section is not None:
-                if not secret.isprintable() or secret != secret.strip() or len(secret) > 500:
-                    raise wrong_field("secret", Message("must be one line of at most {count} characters", count=500))
-                hidden.append(Section(kind, name, {"secret": secret}))
-            work += [Mkdir("priv", parents=True), Write(settings.SECRETS, render(hidden))]
-        await self._local_store.driver.propose(work, user=user, door="api")
+    async def put(self, section: Section, secret: str | None, user: str) -> None:
+        """Creates or replaces a setting. Raises InvalidInput, Forbidden."""
+        settings.check(section)
+        self._check_routing(section)
+        if (vmid := section.properties.get("vmid")) and int(vmid) not in self._guests.ids():
+            raise wrong_field("vmid", Message("Guest {vmid} does not exist.", vmid=vmid))
+        if section.is_on("local") and user != "root@pam":
+            raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
+        await self._write(lambda read: edits.replaced(read, section, secret, user), user)
+
+    async def remove(self, kind: str, name: str, user: str) -> None:
+        """Raises NotFound."""
+        await self._write(lambda read: edits.removed(read, kind, name), user)
+
+    async def _write(self, edit: Callable[[edits.Read], dict[str, bytes]], user: str) -> None:
+        def operations() -> list[AnyOperation]:
+            tree = self._local_store.tree
+            # Both files are guarded, or concurrent changes could pair one's address with the other's secret.
+            return [unchanged(tree, settings.PATH), unchanged(tree, settings.SECRETS), *writes(edit(tree.read))]
+
+        await propose(ApiStore(self._local_store), operations, user)

@@ -81,7 +81,7 @@ class StorageHandlers:
         settings = await self.ceph_keys.with_key(request.type, request.storage, request.settings)
 
         def edit(draft: Draft) -> None:
-            drafts.add(draft, request.type, request.storage, settings)
+            drafts.add(draft, request.type, request.storage, settings, request.user)
             location = _location(request.settings)
             if location and all(_location(each.properties) != location for each in self.storages.all()):
                 _forget_repository(draft, location)
@@ -92,7 +92,7 @@ class StorageHandlers:
     async def change(self, request: requests.StorageChange) -> requests.StorageType:
         def edit(draft: Draft) -> None:
             _read(draft, request.digest)
-            drafts.change(draft, self.storages.one(request.storage), request.settings, request.delete)
+            drafts.change(draft, request.storage, request.settings, request.delete, request.user)
 
         if data_pool := request.settings.get("data-pool"):
             await self.ceph_keys.check_data_pool(self.storages.one(request.storage), data_pool)

@@ -73,7 +73,7 @@ class CephStorages:
             if (each.name, each.kind) == (name, kind) and is_same:
                 return
         complete = await self.with_key(kind, name, settings)
-        await self.directory.change(lambda draft: drafts.add(draft, kind, name, complete), user=user)
+        await self.directory.change(lambda draft: drafts.add(draft, kind, name, complete, user), user=user)
 
     async def with_key(self, kind: str, name: str, settings: Mapping[str, str]) -> dict[str, str]:
         """The settings of a new storage. One on the deployed cluster gets a key, unless it has a user or a key."""
