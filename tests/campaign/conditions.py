@@ -6,6 +6,7 @@ is running. Its victim is the host that acts, or a bystander.
 
 import contextlib
 import errno
+import os
 import re
 import shutil
 import signal
@@ -13,6 +14,7 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
+from demo.places import MOUNT
 from lab import faults
 from lab.kernel import nft
 from tests.campaign import advice, facts, invariants
@@ -282,8 +284,7 @@ def renumbered_by_hand(world, host):
         world.allowed["links", each.name], world.facts["links", each.name] = {links}, links
     for each in world.members:
         each.path(advice.CONF).write_text(text)
-        each.command("sync", advice.CONF)
-        world.power_off(each)
+        each.shut_down()
     for each in world.members:
         world.boot(each)
     invariants.check_now(world)
@@ -342,22 +343,21 @@ def fill_disk(host):
             except OSError as error:
                 if error.errno != errno.ENOSPC:
                     raise
-    host.command("sync", "-f", advice.FILLER)
+        os.fsync(filler.fileno())
 
 
 @condition("disk-full", on_actor=True)
 @condition("other-disk-full")
 def disk_full(world, host, reboots=False):
     with impairing(world, host):
-        fill_disk(host)
         if reboots:
             host.stop_daemon(signal.SIGTERM)
-            host.command("sync", "-f", advice.FILLER)
-            world.power_off(host)
+            host.shut_down()
             world.lab.start(host.name)
-            fill_disk(host)  # whatever filled it takes the space that the shutdown has freed
+        fill_disk(host)
+        if reboots:
             host.start_daemon()
-            world.boot(host)
+            world.await_daemons(host)
         yield
         world.await_daemons(host)
         with contextlib.suppress(*FAILURES):
@@ -447,6 +447,9 @@ def majority_lost(world, host):
     world.followed["found a new cluster"] += 1
     advice.leave(world, host)
     world.require(3, "the survivor is writable", lambda: host.post("/cluster/ha/status/arm-ha") or True, 30)
+    for each in rest:  # their guests' local disks are lost
+        for config in host.path(f"{MOUNT}/nodes/{world.name_of(each)}").glob("*/*.conf"):
+            config.unlink()
     membership.found_cluster(world, host)
     world.allowed |= kept
     for each in rest:

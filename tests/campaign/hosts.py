@@ -100,8 +100,13 @@ class Host(Visited):
 
     def cut_power(self):
         if self.is_on:
-            self.send(signal.SIGSTOP)  # no process may observe the failing disk
             faults.cut_power(self.lab, [self.name])
+            disks.wait_free(self.lab.image(self.name))
+
+    def shut_down(self):
+        """Unlike a power cut, this writes everything to the disk."""
+        if self.is_on:
+            self.lab.kill(self.name)
             disks.wait_free(self.lab.image(self.name))
 
     def power_on(self):
@@ -222,8 +227,8 @@ class Site:
                 marker = host.path(f"{OWN_STATE}/simulated-reboot")
                 if time.time() - marker.stat().st_mtime > 0.5:  # the response to the request is sent first
                     marker.unlink()
-                    host.command("sync", "-f", OWN_STATE)
-                    host.cut_power()
+                    host.stop_daemon(signal.SIGTERM)
+                    host.shut_down()
                     rebooted.append(host)
             if host.name in self._watchdogs.resets and not host.is_on:
                 self._watchdogs.resets.remove(host.name)

@@ -107,7 +107,7 @@ def complete_operations(world):
 
 
 def members_return(world):
-    before = world.followed.total()
+    advised = set()
 
     def are_back():
         accepted, errors = writers(world, [host for host in world.site.hosts if host.is_on])
@@ -118,15 +118,19 @@ def members_return(world):
         outsiders = [host for host in world.site.hosts if host.is_on and host not in world.members]
         if revived := [host for host in accepted if host in outsiders]:
             return Missing(f"{revived[0]} is not a member, but accepts writes")
-        for host in world.site.hosts:
-            if host.is_on and host not in accepted and (due := advice.due(world, host)):
-                advice.follow(world, host, due)
-                return Missing(f"the advice {due} on {host} did not help: {errors}")
-        if not set(world.members) <= set(accepted):
-            return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
-        for host in (*world.members, *outsiders):
+        for host in [host for host in world.site.hosts if host.is_on]:
             if tasks := host.get("/nodes/localhost/tasks", source="active"):
                 return Missing(f"{tasks[0]['upid']} is still running")
+        for host in world.site.hosts:
+            if host.is_on and host not in accepted and (due := advice.due(world, host)):
+                if (shown := advice.shown(host)) not in ("", *due):
+                    return Missing(f"the page of {host} advises {shown}, and not {' or '.join(due)}")
+                if (host, due) not in advised:
+                    advised.add((host, due))
+                    advice.follow(world, host, due)
+                return Missing(f"the advice on {host} has not helped: {errors}")
+        if not set(world.members) <= set(accepted):
+            return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
         if any(host.is_clustered for host in outsiders):
             return Missing(errors)
         for host in outsiders:
@@ -134,11 +138,11 @@ def members_return(world):
             world.retire(host)
         return common_files(world)
 
-    followed = None
-    while followed != (followed := world.followed.total()) and followed - before <= len(world.site.hosts):
+    count = None
+    while count != (count := len(advised)):
         if result := world.until(are_back, RETURN_S):  # the time starts again after a manual step
             return result
-    raise Violation(3 if followed > before else 2, f"not every member has returned: {result}")
+    raise Violation(3 if advised else 2, f"not every member has returned: {result}")
 
 
 def common_files(world):

@@ -18,7 +18,7 @@ import threading
 import time
 from pathlib import Path
 
-CLOCK_POLL_S, TRASH_POLL_S = 0.2, 0.3
+CLOCK_POLL_S, TRASH_POLL_S, PENDING_JOIN_S = 0.2, 0.3, 45.0
 IDLE = ("sh", "-c", "while :; do kill -STOP $$; done")
 
 
@@ -132,9 +132,11 @@ def main():
     folder, host = Path(os.environ["CAMPAIGN_FOLDER"]), os.environ["CAMPAIGN_HOST"]
     follow_clock(folder / f"{host}.clock")
     give_guests_processes(folder, host)
+    from cluster.membership.join import add_node
     from cluster.node.guests.lifecycle import deleted
 
-    deleted.LOOK_EVERY_S = TRASH_POLL_S  # no life lasts long enough for the usual ten minutes
+    # Both take minutes in production, which no step lasts.
+    deleted.LOOK_EVERY_S, add_node.PENDING_S = TRASH_POLL_S, PENDING_JOIN_S
     runpy.run_path(f"{checkout}/manage.py", run_name="__main__")
 
 
