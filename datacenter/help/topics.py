@@ -113,6 +113,7 @@ TOPICS: dict[str, dict[str, str]] = {
         "compare": "cluster#check-the-cluster",
         "keys": "keys",
         "links/history": "cluster-links#monitor-links",
+        "links/repair": "cluster-links#change-the-addresses-of-all-nodes",
         "links": "cluster-links#add-change-or-remove-a-link",
         "expected": "quorum#lower-the-expected-votes",
         "witness/remove": "quorum#remove-the-qdevice",

@@ -37,10 +37,11 @@ def broken_links(reports: Sequence[Report]) -> frozenset[Pair]:
 
 
 def _majority(reports: Sequence[Report], broken: frozenset[Pair], needed_votes: int) -> frozenset[int]:
-    """Prefers the nodes that can really be members, and among them those that have not withdrawn."""
+    """Prefers the nodes that have the current configuration, and among them those that have not withdrawn."""
     version = max((each.standing.config_version for each in reports), default=0)
-    able = [each for each in reports if each.standing.config_version in (0, version) and each.standing.is_stable]
-    for candidates in ([each for each in able if not each.is_withdrawn], able, reports):
+    stable = [each for each in reports if each.standing.is_stable]
+    current = [each for each in stable if each.standing.config_version in (0, version)]
+    for candidates in ([each for each in current if not each.is_withdrawn], current, stable):
         if majority := choose({each.node_id: each.standing for each in candidates}, broken, needed_votes):
             return majority
     return frozenset()

@@ -54,7 +54,8 @@ class PartitionHealing(NodeService):
     changed: Callable[[], None]
     shown: PartialPartition | None = field(default=None, init=False)
     _policy: Withdrawal | None = field(default=None, init=False)
-    _connected_ticks: int = field(default=0, init=False)
+    _was_connected: bool = field(default=False, init=False)
+    _unstable_ticks: int = field(default=0, init=False)
     _is_marked: bool = field(default=False, init=False)
     _recent: deque[PartialPartition | None] = field(default_factory=lambda: deque(maxlen=withdrawal.SETTLE_TICKS))
 
@@ -102,7 +103,7 @@ class PartitionHealing(NodeService):
             self._policy = Withdrawal(Connectivity(me), is_active=bool(self.store.suspension))
         policy, links = self._policy, self._policy.links
         self.exchange.receive(links)
-        self._connected_ticks = self._connected_ticks + 1 if self.store.connection.connected else 0
+        self._track_corosync()
         standing = self._standing(votes.get(me, 0), document.config_version)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
@@ -113,6 +114,12 @@ class PartitionHealing(NodeService):
         elif self.store.suspension and not policy.is_active:
             self._rejoin()
 
+    def _track_corosync(self) -> None:
+        is_connected = self.store.connection.connected
+        has_exited = self._was_connected and not is_connected and not self.store.suspension
+        self._unstable_ticks = STABLE_TICKS if has_exited else max(self._unstable_ticks - is_connected, 0)
+        self._was_connected = is_connected
+
     def _standing(self, votes: int, version: int) -> Standing:
         guests, is_witness = self.running_guests(), roles.is_witness(self.store.tree, self.options.name)
         return Standing(
@@ -121,7 +128,7 @@ class PartitionHealing(NodeService):
             guests=len(guests),
             is_witness=is_witness,
             config_version=version,
-            is_stable=bool(self.store.suspension) or self._connected_ticks >= STABLE_TICKS,
+            is_stable=bool(self.store.suspension) or (self._was_connected and not self._unstable_ticks),
             is_writable=self.store.replica.writable,
         )
 
