@@ -94,26 +94,33 @@ def diff(values: Values, daemon: BlockingClient) -> None:
 
 @COMMANDS.add(
     "store restore",
-    "Restore a file or directory to an earlier revision, as a new change.",
-    argument("path", "Path in the store, or / for everything except membership and keys"),
+    "Restore the settings in a file or directory to an earlier revision, as a new change.",
+    argument("path", "Path in the store, or / for all settings"),
     argument("revision", REVISION_HELP),
     REQUEST_ID,
     DRY_RUN,
 )
 def restore(values: Values, daemon: BlockingClient) -> int:
-    revision = values["revision"]
-    request = {"method": "store.restore", "path": values["path"].strip("/"), "revision": revision, "door": "cli"}
-    if values.get("dry-run"):
-        planned: Restored = daemon.call(request | {"dry_run": True}, REQUEST_S)
-        steps = [f"Restore {path} to revision {revision}." for path in planned["paths"]]
-        return show_plan({"steps": steps, "warnings": [] if steps else ["No differences; nothing to restore."]}, values)
-    return _restore(values, daemon, request)
+    path = values["path"].strip("/")
+    return _restore(values, daemon, {"method": "store.restore", "path": path, "revision": values["revision"]})
 
 
 def _restore(values: Values, daemon: BlockingClient, request: Values) -> int:
-    result: Restored = daemon.call(request | pick(values, "request-id"), REQUEST_S)
-    lines = [*result["paths"], f"Restored in revision {format_revision(result['revision'])}."]
-    present(result, values, lines if result["revision"] else ["No differences; nothing to restore."])
+    options = {"door": "cli", "dry_run": bool(values.get("dry-run")), **pick(values, "request-id")}
+    result: Restored = daemon.call(request | options, REQUEST_S)
+    notes = [
+        *(f"Returns: {each['description']}" for each in result["returning"]),
+        *result["warnings"],
+        *(f"Skipped {each['path']}: {each['reason']}" for each in result["skipped"]),
+    ]
+    nothing = "Nothing else to restore." if result["skipped"] else "No differences; nothing to restore."
+    if values.get("dry-run"):
+        source = f"to revision {values['revision']}" if "revision" in values else "from the discarded change"
+        deleted = set(result["deleted"])
+        steps = [f"Delete {path}." if path in deleted else f"Restore {path} {source}." for path in result["paths"]]
+        return show_plan({**result, "steps": steps, "warnings": notes if steps else [*notes, nothing]}, values)
+    done = f"Restored in revision {format_revision(result['revision'])}." if result["revision"] else nothing
+    present(result, values, [*result["paths"], *notes, done])
     return 0
 
 
@@ -139,16 +146,14 @@ def _operations(change: DiscardedChange) -> list[str]:
     "store conflict",
     "Show or reapply a discarded change.",
     argument("conflict", "ID as shown by 'pvecm store conflicts'"),
-    flag("restore", "Reapply the change, overwriting the current content"),
+    flag("restore", "Reapply the change, overwriting the current settings"),
     REQUEST_ID,
     DRY_RUN,
 )
 def conflict(values: Values, daemon: BlockingClient) -> int:
-    if values.get("restore") and not values.get("dry-run"):
-        return _restore(values, daemon, {"method": "store.conflict-restore", "id": values["conflict"], "door": "cli"})
-    change: DiscardedChange = daemon.call({"method": "store.conflict", "id": values["conflict"]}, REQUEST_S)
     if values.get("restore"):
-        return show_plan({"steps": _operations(change)}, values)
+        return _restore(values, daemon, {"method": "store.conflict-restore", "id": values["conflict"]})
+    change: DiscardedChange = daemon.call({"method": "store.conflict", "id": values["conflict"]}, REQUEST_S)
     if not is_text(values):
         operations = [{**each, "data": (each["data"] or b"").decode(errors="replace")} for each in change["operations"]]
         present({**change, "operations": operations}, values)

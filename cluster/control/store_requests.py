@@ -96,9 +96,29 @@ class Diff(TypedDict):
     binary: bool
 
 
+class Skipped(TypedDict):
+    """A file, or a part of it, that a restore leaves as it is."""
+
+    path: str
+    reason: str
+
+
+class Returning(TypedDict):
+    """Access that a restore gives back."""
+
+    kind: Literal["user", "token", "permission"]
+    name: str  # the user, the token, or who gets the permission
+    description: str
+
+
 class Restored(TypedDict):
     revision: list[int] | None  # None if nothing was written
     paths: list[str]
+    deleted: list[str]  # among `paths`
+    skipped: list[Skipped]
+    returning: list[Returning]
+    warnings: list[str]
+    plan: str  # a digest of `paths` and `returning`
 
 
 class ChangeOutcome(TypedDict):
@@ -239,8 +259,9 @@ class StoreDiff(Request[Diff], tag="store.diff"):
 
 
 class StoreRestore(Request[Restored], tag="store.restore"):
-    """Restores `path` and everything below it to `revision`, in one change. The empty path is the whole tree except
-    the cluster's membership and keys."""
+    """Restores the settings at and below `path` to `revision`, in one change. The empty path is the whole tree.
+
+    Raises Conflict if `path` is a file that cannot be restored, and Changed unless `plan` is that of a dry run now."""
 
     path: str
     revision: str
@@ -250,6 +271,7 @@ class StoreRestore(Request[Restored], tag="store.restore"):
     timeout_s: float = 10.0
     door: str = "api"
     dry_run: bool = False
+    plan: str = ""
 
 
 class StoreOutcome(Request[ChangeOutcome], tag="store.outcome"):
@@ -274,13 +296,15 @@ class StoreConflict(Request[DiscardedChange], tag="store.conflict"):
 
 
 class StoreConflictRestore(Request[Restored], tag="store.conflict-restore"):
-    """Reapplies a discarded change as `user`, overwriting the current content."""
+    """Writes the settings of a discarded change as `user`, by the rules of StoreRestore."""
 
     id: str
     request_id: str | None = None
     user: str = "root@pam"
     timeout_s: float = 10.0
     door: str = "api"
+    dry_run: bool = False
+    plan: str = ""
 
 
 class StoreVerify(Request[Verification], tag="store.verify"):

@@ -80,9 +80,9 @@ class History:
         high = before - 1 if before is not None else INDEX_MAX
         return tuple(islice(self._rows(path, 0, high, newest_first=True), limit))
 
-    def changed_since(self, index: int) -> frozenset[str]:
-        """Every path that some change after this index touched."""
-        return frozenset(path for change in self._rows("", index + 1, INDEX_MAX) for path, _ in change.paths)
+    def changes_since(self, index: int) -> tuple[Change, ...]:
+        """The changes after this index, oldest first."""
+        return tuple(self._rows("", index + 1, INDEX_MAX))
 
     def point(self, revision: str) -> Point:
         """Resolve `epoch.index` or a bare index. Raises NotFound or NotHeld."""

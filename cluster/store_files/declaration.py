@@ -49,6 +49,23 @@ class Rescue(Enum):
     DROP = auto()
 
 
+class Restore(Enum):
+    """What a restore from the history, or a reapplied change, does with the file. The rules are in `restore/`."""
+
+    SETTINGS = auto()  # gets its earlier content
+    CREDENTIALS = auto()  # never: it may have been revoked
+    STATE = auto()  # never: it records what happened outside the store
+    GUEST = auto()  # the settings, where the guest is now
+    WITH_GUEST = auto()  # if the ID still belongs to the same guest
+    USERS = auto()  # without making a credential valid again
+    STORAGES = auto()  # these three: each entry only together with its own secret
+    REALMS = auto()
+    ALERTS = auto()
+    REPLICATION = auto()  # the options of the existing jobs
+    COROSYNC = auto()  # only by name, and without the membership
+    CEPH = auto()  # of a deployed cluster only by name, and without the daemons
+
+
 class Deletion(Enum):
     """What happens to a file with `{guest}` in its path when that guest is deleted."""
 
@@ -71,6 +88,7 @@ class StoreFile:
     readers: Readers
     join: Join
     rescue: Rescue
+    restore: Restore
     secrets: Secrets | None = None
     write_privilege: str = ""  # on `/`; without one, only root@pam may replace the file
     nodes: NodeReferences | None = None

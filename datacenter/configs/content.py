@@ -13,7 +13,7 @@ from typing import Any
 
 from django.utils.translation import gettext
 
-from cluster.control.store_requests import HistoryPage
+from cluster.control.store_requests import HistoryPage, Restored
 
 EDIT_BYTES_MAX = 128 << 10  # what a form can carry, encoded
 VIEW_BYTES_MAX = 512 << 10
@@ -126,6 +126,15 @@ def _diff_line(line: str) -> DiffLine:
 def history_of(page: HistoryPage) -> tuple[dict[str, Any], ...]:
     """The changes, each with its formatted revision as `name`."""
     return tuple({**change, "name": named(change["revision"])} for change in page["changes"])
+
+
+def preview_of(restored: Restored) -> dict[str, Any]:
+    """With the changed files as rows, and the skipped ones grouped by reason: the most specific reasons first."""
+    deleted, by_reason = set(restored["deleted"]), dict[str, list[str]]()
+    for each in restored["skipped"]:
+        by_reason.setdefault(each["reason"], []).append(each["path"])
+    files = [{"path": path, "is_deleted": path in deleted} for path in restored["paths"]]
+    return {**restored, "files": files, "reasons": sorted(by_reason.items(), key=lambda group: len(group[1]))}
 
 
 def named(revision: Iterable[int]) -> str:

@@ -8,9 +8,9 @@ from django.http import HttpResponse
 from django.views.decorators.http import require_GET, require_POST
 
 from cluster.control.store_requests import StoreConflict, StoreConflictRestore, StoreConflicts
-from cluster.errors import QuireError
+from cluster.errors import Conflict, QuireError
 from datacenter import gateway
-from datacenter.configs.content import as_text, named
+from datacenter.configs.content import as_text, named, preview_of
 from datacenter.pages import fragment
 from datacenter.session.page import page
 
@@ -35,7 +35,7 @@ async def conflict(request: Any, conflict_id: str) -> HttpResponse:
 async def make_again(request: Any, conflict_id: str) -> HttpResponse:
     """Make the change now; the dialog says what came of it."""
     asked = StoreConflictRestore(conflict_id, request.POST.get("request_id") or None, request.quire_user.username)
-    asked.door = "page"
+    asked.door, asked.plan = "page", request.POST.get("plan", "")
     try:
         done = await gateway.call(asked)
     except QuireError as error:
@@ -47,4 +47,11 @@ async def _dialog(request: Any, conflict_id: str, problem: str = "", made: str =
     one = await gateway.call(StoreConflict(conflict_id, request.quire_user.username))
     operations = [{**each, "text": as_text(each["data"] or b"")} for each in one["operations"]]
     shown = {**one, "operations": operations}
-    return fragment(request, "configs/_conflict.html", one=shown, problem=problem, made=made)
+    preview = None
+    if not made:
+        dry_run = StoreConflictRestore(conflict_id, user=request.quire_user.username, dry_run=True)
+        try:
+            preview = preview_of(await gateway.call(dry_run))
+        except Conflict as error:
+            problem = error.message
+    return fragment(request, "configs/_conflict.html", one=shown, problem=problem, made=made, preview=preview)

@@ -14,8 +14,9 @@ from typing import Any
 from urllib.parse import urlencode
 
 from django.http import HttpResponse
+from django.urls import reverse
 from django.utils.translation import gettext
-from django.views.decorators.http import require_GET, require_POST
+from django.views.decorators.http import require_GET, require_http_methods, require_POST
 
 from cluster.control.store_requests import (
     StoreCheck,
@@ -26,7 +27,7 @@ from cluster.control.store_requests import (
     StoreRestore,
     StoreWrite,
 )
-from cluster.errors import InvalidInput, NotFound, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
+from cluster.errors import Conflict, InvalidInput, NotFound, OutcomeUnknown, QuireError, StoreRefusal, Unavailable
 from datacenter import gateway
 from datacenter.api.permission import AUDIT
 from datacenter.configs import journal
@@ -39,6 +40,7 @@ from datacenter.configs.content import (
     difference,
     digest_of,
     history_of,
+    preview_of,
     typed,
 )
 from datacenter.pages import fragment, load_snapshot, needs, show
@@ -47,7 +49,7 @@ from datacenter.session.page import page
 HISTORY_SHOWN, HISTORY_MORE = 15, 200
 PATH_CHARS_MAX = 4096
 ROOT = "root@pam"
-REQUEST_ID = re.compile(r"[0-9a-f]{32}(-[0-9]{1,20}\.[0-9]{1,20})?")
+REQUEST_ID = re.compile(r"[0-9a-f]{32}")
 
 
 @require_GET
@@ -117,11 +119,7 @@ async def save(request: Any) -> HttpResponse:
         return fragment(request, "configs/_review.html", problem=error.message, **again)
     except QuireError as error:
         return fragment(request, "configs/_review.html", problem=error.message)
-    response = fragment(request, "configs/_saved.html", **await _context(request, path))
-    response.headers["HX-Retarget"] = "#config-shown"
-    response.headers["HX-Reswap"] = "outerHTML"
-    response.headers["HX-Push-Url"] = f"{request.path.removesuffix('/save')}?{urlencode({'path': path})}"
-    return response
+    return await _saved(request, path)
 
 
 @require_GET
@@ -135,18 +133,41 @@ async def change(request: Any) -> HttpResponse:
     return fragment(request, "configs/_change.html", **context)
 
 
-@require_POST
+@require_http_methods(["GET", "POST"])
 @page
 @needs(AUDIT)
 async def restore(request: Any) -> HttpResponse:
-    """Bring a file or folder back to what it was; a file only if it still is what the page shows."""
-    path, user = _path(request.POST), request.quire_user.username
-    named = _request_id(request.POST)
-    asked = StoreRestore(path, request.POST.get("revision", "")[:64], request_id=named, user=user, door="page")
-    if "digest" in request.POST:
-        asked.digest = request.POST["digest"]
-    await gateway.call(asked)
-    return fragment(request, "configs/_shown.html", **await _context(request, path))
+    """GET previews the restore in a dialog. POST restores, unless the preview or the file's `digest` is outdated."""
+    form = request.POST if request.method == "POST" else request.GET
+    path, revision, user = _path(form), form.get("revision", "")[:64], request.quire_user.username
+    wanted = partial(StoreRestore, path, revision, user=user, door="page")
+    problem = ""
+    if request.method == "POST":
+        try:
+            await gateway.call(wanted(form.get("digest"), _request_id(form), plan=form.get("plan", "")))
+        except (Conflict, InvalidInput, StoreRefusal) as error:
+            problem = error.message
+        else:
+            return await _saved(request, path)
+    current = await _shown(request, path) if path else None
+    context = {
+        "path": path,
+        "revision": revision,
+        "problem": problem,
+        "request_id": uuid.uuid4().hex,
+        "file": current if current and current.kind != "dir" else None,
+        "preview": preview_of(await gateway.call(wanted(dry_run=True))),
+    }
+    return fragment(request, "configs/_restore.html", **context)
+
+
+async def _saved(request: Any, path: str) -> HttpResponse:
+    """Closes the dialog and shows `path`."""
+    response = fragment(request, "configs/_saved.html", **await _context(request, path))
+    response.headers["HX-Retarget"] = "#config-shown"
+    response.headers["HX-Reswap"] = "outerHTML"
+    response.headers["HX-Push-Url"] = f"{reverse('config')}?{urlencode({'path': path})}"
+    return response
 
 
 # --- asking the daemon ------------------------------------------------------------------------------------------------
@@ -156,7 +177,7 @@ async def _context(request: Any, path: str) -> dict[str, Any]:
     found = await _shown(request, path, HISTORY_MORE if "all" in request.GET else HISTORY_SHOWN)
     user = request.quire_user.username
     beside = await journal.dropped(user) if not path and user == ROOT else ()
-    return {"shown": found, "may_change": user == ROOT, "dropped": beside, "request_id": uuid.uuid4().hex}
+    return {"shown": found, "may_change": user == ROOT, "dropped": beside}
 
 
 async def _shown(request: Any, path: str, limit: int = 1) -> Shown:

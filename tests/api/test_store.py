@@ -60,7 +60,20 @@ async def test_a_file_is_written_read_compared_and_brought_back(root: Api) -> No
     back = data(await root.post("/quire/store/restore", path="a.txt", revision=first["revision"]))
     assert back["paths"] == ["a.txt"] and data(await root.get(FILE, path="a.txt"))["content"] == "one\n"
     again = data(await root.post("/quire/store/restore", path="a.txt", revision=first["revision"]))
-    assert again == {"revision": None, "paths": []}
+    assert (again["revision"], again["paths"]) == (None, [])
+
+
+async def test_a_restore_is_previewed(root: Api) -> None:
+    before = data(await root.call("PUT", FILE, path="user.cfg", content="user:bob@pam:1:0::::::\n"))["revision"]
+    for path in ("user.cfg", "priv/token.cfg"):
+        await root.call("PUT", FILE, path=path, content="")
+    preview = data(await root.post("/quire/store/restore", revision=before, **{"dry-run": "1"}))
+    assert (preview["revision"], preview["paths"]) == (None, ["user.cfg"])
+    assert [(each["kind"], each["name"]) for each in preview["returning"]] == [("user", "bob@pam")]
+    assert [each["path"] for each in preview["skipped"]] == ["priv/token.cfg"]
+    assert (await root.post("/quire/store/restore", revision=before, plan="0" * 40)).status_code == 409
+    assert data(await root.get(FILE, path="user.cfg"))["content"] == ""
+    assert data(await root.post("/quire/store/restore", revision=before, plan=preview["plan"]))["revision"]
 
 
 async def test_the_whole_tree_is_brought_back_to_a_revision(root: Api) -> None:

@@ -41,7 +41,10 @@ DIALOGS: dict[str, dict[str, str]] = {
         "account/_totp.html": "act-title", "session/_again.html": "again-title",
         "session/_again_second.html": "again-title",
     },
-    "file": {"configs/_edit.html": "edit-title", "configs/_change.html": "change-title"},
+    "file": {
+        "configs/_edit.html": "edit-title", "configs/_change.html": "change-title",
+        "configs/_restore.html": "restore-title",
+    },
     "conflict": {"configs/_conflict.html": "conflict-title"},
     "test_shell.py": {"shell/_palette.html": ""},  # test_everything_is_reached_by_the_keyboard_alone
 }  # fmt: skip

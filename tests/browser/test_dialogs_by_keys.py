@@ -254,6 +254,11 @@ def test_a_file_is_written_changed_and_compared(node: Services, visitor: Visitor
     keyed.open(compare)
     keyed.fill({})
     keyed.escape(compare)
+    keyed.open(page.get_by_role("button", name=re.compile("^Restore revision")).first)
+    keyed.fill({})
+    assert keyed.send() == 200
+    keyed.closed()
+    expect(content).to_have_text("keyboard: de\n")
     assert keyed.problems == [] and keyed.walked == set(DIALOGS["file"].values())
 
 
@@ -266,7 +271,8 @@ def test_a_change_that_was_not_kept_is_made_again(node: Services, visitor: Visit
 
     def shown(route: Route) -> None:
         made = "4.7" if route.request.method == "POST" else ""
-        route.fulfill(body=render_to_string("configs/_conflict.html", {"one": one, "made": made}))
+        preview = None if made else {"paths": ["a.cfg"]}
+        route.fulfill(body=render_to_string("configs/_conflict.html", {"one": one, "made": made, "preview": preview}))
 
     page.route("**/config/conflicts/**", shown)
     page.evaluate(

@@ -77,6 +77,17 @@ async def test_a_file_and_the_whole_tree_are_restored(node: Alone) -> None:
     assert (await run(node, "read", "b.cfg"))[0] == 255
 
 
+async def test_a_dry_run_names_what_returns_and_what_is_skipped(node: Alone) -> None:
+    first = await node.write("user.cfg", "user:bob@pam:1:0::::::\n")
+    await node.change(Write("user.cfg", b""), Write("priv/token.cfg", b""), Write("b.cfg", b""))
+    code, out, err = await run(node, "restore", "/", first, "--dry-run")
+    assert (code, out) == (0, f"1. Delete b.cfg.\n2. Restore user.cfg to revision {first}.\n")
+    assert err.splitlines() == [
+        "Returns: User bob@pam, who can sign in again",
+        "Skipped priv/token.cfg: Keys, certificates, passwords, tokens and sessions are never restored.",
+    ]
+
+
 async def test_what_cannot_be_told_is_said(node: Alone) -> None:
     code, _, err = await run(node, "restore", "a.cfg", "9.999")
     assert (code, err) == (255, "There is no revision 9.999 in this store.\n")

@@ -161,19 +161,17 @@ async def test_an_edit_is_checked_compared_and_saved(node: Alone, root: Reader) 
 
 
 async def test_saving_and_restoring_sent_twice_are_done_once(node: Alone, root: Reader) -> None:
-    await node.write("a.cfg", "one\n")
+    first = await node.write("a.cfg", "one\n")
     dialog = text(await root.get(f"{PLACE}/edit", path="a.cfg"))
     sent = {"path": "a.cfg", "digest": field(dialog, "digest"), "text": "two\n"}
     review = text(await root.post(f"{PLACE}/review", **sent))
     sent |= {"reviewed": field(review, "reviewed"), "request-id": field(review, "request-id")}
     for _ in range(2):
         assert "HX-Retarget" in (await root.post(f"{PLACE}/save", **sent)).headers
-    shown = text(await root.get(f"{PLACE}/shown", path="a.cfg"))
-    back = {"path": "a.cfg", "digest": field(shown, "digest"), "revision": field(shown, "revision")}
-    back["request-id"] = field(shown, "request-id")
-    assert back["request-id"].endswith("-" + back["revision"])
+    dialog = text(await root.get(f"{PLACE}/restore", path="a.cfg", revision=first))
+    back = {name: field(dialog, name) for name in ("path", "digest", "revision", "request-id", "plan")}
     for _ in range(2):
-        assert (await root.post(f"{PLACE}/restore", **back)).status_code == 200
+        assert "HX-Retarget" in (await root.post(f"{PLACE}/restore", **back)).headers
     assert await now(node, "a.cfg") == b"one\n"
     assert len((await node.ask(StoreHistory("a.cfg")))["changes"]) == 3
 
@@ -221,8 +219,22 @@ async def test_restoring_what_somebody_changed_meanwhile_is_refused(node: Alone,
     revision = await node.write("a.cfg", "one\n")
     await node.write("a.cfg", "two\n")
     refused = await root.post(f"{PLACE}/restore", path="a.cfg", revision=revision, digest=digest_of(b"one\n"))
-    assert refused.status_code == 500 and "changed by someone else" in text(refused)
+    assert "HX-Retarget" not in refused.headers and "changed by someone else" in text(refused)
     assert await now(node, "a.cfg") == b"two\n"
+
+
+async def test_the_restore_dialog_names_what_returns_and_what_is_skipped(
+    node: Alone, root: Reader, mallory: Reader
+) -> None:
+    revision = await node.write("a.cfg", "one\n")
+    await node.ask(AclChange("root@pam", "/", ["PVEAuditor"], users=["mallory@pve"], delete=True))
+    await node.ask(AclChange("root@pam", "/", ["PVEAdmin"], users=["mallory@pve"]))
+    await node.write("priv/token.cfg", "")
+    dialog = text(await root.get(f"{PLACE}/restore", path="", revision=revision))
+    assert "Role PVEAuditor on / for mallory@pve" in dialog and "never restored" in dialog
+    assert "priv/token.cfg" in dialog and 'type="submit"' in dialog
+    assert 'type="submit"' not in text(await root.get(f"{PLACE}/restore", path="priv/token.cfg", revision=revision))
+    assert (await mallory.get(f"{PLACE}/restore", path="", revision=revision)).status_code == 403
 
 
 async def test_one_change_is_compared_in_a_dialog(node: Alone, root: Reader) -> None:

@@ -51,7 +51,7 @@ def test_the_first_edit_after_joining_keeps_what_it_replaced(office: Visit) -> N
         eventually("the change is told", lambda here=here: here()["changes"], 30)
         before = ask(node, store_requests.StoreShow("pve-root-ca.pem", str(written[1] - 1)))
         assert before["data"] == certificate
-    ask(office["alpha"], store_requests.StoreRestore("pve-root-ca.pem", str(written[1] - 1)))
+    ask(office["alpha"], store_requests.StoreWrite("pve-root-ca.pem", certificate))
 
 
 def test_corosync_conf_is_edited_with_a_check_and_restored_with_a_higher_version(office: Visit) -> None:

@@ -11,8 +11,9 @@ from cluster.control import store_requests as requests
 from cluster.message import Message
 from cluster.node.dispatch import handles
 from cluster.node.store import permissions
-from cluster.node.store.editor import Editor
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.past import after_command
+from cluster.node.store.restorer import Restorer
 from cluster.replica.log import Entry
 from cluster.replica.machine import CONFIGURATION, body_of
 from cluster.replica.operations import Command, Expect, Expire, Holding, Mkdir, Remove, Rename, Touch, Write
@@ -25,7 +26,7 @@ ID_CHARS = 16
 @dataclass(frozen=True)
 class ConflictHandlers:
     store: LocalStore
-    editor: Editor
+    restorer: Restorer
 
     @handles(requests.StoreConflicts, permissions.root)
     async def list_conflicts(self, request: requests.StoreConflicts) -> list[requests.DiscardedChange]:
@@ -39,13 +40,13 @@ class ConflictHandlers:
     @handles(requests.StoreConflictRestore, permissions.root)
     async def reapply(self, request: requests.StoreConflictRestore) -> requests.Restored:
         _, command = await self._find(request.id)
-        operations = list(_writes(command))
-        paths = sorted(each.path for each in operations)
-        if not paths:
+        past = after_command(self.store.tree.copy(), command)
+        if not past.changed:
             raise errors.Conflict(Message("This change only deleted or moved files, so there is nothing to reapply."))
-        if CONFIGURATION in paths:
+        if CONFIGURATION in past.changed:  # its other files describe a membership that never came about
             raise errors.Conflict(Message("A membership change cannot be reapplied. Edit corosync.conf instead."))
-        return {"revision": await self.editor.commit(operations, request), "paths": paths}
+        plan = await asyncio.to_thread(self.restorer.planner(None), past)
+        return await self.restorer.carry_out(plan, request)
 
     async def _journal(self, limit: int) -> list[tuple[Conflict, Command]]:
         """Omits the changes that were retried with the same request ID, and so took effect after all."""
@@ -76,17 +77,6 @@ class ConflictHandlers:
 
 def id_of(entry: Entry) -> str:
     return entry.point.hash.hex()[:ID_CHARS]
-
-
-def _writes(command: Command) -> Iterator[Write | Mkdir]:
-    """The command's writes without their conditions, and the directories they need, which may have been deleted."""
-    for each in command.operations:
-        if isinstance(each, Write):
-            if directory := each.path.rpartition("/")[0]:
-                yield Mkdir(directory, parents=True)
-            yield Write(each.path, each.data)
-        elif isinstance(each, Mkdir) and not each.path.startswith("priv/lock/"):
-            yield Mkdir(each.path, parents=True)
 
 
 def _operations(command: Command, with_data: bool) -> Iterator[requests.DiscardedOperation]:

@@ -10,30 +10,23 @@ from dataclasses import dataclass
 from itertools import islice
 from typing import TypeVar
 
-from cluster.availability import status, store_copies
 from cluster.control import store_requests as requests
-from cluster.corosync import conf
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, NotFound, Unavailable
+from cluster.errors import NotFound, Unavailable
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
-from cluster.node.certificates import first_start
 from cluster.node.dispatch import handles
 from cluster.node.store import permissions
-from cluster.node.store.editor import Editor
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.past import at_revision
 from cluster.node.store.permissions import Viewer
-from cluster.replica.entry import clean
-from cluster.replica.machine import CONFIGURATION
-from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
-from cluster.storage import definition
-from cluster.storage.ceph import lockout
+from cluster.node.store.restorer import Restorer
+from cluster.replica.operations import Expect, digest_of
 from cluster.store.base import Change
 from cluster.store.history import History, PathState, reading
-from cluster.store.restore import plan
-from cluster.store_files.ceph_files import mirrors_ceph
 from cluster.store_files.masks import Secrets
+from cluster.store_files.restore.plan import Plan
 
 CATCH_UP_S = 8.0  # below the callers' timeout, so that they receive the reason
 LIMIT_MAX = 500
@@ -46,7 +39,7 @@ T = TypeVar("T")
 @dataclass(frozen=True)
 class HistoryHandlers:
     store: LocalStore
-    editor: Editor
+    restorer: Restorer
     rights: Rights
 
     @handles(requests.StoreHistory, require.audit)
@@ -84,31 +77,22 @@ class HistoryHandlers:
 
     @handles(requests.StoreRestore, permissions.root)
     async def restore(self, request: requests.StoreRestore) -> requests.Restored:
-        path, is_ceph_file = clean(request.path), mirrors_ceph(self.store.tree)
-        is_suspended = store_copies.is_unconfirmed(self.store.tree.read(status.PATH))
+        path = Viewer(self.rights, request.user).checked(request.path)
+        planner = self.restorer.planner(path)  # first, so that the history has every change that led to its tree
 
-        def is_excluded(each: str) -> bool:
-            is_kept = is_ceph_file(each) or (is_suspended and each == status.PATH)
-            return (each != path and is_kept) or (not path and _is_excluded(each))
-
-        def query(history: History) -> list[AnyOperation]:
+        def query(history: History) -> Plan:
             index = history.point(request.revision).index
-            if path and history.at(path, index).kind == history.current(path).kind == "absent":
+            plan = planner(at_revision(history, index))
+            is_unknown = history.at(path, index).kind == history.current(path).kind == "absent"
+            if is_unknown and not (plan.operations or plan.skipped):
                 raise NotFound(
                     Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
                 )
-            planned = plan(history, index, path, is_excluded)
-            return [*planned, *_returning_lockout(history, index, planned)]
+            return plan
 
-        operations = await self._read(query)
-        if path == CONFIGURATION:
-            operations = [await self._with_new_version(each) for each in operations]
-        paths = sorted({each.path for each in operations if isinstance(each, Write | Remove | Mkdir)})
-        if not operations or request.dry_run:
-            return {"revision": None, "paths": paths}
-        if request.digest is not None:
-            operations.insert(0, Expect(path, request.digest))
-        return {"revision": await self.editor.commit(operations, request), "paths": paths}
+        plan = await self._read(query)
+        conditions = [] if request.digest is None else [Expect(path, request.digest)]
+        return await self.restorer.carry_out(plan, request, conditions)
 
     async def _read(self, query: Callable[[History], T]) -> T:
         """Runs `query` in a thread, once the file on disk holds everything that is committed now."""
@@ -131,17 +115,6 @@ class HistoryHandlers:
             )
         return results[0]
 
-    async def _with_new_version(self, operation: AnyOperation) -> AnyOperation:
-        """Nodes accept a restored corosync.conf only if its version is higher than the active one."""
-        if isinstance(operation, Remove):
-            raise Conflict(Message("The restore would delete corosync.conf. Choose a later revision."))
-        if not isinstance(operation, Write) or (active := self.store.document()) is None:
-            return operation
-        text = conf.render(conf.raise_version(conf.parse(operation.data), active.config_version)).encode()
-        if errors := (await self.editor.validate(operation.path, text))["errors"]:
-            raise Conflict(Message("That corosync.conf is no longer valid: {error}", error=errors[0]["sentence"]))
-        return Write(operation.path, text)
-
     def _entry(self, change: Change, viewer: Viewer, first: int) -> requests.HistoryEntry:
         return {
             "revision": [change.point.epoch, change.point.index],
@@ -153,20 +126,6 @@ class HistoryHandlers:
             "paths": [{"path": path, "kind": kind} for path, kind in change.paths if viewer.sees(path)],
             "held": change.point.index > first,
         }
-
-
-def _returning_lockout(history: History, index: int, planned: list[AnyOperation]) -> list[AnyOperation]:
-    """A former member may be unlocked only because it has removed the storages that this restore adds again."""
-    if not any(isinstance(each, Write) and each.path == definition.PATH for each in planned):
-        return []
-    record = lockout.on_rewinding(lambda path: history.at(path, index).data, lambda path: history.current(path).data)
-    return [] if record is None else [Write(lockout.PATH, record)]
-
-
-def _is_excluded(path: str) -> bool:
-    """Restoring the whole tree leaves the membership and all keys as they are."""
-    node = path.split("/")[1] if path.startswith("nodes/") else ""
-    return path == CONFIGURATION or first_start.is_pristine([path], node)
 
 
 def _diff(history: History, path: str, older: str, newer: str, secrets: Secrets) -> requests.Diff:

@@ -41,6 +41,7 @@ from cluster.node.store.editor import Editor
 from cluster.node.store.exchange_handlers import ExchangeHandlers
 from cluster.node.store.handlers import StoreHandlers
 from cluster.node.store.history_handlers import HistoryHandlers
+from cluster.node.store.restorer import Restorer
 from cluster.node.tasks.handlers import TaskHandlers
 from cluster.node.wiring.services import Services
 
@@ -53,10 +54,11 @@ def build_handlers(node: Services) -> list[object]:
 def _status(node: Services) -> list[object]:
     options, store = node.options, node.local_store
     editor = Editor(store, node.check, node.host.activate_configuration)
+    restorer = Restorer(store, editor, node.publisher, node.guests.watcher)
     return [
         StoreHandlers(store, editor, node.health, node.access.rights),
-        HistoryHandlers(store, editor, node.access.rights),
-        ConflictHandlers(store, editor),
+        HistoryHandlers(store, restorer, node.access.rights),
+        ConflictHandlers(store, restorer),
         ExchangeHandlers(options, store, node.host, node.workflows),
         StatusHandlers(
             options, store, node.publisher, node.refresh, node.task_board, node.cluster_log, node.status_keys

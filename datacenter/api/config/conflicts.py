@@ -7,10 +7,10 @@ from typing import Any, Literal
 from cluster.control.store_requests import DiscardedChange, StoreConflict, StoreConflictRestore, StoreConflicts
 from datacenter import gateway
 from datacenter.api.call import Call
-from datacenter.api.config.store import DoneRow, encoded, named, origin
+from datacenter.api.config.store import RestoredRow, encoded, origin, restored_row
 from datacenter.api.endpoint import Endpoint, Parameters, Row
 from datacenter.api.permission import ROOT
-from datacenter.api.types import ConflictId, Count, RequestId
+from datacenter.api.types import ConflictId, Count, FileDigest, RequestId
 
 
 class ListParameters(Parameters, kw_only=True):
@@ -23,6 +23,8 @@ class ConflictParameters(Parameters, kw_only=True):
 
 class ReapplyParameters(ConflictParameters, kw_only=True, rename="kebab"):
     request_id: RequestId | None = None
+    dry_run: bool = False
+    plan: FileDigest = ""
 
 
 class OperationRow(Row):
@@ -65,8 +67,10 @@ async def show(call: Call, params: ConflictParameters) -> dict[str, Any]:
 
 
 async def reapply(call: Call, params: ReapplyParameters) -> dict[str, Any]:
-    done = await gateway.call(StoreConflictRestore(params.conflict, params.request_id, call.user))
-    return {"revision": named(done["revision"]), "paths": done["paths"]}
+    request = StoreConflictRestore(
+        params.conflict, params.request_id, call.user, dry_run=params.dry_run, plan=params.plan
+    )
+    return restored_row(await gateway.call(request))
 
 
 def _row(change: DiscardedChange) -> dict[str, Any]:
@@ -85,7 +89,8 @@ ENDPOINTS = (
         WholeConflictRow, secret=True,
     ),
     Endpoint(
-        "POST", "/quire/store/conflicts/{conflict}", "Reapply a discarded change, overwriting the current content.",
-        reapply, ROOT, ReapplyParameters, DoneRow,
+        "POST", "/quire/store/conflicts/{conflict}",
+        "Reapply the settings of a discarded change, overwriting the current ones. `dry-run` and `plan` work as in a "
+        "restore.", reapply, ROOT, ReapplyParameters, RestoredRow,
     ),
 )  # fmt: skip

@@ -15,6 +15,7 @@ from cluster.control.store_requests import (
     FileContent,
     Origin,
     PastContent,
+    Restored,
     StoreDiff,
     StoreHistory,
     StoreList,
@@ -67,6 +68,8 @@ class RestoreParameters(Parameters, kw_only=True, rename="kebab"):
     revision: Revision
     digest: FileDigest | None = None
     request_id: RequestId | None = None
+    dry_run: bool = False
+    plan: FileDigest = ""
 
 
 class OutcomeParameters(Parameters, kw_only=True):
@@ -116,6 +119,25 @@ class DiffRow(Row):
 class DoneRow(Row):
     revision: str | None
     paths: list[str]
+
+
+class SkippedRow(Row):
+    path: str
+    reason: str
+
+
+class ReturningRow(Row):
+    kind: Literal["user", "token", "permission"]
+    name: str
+    description: str
+
+
+class RestoredRow(DoneRow):
+    deleted: list[str]
+    skipped: list[SkippedRow]
+    returning: list[ReturningRow]
+    warnings: list[str]
+    plan: str
 
 
 class OutcomeRow(Row, rename="kebab"):
@@ -201,8 +223,20 @@ async def _change(request: Request[R]) -> R:
 
 
 async def restore(call: Call, params: RestoreParameters) -> dict[str, Any]:
-    restored = await _change(StoreRestore(params.path, params.revision, params.digest, params.request_id, call.user))
-    return {"revision": named(restored["revision"]), "paths": restored["paths"]}
+    request = StoreRestore(
+        params.path,
+        params.revision,
+        params.digest,
+        params.request_id,
+        call.user,
+        dry_run=params.dry_run,
+        plan=params.plan,
+    )
+    return restored_row(await _change(request))
+
+
+def restored_row(restored: Restored) -> dict[str, Any]:
+    return {**restored, "revision": named(restored["revision"])}
 
 
 async def outcome(_call: Call, params: OutcomeParameters) -> dict[str, Any]:
@@ -239,8 +273,10 @@ ENDPOINTS = (
         ROOT, WriteParameters, DoneRow,
     ),
     Endpoint(
-        "POST", "/quire/store/restore", "Restore a file, a directory or the entire store to a given revision.", restore,
-        ROOT, RestoreParameters, DoneRow,
+        "POST", "/quire/store/restore",
+        "Restore the settings in a file, a directory or the entire store to a given revision. `dry-run` returns a "
+        "preview; with its `plan`, the restore succeeds only if the preview still applies.", restore, ROOT,
+        RestoreParameters, RestoredRow,
     ),
     Endpoint(
         "GET", "/quire/store/requests/{request}", "Get the outcome of a change by its request ID.", outcome,

@@ -183,7 +183,8 @@ async def test_a_file_is_restored_as_a_new_change(node: Alone) -> None:
     assert answer["paths"] == ["a.cfg"]
     assert (await node.ask(StoreRead("a.cfg")))["data"] == b"one\n"
     assert [named(one["revision"]) for one in await changes(node, "a.cfg")][0] == named(answer["revision"])
-    assert await node.ask(StoreRestore("a.cfg", first)) == {"revision": None, "paths": []}
+    again = await node.ask(StoreRestore("a.cfg", first))
+    assert (again["revision"], again["paths"]) == (None, [])
 
 
 async def test_a_removed_file_is_restored_with_its_directory(node: Alone) -> None:

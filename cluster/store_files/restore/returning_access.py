@@ -1,0 +1,103 @@
+"""Lists the users, API tokens and permissions that one `user.cfg` has beyond another."""
+
+from __future__ import annotations
+
+from collections.abc import Collection, Iterator
+
+from cluster.access.permissions import Permissions
+from cluster.access.user_cfg import User, UserConfig
+from cluster.control.store_requests import Returning
+from cluster.message import Message, listed
+
+PRIVILEGES_SHOWN = 5
+
+
+def accounts(config: UserConfig) -> set[str]:
+    """The users and API tokens."""
+    return {*config.users, *(f"{name}!{token}" for name, user in config.users.items() for token in user.tokens)}
+
+
+def returning_access(current: UserConfig, restored: UserConfig, without_secret: Collection[str]) -> list[Returning]:
+    """`without_secret` are the users and tokens that have no password or secret to sign in with."""
+    grants = (*_roles(current, restored), *_memberships(current, restored), *_unblocked(current, restored))
+    found: list[Returning] = []
+    for name, text in _users(current, restored, without_secret):
+        found.append({"kind": "user", "name": name, "description": text})
+    for name, text in _tokens(current, restored, without_secret):
+        found.append({"kind": "token", "name": name, "description": text})
+    for name, text in grants:
+        found.append({"kind": "permission", "name": name, "description": text})
+    return found
+
+
+def _is_reactivated(now: User, then: User) -> bool:
+    expires_later = now.expire_s != 0 and not 0 < then.expire_s <= now.expire_s
+    return then.enabled and (not now.enabled or expires_later)
+
+
+def _users(current: UserConfig, restored: UserConfig, without_secret: Collection[str]) -> Iterator[tuple[str, str]]:
+    for name, user in sorted(restored.users.items()):
+        if name in current.users:
+            if _is_reactivated(current.users[name], user):
+                yield name, Message("User {name}, enabled again or with a later expiry date", name=name)
+        elif not user.enabled:
+            yield name, Message("User {name}, disabled", name=name)
+        elif name in without_secret:
+            yield name, Message("User {name}, without a password", name=name)
+        else:
+            yield name, Message("User {name}, who can sign in again", name=name)
+
+
+def _tokens(current: UserConfig, restored: UserConfig, without_secret: Collection[str]) -> Iterator[tuple[str, str]]:
+    for owner, user in sorted(restored.users.items()):
+        for token_name, token in sorted(user.tokens.items()):
+            existing = current.token(name := f"{owner}!{token_name}")
+            if existing is None and name in without_secret:
+                yield name, Message("API token {name}, without its secret", name=name)
+            elif existing is None or _is_reactivated(current.users[owner], user):
+                yield name, Message("API token {name}, whose secret works again", name=name)
+            if existing and existing.privsep and not token.privsep:
+                yield name, Message("API token {name}, without privilege separation", name=name)
+
+
+def _roles(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
+    for path, entries in sorted(restored.lists.items()):
+        for subject, roles in sorted(entries.items()):
+            held = current.lists.get(path, {}).get(subject, {})
+            for role, propagates in sorted(roles.items()):
+                if role not in held or (propagates and not held[role]):
+                    yield subject, Message("Role {role} on {path} for {name}", role=role, path=path, name=subject)
+    for role, privileges in sorted(restored.roles.items()):
+        if added := sorted(privileges - current.roles.get(role, frozenset())):
+            yield role, Message("{privileges} in role {role}", privileges=listed(added), role=role)
+
+
+def _memberships(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
+    for name, group in sorted(restored.groups.items()):
+        for user in sorted(group.users - (current.groups[name].users if name in current.groups else set())):
+            yield user, Message("Membership of {name} in group {group}", name=user, group=name)
+    for name, pool in sorted(restored.pools.items()):
+        now = current.pools.get(name)
+        if added := sorted({*pool.guests, *pool.storages}.difference((*now.guests, *now.storages) if now else ())):
+            yield name, Message("Membership of {members} in pool {pool}", members=listed(added), pool=name)
+
+
+def _unblocked(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
+    """An entry replaces the roles from above, so the loss of one, such as NoAccess, can grant privileges too."""
+    before, after, remaining = Permissions(current), Permissions(restored), accounts(restored)
+    for path, entries in sorted(current.lists.items()):
+        affected: set[str] = set()
+        for subject, roles in entries.items():
+            unchanged = restored.lists.get(path, {}).get(subject) == roles
+            affected |= _members(current, subject) - (_members(restored, subject) if unchanged else set())
+        for name in sorted(affected & remaining):
+            if gained := sorted(after.held(name, path).keys() - before.held(name, path).keys()):
+                privileges = listed(gained, PRIVILEGES_SHOWN)
+                yield name, Message("{privileges} on {path} for {name}", privileges=privileges, path=path, name=name)
+
+
+def _members(config: UserConfig, subject: str) -> set[str]:
+    if not subject.startswith("@"):
+        return {subject}
+    group = config.groups.get(subject[1:])
+    return group.users if group else set()
