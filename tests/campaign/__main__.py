@@ -98,10 +98,7 @@ class Campaign:
             with self.cluster() as life:
                 for is_fresh in (True, *[False] * len(names)):
                     self.current = self.current if is_fresh else names.pop(0)
-                    seed = zlib.crc32(self.current.encode()) % 1000
-                    runs.prepare_cell(life, seed)
-                    outcome = life.run(f"{self.current}@{seed}")
-                    life.run(f"-{self.current.partition('+')[2]}@{seed}")
+                    outcome = runs.run_cell(life, self.current)
                     if outcome == SKIPPED and not is_fresh:  # a new cluster may have what this one lacks
                         names.insert(0, self.current)
                         break

@@ -30,13 +30,16 @@ CONDITIONS = {}
 
 @dataclass(frozen=True)
 class Condition:
-    """Conditions of one `group` do not overlap, and one that is `exclusive` overlaps with none."""
+    """Conditions of one `group` do not overlap, and one that is `exclusive` overlaps with none.
+
+    One that happens `afterwards` is no reason for an operation to fail."""
 
     run: Callable
     on_actor: bool = False
     strikes: bool = False
     group: str = ""
     exclusive: bool = False
+    afterwards: bool = False
 
 
 def condition(name, **traits):
@@ -122,7 +125,7 @@ def corosync_broken(world, host):
         follow_advice(world, host, "no-corosync")
 
 
-@condition("rebooted-at-once", on_actor=True)
+@condition("rebooted-at-once", on_actor=True, afterwards=True)
 def rebooted_at_once(world, host):
     yield
     with impairing(world, host):
@@ -133,7 +136,7 @@ def rebooted_at_once(world, host):
 # --- a node is outdated -----------------------------------------------------------------------------------------------
 
 
-@condition("earlier-disk", exclusive=True)
+@condition("earlier-disk", exclusive=True, afterwards=True)
 def earlier_disk(world, host):
     image, copy = world.lab.image(host.name), world.site.folder / "earlier.img"
     with impairing(world, host):
@@ -151,7 +154,7 @@ def earlier_disk(world, host):
         world.boot(host)
 
 
-@condition("not-listed", exclusive=True)
+@condition("not-listed", exclusive=True, afterwards=True)
 def not_listed(world, host):
     """A second administrator deletes the node's entry from corosync.conf by mistake."""
     other = world.pick(set(world.healthy) - {host} if len(world.members) > 2 and not world.guests(host) else ())
@@ -202,26 +205,39 @@ def link_cut_one_way(world, host):
     yield from link_cut(world, host, oneway=True)
 
 
-@condition("partition", group="network")
-@condition("sudden-partition", group="network", on_actor=True, strikes=True)
-def partition(world, host):
-    """The web port is cut off too, except for the test."""
+@contextlib.contextmanager
+def web_port_cut(world, host):
+    """Only the test still reaches the host's management address."""
     lines = ["add table ip isolated"]
     for hook, match in (("input", "iifname mgmt0 ip saddr"), ("output", "oifname mgmt0 ip daddr")):
         lines.append(f"add chain ip isolated {hook} {{ type filter hook {hook} priority 0; }}")
         lines.append(f"add rule ip isolated {hook} {match} != {world.lab.outside_address} drop")
+    nft(world.lab.netns(host.name), lines)
+    yield
+    nft(world.lab.netns(host.name), ["delete table ip isolated"])
+
+
+@condition("partition", group="network")
+@condition("sudden-partition", group="network", on_actor=True, strikes=True)
+def partition(world, host):
     with impairing(world, host):
-        nft(world.lab.netns(host.name), lines)
-        faults.cut(world.lab, [host.name], others(world, host))
-        yield
-        nft(world.lab.netns(host.name), ["delete table ip isolated"])
+        with web_port_cut(world, host):
+            faults.cut(world.lab, [host.name], others(world, host))
+            yield
         if len(world.conditions) == 1:
-            follow_advice(
-                world,
-                host,
-                "no-quorum",
-            )
+            follow_advice(world, host, "no-quorum")
         faults.heal(world.lab)
+
+
+@condition("boots-without-web-port", group="network")
+def boots_without_web_port(world, host):
+    with impairing(world, host), web_port_cut(world, host):
+        world.power_off(host)
+        yield
+        world.boot(host)
+        invariants.check_now(world)
+        if world.until(lambda: advice.shown(host) == "synchronizing", 3):
+            advice.follow(world, host, ("synchronizing",))
 
 
 @condition("partial-partition", group="network")
@@ -255,19 +271,19 @@ def renumber(world, hosts, interfaces):
         world.boot(*hosts)
 
 
-@condition("address-changed", exclusive=True)
+@condition("address-changed", exclusive=True, afterwards=True)
 def address_changed(world, host):
     yield
     renumber(world, [host], INTERFACES)
 
 
-@condition("all-addresses-changed", exclusive=True)
+@condition("all-addresses-changed", exclusive=True, afterwards=True)
 def all_addresses_changed(world, host):
     yield
     renumber(world, (), INTERFACES)
 
 
-@condition("renumbered-by-hand", exclusive=True)
+@condition("renumbered-by-hand", exclusive=True, afterwards=True)
 def renumbered_by_hand(world, host):
     """The link addresses change, and are repaired with an editor, as on Proxmox VE."""
     yield
@@ -315,7 +331,7 @@ condition("clock-weeks-behind", on_actor=True)(wrong_clock(-30 * DAY_S))
 condition("other-clock-hours-ahead")(wrong_clock(3 * HOUR_S))
 
 
-@condition("clock-jumps-weeks", on_actor=True)
+@condition("clock-jumps-weeks", on_actor=True, afterwards=True)
 def clock_jumps_weeks(world, host):
     yield
     set_clock(world, host, 30 * DAY_S)
@@ -413,7 +429,7 @@ def lose(world, lost):
     return survivors
 
 
-@condition("half-lost", exclusive=True)
+@condition("half-lost", exclusive=True, afterwards=True)
 def half_lost(world, host):
     """All nodes lose power, and as many as may be lost never boot again."""
     yield
@@ -433,7 +449,7 @@ def half_lost(world, host):
             world.require(3, " ".join(words), lambda words=words: [survivor.run_tool(*words)], 60)
 
 
-@condition("majority-lost", exclusive=True)
+@condition("majority-lost", exclusive=True, afterwards=True)
 def majority_lost(world, host):
     """One node of a larger cluster survives, and founds a new cluster."""
     yield
@@ -454,7 +470,6 @@ def majority_lost(world, host):
     world.allowed |= kept
     for each in rest:
         world.may_lose(each)
-    world.revisions.clear()
 
 
 # --- someone else -----------------------------------------------------------------------------------------------------
@@ -470,7 +485,7 @@ def second_administrator(world, host):
     yield
 
 
-@condition("restored-afterwards", exclusive=True)
+@condition("restored-afterwards", exclusive=True, afterwards=True)
 def restored_afterwards(world, host):
     """A second administrator restores / to the revision before the operation."""
     point = configuration.note_revision(world, host)

@@ -2,6 +2,7 @@
 
 import itertools
 import random
+import zlib
 
 from tests.campaign.conditions import CONDITIONS
 from tests.campaign.operations import OPERATIONS
@@ -24,6 +25,15 @@ def cells(operations=OPERATIONS, conditions=CONDITIONS):
     pairs = [pair for pair in itertools.product(OPERATIONS, CONDITIONS) if not exclusion(*pair)]
     random.Random(0).shuffle(pairs)
     return [pair for pair in pairs if pair[0] in operations and pair[1] in conditions]
+
+
+def run_cell(life, name):
+    """`name` is `OPERATION+CONDITION`. Returns the outcome of the operation."""
+    seed = zlib.crc32(name.encode()) % 1000
+    prepare_cell(life, seed)
+    outcome = life.run(f"{name}@{seed}")
+    life.run(f"-{name.partition('+')[2]}@{seed}")
+    return outcome
 
 
 def prepare_cell(life, seed):

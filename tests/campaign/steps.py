@@ -48,7 +48,7 @@ class Life:
         except NotApplicable:
             outcome = SKIPPED
         except (*FAILURES, Unfinished) as error:
-            if parts["ends"] or not world.conditions:
+            if parts["ends"] or world.is_calm:
                 raise Violation(3 if parts["ends"] else 8, f"{step} has failed: {error}") from error
             outcome, reason, world.is_unsettled = REFUSED, f" ({error})", True
             if isinstance(error, Unfinished) or world.unfinished:
@@ -117,6 +117,7 @@ class Life:
         return world.pick(host for host in candidates if not world.is_afflicted(host))
 
     def _register(self, name, victim):
+        self.world.excuses[name] = not CONDITIONS[name].afterwards
         self._report(f"{name} begins on {victim}; {self.world.actor} acts")
         self.world.conditions[name], self.world.victims[name] = CONDITIONS[name].run(self.world, victim), [victim]
 
@@ -125,14 +126,17 @@ class Life:
         try:
             next(self.world.conditions[name])
         except NotApplicable:
-            del self.world.conditions[name], self.world.victims[name]
+            self._forget(name)
             raise
+
+    def _forget(self, name):
+        del self.world.conditions[name], self.world.victims[name], self.world.excuses[name]
 
     def _end(self, name):
         if name not in self.world.conditions:
             raise NotApplicable
         next(self.world.conditions[name], None)
-        del self.world.conditions[name], self.world.victims[name]
+        self._forget(name)
 
 
 @contextlib.contextmanager

@@ -35,6 +35,7 @@ class World:
         self.facts = {}  # as last observed
         self.allowed = {}  # the values that each fact may have; None stands for absence
         self.conditions = {}  # the active ones, by name
+        self.excuses = {}  # whether each active condition may make an operation fail
         self.victims = {}  # the hosts of each active condition
         self.impaired = Counter()  # hosts that need not accept writes
         self.doubtful = Counter()  # hosts of which some need not
@@ -42,7 +43,7 @@ class World:
         self.was_disturbed = False  # so HA may have moved its guests
         self.actor = self.contact = None
         self.revoked_keys, self.revoked_credentials, self.revoked_join_tokens = set(), {}, set()
-        self.backups, self.revisions, self.storages, self.entries, self.witnesses = {}, [], {}, {}, set()
+        self.backups, self.storages, self.entries, self.witnesses = {}, {}, {}, set()
         self.separate = set()  # hosts with a cluster of their own
         self.unfinished = {}  # how to complete each operation that was interrupted
         self.is_unsettled = False  # an operation has failed or is still running, so the facts may be outdated
@@ -72,6 +73,10 @@ class World:
     def is_majority(self, hosts):
         votes = facts.of_kind(self.facts, "votes")
         return 2 * sum(votes.get(host.name, 0) for host in hosts) > sum(votes.values())
+
+    @property
+    def is_calm(self):
+        return not any(self.excuses.values())
 
     def is_afflicted(self, host):
         return any(host in hosts for hosts in self.victims.values())
@@ -133,7 +138,7 @@ class World:
         """Raises Refused unless the task succeeds."""
         if not upid:
             return
-        result = self.until(lambda: host.task_result(upid), DISTURBED_TASK_S if self.conditions else TASK_S)
+        result = self.until(lambda: host.task_result(upid), TASK_S if self.is_calm else DISTURBED_TASK_S)
         if not result:
             raise Unfinished(f"{upid} has not ended: {result}")
         if result != "OK" and not result.startswith("WARNINGS"):

@@ -75,8 +75,7 @@ def delete_user(world):
 def note_revision(world, host):
     """A revision to restore later, with the promises that held at it."""
     revision = invariants.write(world, host)
-    world.revisions.append((revision, host, {key: set(values) for key, values in world.allowed.items()}))
-    return world.revisions[-1]
+    return revision, host, {key: set(values) for key, values in world.allowed.items()}
 
 
 def restore(world, host, path, point):
@@ -92,14 +91,10 @@ def restore(world, host, path, point):
 def restoring(*paths):
     def restore_path(world):
         actor = administrator(world)
-        note_revision(world, actor)
+        point = note_revision(world, actor)
         add_user_with_token(world, actor)
         invariants.write(world, actor)
         yield actor
-        # The history of a node begins when it joins, or when it has caught up from a snapshot.
-        point = world.revisions[-1]
-        if world.conditions or world.was_disturbed:
-            point = world.random.choice(world.revisions[-4:])
         restore(world, actor, world.pick(paths).format(note=f"{facts.NOTE}{point[1]}"), point)
 
     return restore_path

@@ -57,7 +57,7 @@ def protect(world, host, vmid):
         services = host.get("/cluster/ha/status/manager_status")["manager_status"]["service_status"]
         return services.get(f"vm:{vmid}", {}).get("running")
 
-    world.until(is_started, 5 if world.conditions else 30)
+    world.until(is_started, 30 if world.is_calm else 5)
 
 
 def expect_copies(world, vmid, *hosts):
@@ -190,7 +190,7 @@ def replicate(world):
     def has_replica():
         return host.get(f"/nodes/localhost/replication/{vmid}-0/status")["last_sync"]
 
-    if not world.conditions:
+    if world.is_calm:
         world.require(8, f"guest {vmid} is replicated", has_replica, 90)
 
 

@@ -53,7 +53,7 @@ def rolling_update(world):
     with world.completed_by("the rolling update is canceled", cancel):
         actor.post("/cluster/updates/rolling", reboot="always", shutdown=1)
         world.until(lambda: not result(), 5)
-        update = world.until(result, DISTURBED_TASK_S if world.conditions else TASK_S * len(world.members))
+        update = world.until(result, TASK_S * len(world.members) if world.is_calm else DISTURBED_TASK_S)
         if not update:
             raise Unfinished("the rolling update has not ended")
         if update["state"] != "done":

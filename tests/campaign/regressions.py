@@ -1,0 +1,19 @@
+"""The cells that CI runs, each with the advice that it must carry out."""
+
+REGRESSIONS = {
+    "join+off": "",  # the returning node had an outdated corosync.conf, and a healthy one withdrew for it
+    "write+not-listed": "not-listed",
+    "edit-corosync-conf+boots-with-wrong-clock": "",
+    "join+corosync-broken": "no-corosync",  # the new node withdrew for the broken one
+    "write+renumbered-by-hand": "",  # the edited file was replaced by the earlier version
+    "write+all-addresses-changed": "address-changed",
+    "rotate-keys+restored-afterwards": "",  # revoked keys and tokens became valid again
+    "rotate-keys+earlier-disk": "keys-refused",
+    "write+boots-without-web-port": "synchronizing",
+    "write+partition": "no-quorum",
+    "write+disk-full-at-boot": "store-error",  # the daemon exited
+    "delete-guest+clock-weeks-behind": "",  # the guest was purged from the trash
+    "migrate-ha+restored-afterwards": "",  # the guest ran twice
+    "write+partial-partition": "withdrawn",
+    "remove+off": "removed",
+}
