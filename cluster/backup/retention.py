@@ -5,8 +5,9 @@ The zone is handed in; None is the host's own, as in `datetime`.
 
 from __future__ import annotations
 
+import math
 from collections.abc import Callable, Iterable, Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from datetime import datetime, tzinfo
 from typing import Literal
 
@@ -28,6 +29,7 @@ _PERIODS: Mapping[str, Callable[[datetime], object]] = {
 }
 OPTIONS = tuple(_PERIODS)
 KEEP_ALL = "keep-all"
+CLOCK_SKEW_S = 60  # a smaller error of the clock is ignored
 _TRUTHS = ("0", "1", "yes", "no", "on", "off", "true", "false")
 
 Retention = Mapping[str, int]
@@ -37,12 +39,14 @@ Retention = Mapping[str, int]
 @dataclass(frozen=True, slots=True)
 class Dated:
     """A backup as retention sees it. `group` is the same for the backups of one guest, as `qemu/101`; None for a file
-    whose name is not of the standard form. `ctime` is the time in its name."""
+    whose name is not of the standard form. `ctime` is the time in its name, and `shift_s` how far the clock was set
+    since then."""
 
     name: str
     group: str | None
     ctime: int
     protected: bool = False
+    shift_s: int = 0
 
 
 def read_retention(text: str) -> Retention:
@@ -65,10 +69,12 @@ def read_retention(text: str) -> Retention:
     return retention
 
 
-def marks(backups: Iterable[Dated], retention: Retention, zone: tzinfo | None) -> dict[str, Mark]:
+def marks(
+    backups: Iterable[Dated], retention: Retention, zone: tzinfo | None, now_s: float = math.inf
+) -> dict[str, Mark]:
     """By name, what becomes of each."""
     backups = list(backups)
-    kept = kept_by(backups, retention, zone)
+    kept = survivors(backups, retention, zone, now_s)
 
     def mark(backup: Dated) -> Mark:
         if backup.protected:
@@ -76,6 +82,17 @@ def marks(backups: Iterable[Dated], retention: Retention, zone: tzinfo | None) -
         return "renamed" if backup.group is None else "keep" if backup.name in kept else "remove"
 
     return {backup.name: mark(backup) for backup in backups}
+
+
+def survivors(backups: list[Dated], retention: Retention, zone: tzinfo | None, now_s: float) -> set[str]:
+    """The names that the retention keeps by their written dates or by their corrected dates: either may be the wrong
+    ones. A date in the future is neither counted nor removed."""
+    latest_s, kept = now_s + CLOCK_SKEW_S, set[str]()
+    corrected = [replace(each, ctime=max(each.ctime + each.shift_s, 0)) for each in backups]
+    for dated in (backups, corrected):
+        kept |= {each.name for each in dated if each.ctime > latest_s}
+        kept |= kept_by([each for each in dated if each.ctime <= latest_s], retention, zone).keys()
+    return kept
 
 
 def kept_by(backups: Iterable[Dated], retention: Retention, zone: tzinfo | None) -> dict[str, str]:

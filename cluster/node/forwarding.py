@@ -37,10 +37,15 @@ HEADER_VALUE = re.compile(r"[\x20-\x7e]{0,8000}")
 
 
 class Forwarding:
+    """`redated` adapts a call's headers to a node whose clock is ahead by so many seconds."""
+
     def __init__(
-        self, state: Callable[[], ClusterState | None], announced: Callable[[int], Announcement | None]
+        self,
+        state: Callable[[], ClusterState | None],
+        announced: Callable[[int], Announcement | None],
+        redated: Callable[[dict[str, str], int], dict[str, str]],
     ) -> None:
-        self._state, self._announced = state, announced
+        self._state, self._announced, self._redated = state, announced, redated
         self._threads = ThreadPoolExecutor(AT_ONCE_MAX, "forward")
         self._pending: Counter[str] = Counter()
 
@@ -88,7 +93,7 @@ class Forwarding:
             size_max=ANSWER_BYTES_MAX,
             connect_s=CONNECT_S,
         )
-        headers = _headers(request)
+        headers = self._redated(_headers(request), node.clock_apart_s)
         if file is not None:
             headers |= {"Content-Type": request.content_type, "Content-Length": str(file.stat().st_size)}
         if self._pending[node.name] >= AT_ONCE_PER_NODE_MAX or self._pending.total() >= AT_ONCE_MAX:

@@ -105,6 +105,20 @@ def writing(path: str, record: Copy | Outcome | Stale) -> list[AnyOperation]:
     return [Mkdir(path.rpartition("/")[0], parents=True), Write(path, codec.pack_json(record) + b"\n")]
 
 
+def backdating(tree: Tree, job: Job, time_s: int) -> list[AnyOperation]:
+    """Dates the guest's other replicas before this job's new one, keeping their order. A failover takes the replica
+    with the latest date, and the clock may have been set back."""
+    targets = {each.target for each in jobs_of(tree, job.guest_id)} - {job.target}
+    copies = [(node, copy) for node in sorted(targets) if (copy := copy_on(tree, node, job.guest_id))]
+    operations: list[AnyOperation] = []
+    for node, copy in sorted(copies, key=lambda each: -each[1].time_s):
+        if copy.time_s <= time_s:
+            break
+        path, time_s = copy_path(node, job.guest_id), time_s - 1
+        operations += [unchanged(tree, path), *writing(path, msgspec.structs.replace(copy, time_s=time_s))]
+    return operations
+
+
 def unchanged(tree: Tree, path: str) -> AnyOperation:
     data = tree.read(path)
     return Expect(path, "" if data is None else digest_of(data))

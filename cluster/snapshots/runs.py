@@ -6,15 +6,15 @@ Both follow from the guest's config, so they hold on whichever node has the gues
 from __future__ import annotations
 
 import math
+from collections.abc import Mapping
 from datetime import UTC, datetime, tzinfo
 
-from cluster.backup.retention import Dated, kept_by
+from cluster.backup.retention import CLOCK_SKEW_S, Dated, survivors
 from cluster.guests import snapshots
 from cluster.guests.config import GuestConfig
 from cluster.snapshots.schedules import Schedule
 
 CATCH_UP_S = 3600  # a run that was missed during a reboot or a migration is repeated within this time
-CLOCK_SKEW_S = 60
 
 
 def name_at(schedule: Schedule, now_s: int) -> str:
@@ -38,21 +38,25 @@ def is_due(schedule: Schedule, runs_s: list[int], now_s: int, zone: tzinfo | Non
     return schedule.enabled and next_s is not None and next_s <= now_s
 
 
-def expired(schedule: Schedule, config: GuestConfig, newest: str, zone: tzinfo | None) -> list[str]:
+def expired(
+    schedule: Schedule, config: GuestConfig, newest: str, zone: tzinfo | None, shifts_s: Mapping[str, int]
+) -> list[str]:
     """Oldest first. Nothing expires unless `newest`, the snapshot of this run, is complete.
 
-    Snapshots with a later time are neither counted nor deleted: one of the two clocks was wrong."""
+    Snapshots with a later time are not deleted: one of the two clocks was wrong. `shifts_s` is how far the clock was
+    set since each snapshot."""
     own = own_snapshots(schedule, config)
     if newest not in own:
         return []
     older = sorted((name for name in own if 0 <= own[name] < own[newest]), key=own.__getitem__)
-    kept = kept_by([Dated(name, schedule.name, own[name]) for name in (newest, *older)], schedule.retention, zone)
+    dated = [Dated(name, schedule.name, own[name], shift_s=shifts_s.get(name, 0)) for name in (newest, *older)]
+    kept = survivors(dated, schedule.retention, zone, own[newest])
     return [name for name in older if name not in kept]
 
 
-def satisfied_until(schedule: Schedule, config: GuestConfig, zone: tzinfo | None) -> float:
+def satisfied_until(schedule: Schedule, config: GuestConfig, zone: tzinfo | None, shifts_s: Mapping[str, int]) -> float:
     """When the run after the last successful one is or was due. 0 without one, or if expired snapshots remain."""
     own = own_snapshots(schedule, config)
-    if not own or expired(schedule, config, max(own, key=own.__getitem__), zone):
+    if not own or expired(schedule, config, max(own, key=own.__getitem__), zone, shifts_s):
         return 0
     return schedule.event.next_after(max(own.values()), zone) or math.inf

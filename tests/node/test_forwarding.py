@@ -28,7 +28,7 @@ def said(port: int, fingerprint: str, name: str = "beta") -> Announcement:
 
 
 def carrier(announcement: Announcement | None) -> Forwarding:
-    return Forwarding(lambda: STATE, lambda node_id: announcement)
+    return Forwarding(lambda: STATE, lambda node_id: announcement, lambda headers, _: headers)
 
 
 def to(node: str = "beta", target: str = "json/nodes/beta/status", **more: object) -> ForwardCall:
@@ -59,7 +59,7 @@ async def test_t33_another_certificate_than_the_announced_one_is_told_nothing() 
 async def test_a_certificate_that_is_announced_a_moment_after_it_is_served_is_waited_for() -> None:
     with tls_server(saying(answer(200, b"{}"))) as server:
         announced = iter([said(server.port, certificate("former")[1])] * 2 + [said(server.port, server.fingerprint)])
-        told = await Forwarding(lambda: STATE, lambda node_id: next(announced)).carry(to())
+        told = await Forwarding(lambda: STATE, lambda node_id: next(announced), lambda headers, _: headers).carry(to())
     assert told["status"] == 200
 
 

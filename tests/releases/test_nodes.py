@@ -47,6 +47,7 @@ def test_the_api_returns_what_the_release_returned(state, node):
     recorded = json.loads((state / RESPONSES).read_text())
     # These depend on where and when the node runs.
     del recorded["/storage"][0]["path"], recorded[f"{NODE}/deleted-guests"][0]["used"]
+    del recorded[f"{NODE}/deleted-guests"][0]["until"]
     for member in recorded[f"/pools/{POOL}"]["members"]:
         del member["status"]
     assert without_new_fields({path: node.get(path) for path in recorded}, recorded) == recorded

@@ -77,8 +77,8 @@ def test_a_job_runs_at_once_then_by_schedule_and_ever_later_after_failures(
     last: Outcome, is_whole: bool, due_s: int
 ) -> None:
     enabled, disabled = jobs.read_jobs(FILE)
-    assert next_run_s(enabled, last, is_whole=is_whole, zone=UTC) == due_s
-    assert next_run_s(disabled, last, is_whole=is_whole, zone=UTC) is None
+    assert next_run_s(enabled, last, NOON_S, is_whole=is_whole, zone=UTC) == due_s
+    assert next_run_s(disabled, last, NOON_S, is_whole=is_whole, zone=UTC) is None
 
 
 def test_local_disks_are_copied_but_no_discs_shared_disks_or_those_excused() -> None:

@@ -34,7 +34,7 @@ def test_in_a_random_history_exactly_the_schedules_own_surplus_expires(seed):
         if step == "run":
             take(config, name, now_s, by)
             taken_by[name] = by
-            expired = runs.expired(by, config, name, UTC)
+            expired = runs.expired(by, config, name, UTC, {})
             assert expired == [each for each in taken_by if taken_by[each] is by][:-2]
             for each in expired:
                 snapshots.finish_deletion(config, each)
@@ -57,7 +57,7 @@ def test_nothing_expires_without_a_complete_new_snapshot_or_after_the_clock_was_
     for hour in (5, 6, 7, 1):
         take(config, f"at{hour}", hour * HOUR, auto)
     snapshots.prepare(config, "half", 8 * HOUR, schedule=auto.identity)
-    assert [runs.expired(auto, config, each, UTC) for each in ("half", "missing", "at1")] == [[], [], []]
+    assert [runs.expired(auto, config, each, UTC, {}) for each in ("half", "missing", "at1")] == [[], [], []]
 
 
 def test_a_run_is_due_once_and_is_repeated_only_within_an_hour():

@@ -20,7 +20,7 @@ BETWEEN_S = 4.0  # at most, for each step of a revert
 
 
 class Trial(msgspec.Struct, frozen=True):
-    """Each node counts `lasts_s` from when it receives the record; a restarted node uses `deadline_s` (Unix time).
+    """Each node counts `lasts_s` from when it receives the record. `deadline_s` (Unix time) is for display.
     `fallback` and `wanted` are the complete corosync.conf before and after the change."""
 
     id: str

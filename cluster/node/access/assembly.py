@@ -10,6 +10,7 @@ from cluster.node.access.callers import Callers
 from cluster.node.access.confirmation import Confirmation
 from cluster.node.access.directory import Directory
 from cluster.node.access.enrolment import Enrolment
+from cluster.node.access.forwarded import ForwardedCredentials
 from cluster.node.access.keys import Keys
 from cluster.node.access.openid import OpenId
 from cluster.node.access.passwords import make_passwords
@@ -22,6 +23,7 @@ from cluster.node.access.sign_in import SignIn
 from cluster.node.access.throttle import Throttle
 from cluster.node.access.tickets import Ticket
 from cluster.node.access.tokens import Tokens
+from cluster.node.ages import Ages
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.status.messages import SignInFailed, encode
@@ -34,13 +36,14 @@ class Access(NodeService):
     """`broadcast` sends a status message to all nodes."""
 
     def __init__(
-        self, options: Options, local_store: LocalStore, keys: Keys, broadcast: Callable[[bytes], None]
+        self, options: Options, local_store: LocalStore, keys: Keys, broadcast: Callable[[bytes], None], ages: Ages
     ) -> None:
         self._local_store, self._keys = local_store, keys
         self.directory = Directory(local_store)
         self.rights = Rights(self.directory.users, time.time)
-        self.sessions = SessionRegistry(self.directory, options.name, time.time)
-        self.rotation = Rotation(local_store, time.time)
+        self.sessions = SessionRegistry(self.directory, options.name, keys.tickets, time.time)
+        self.forwarded = ForwardedCredentials(self.verify, self.sessions, keys)
+        self.rotation = Rotation(local_store, ages)
         self.throttle = Throttle(time.monotonic)
         self.realms = RealmPasswords(make_passwords(options.password_hash_file), self.directory)
         self.tokens = Tokens(self.directory, self.rights)
@@ -67,9 +70,8 @@ class Access(NodeService):
 
     def verify(self, text: str) -> Ticket:
         """Also checks that the user is active and the session has not ended. Raises Unauthenticated."""
-        ticket = self._keys.tickets().verify(text, time.time())
+        ticket = self.sessions.verify(text)
         self.rights.demand_active(ticket.user)
-        self.sessions.check(ticket)
         return ticket
 
     def _credential_state(self) -> tuple[object, ...]:

@@ -40,7 +40,7 @@ class RootSessionHandlers:
             raise Unavailable("This node has no TLS certificate yet. Try again in a moment.")
         options, now_s = self.options, time.time()
         session = {
-            "ticket": self.keys.tickets().issue(ROOT, self.sessions.issue_at_s(ROOT)),
+            "ticket": self.sessions.issue(ROOT, self.sessions.issue_at_s(ROOT)),
             "CSRFPreventionToken": tickets.issue_csrf_token(self.keys.csrf(), ROOT, now_s),
         }
         file = await asyncio.to_thread(_write, options.state_dir / "sessions", json.dumps(session), now_s)

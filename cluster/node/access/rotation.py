@@ -8,11 +8,11 @@ from __future__ import annotations
 
 import asyncio
 import logging
-from collections.abc import Callable
 
 from cluster.errors import QuireError, StoreRefusal
 from cluster.node.access import tickets
 from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TICKET_PUBLIC_KEY
+from cluster.node.ages import Ages
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation
@@ -20,13 +20,14 @@ from cluster.replica.tree import AnyOperation
 AGE_S_MAX = 24 * 3600
 CHECK_EVERY_S = 60.0
 ATTEMPTS = 5
+SCOPE = "ticket-key"
 
 log = logging.getLogger(__name__)
 
 
 class Rotation:
-    def __init__(self, store: LocalStore, now_s: Callable[[], float]) -> None:
-        self._store, self._now_s = store, now_s
+    def __init__(self, store: LocalStore, ages: Ages) -> None:
+        self._store, self._ages = store, ages
 
     async def watch(self) -> None:
         while True:
@@ -38,8 +39,10 @@ class Rotation:
                     log.info("The ticket key cannot be rotated now: %s", error.message)
 
     def is_due(self) -> bool:
-        entry = self._store.tree.find(TICKET_KEY)
-        return entry is not None and self._now_s() - entry.mtime_s >= AGE_S_MAX
+        """By this node's running time: the file's date may come from a wrong clock."""
+        key = digest_of(self._store.tree.read(TICKET_PUBLIC_KEY) or b"")
+        self._ages.observe(SCOPE, [key])
+        return self._ages.age_s(SCOPE, key) >= AGE_S_MAX
 
     async def rotate(self, *, forget_former: bool = False) -> None:
         tree = self._store.tree

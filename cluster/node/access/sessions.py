@@ -20,11 +20,12 @@ from cluster.control.session_requests import SessionRow
 from cluster.errors import NotFound, QuireError, Unauthenticated
 from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
-from cluster.node.access.tickets import CLOCK_SKEW_S, TICKET_LIFETIME_S, Ticket
+from cluster.node.access.tickets import CLOCK_SKEW_S, TICKET_LIFETIME_S, Ticket, TicketKeys
 
 TOGETHER_S = 1.0
 WAITING_MAX = 256
 AHEAD_S_MAX = 60
+RECENT_S = 3 * AHEAD_S_MAX
 MARGIN_S = 2
 ENDED = Message("This session has ended. Sign in again.")
 UNKNOWN = Message("There is no such session, or it has ended.")
@@ -35,24 +36,43 @@ Edit = Callable[[Sessions], None]
 
 
 class SessionRegistry:
-    def __init__(self, directory: Directory, node: str, now_s: Callable[[], float]) -> None:
-        self._directory, self._node, self._now_s = directory, node, now_s
+    def __init__(
+        self, directory: Directory, node: str, keys: Callable[[], TicketKeys], now_s: Callable[[], float]
+    ) -> None:
+        self._directory, self._node, self._keys, self._now_s = directory, node, keys, now_s
         self._waiting: list[Edit] = []
         self._given: deque[tuple[str, int]] = deque(maxlen=WAITING_MAX)
         self._writing: asyncio.Task[None] | None = None
 
-    def check(self, ticket: Ticket) -> None:
-        if self._directory.sessions().is_ended(ticket.user, ticket.issued_s):
+    def verify(self, text: str) -> Ticket:
+        """Raises Unauthenticated for an invalid, expired or revoked ticket."""
+        sessions = self._directory.sessions()
+        ticket = self._keys().verify(text, self._now_s(), sessions.ended)
+        if sessions.is_ended(ticket.user, ticket.issued_s, ticket.bound_s):
             raise Unauthenticated(ENDED)
+        return ticket
+
+    def issue(self, user: str, issued_s: int) -> str:
+        return self._keys().issue(user, issued_s, self._directory.sessions().ended.get(user))
 
     def issue_at_s(self, user: str) -> int:
         """The issue time for a new ticket. It identifies the ticket, so it must differ from that of the user's revoked
         and recent tickets."""
-        sessions, now_s = self._directory.sessions(), int(self._now_s())
-        at_s = now_s
-        while sessions.is_ended(user, at_s) or ((user, at_s) in self._given and at_s < now_s + AHEAD_S_MAX):
-            at_s += 1
+        now_s = int(self._now_s())
+        at_s = self.unrevoked_s(user, now_s)
+        while (user, at_s) in self._given and at_s < now_s + AHEAD_S_MAX:
+            at_s = self.unrevoked_s(user, at_s + 1)
         self._given.append((user, at_s))
+        return at_s
+
+    def unrevoked_s(self, user: str, from_s: int) -> int:
+        """The first valid issue time. Skips a recent end of all sessions, because 0.4.0 rejects bound tickets."""
+        sessions = self._directory.sessions()
+        ended_s, at_s = sessions.ended.get(user), from_s
+        if ended_s is not None and 0 <= ended_s - from_s < RECENT_S:
+            at_s = ended_s + 1
+        while sessions.is_ended(user, at_s, ended_s):
+            at_s += 1
         return at_s
 
     def begun(self, user: str, issued_s: int, address: str) -> None:
@@ -97,8 +117,7 @@ class SessionRegistry:
         """Ends a user's sessions as part of a larger change, including tickets whose issue time is slightly ahead."""
         name = split_token(user)[0]
         given = [at_s for each, at_s in self._given if each == name]
-        listed = [one["issued"] for one in draft.sessions.of.values() if one["user"] == name]
-        draft.sessions.end_all(name, max([int(self._now_s()) + MARGIN_S, *given, *listed]))
+        draft.sessions.end_all(name, max([int(self._now_s()) + MARGIN_S, *given]))
 
     def _later(self, edit: Edit) -> None:
         if len(self._waiting) < WAITING_MAX:
@@ -116,7 +135,7 @@ class SessionRegistry:
                 log.info("New sessions cannot be recorded: %s", error.message)
 
     def _apply(self, edits: list[Edit], draft: Draft) -> None:
-        draft.sessions.prune(int(self._now_s()) - TICKET_LIFETIME_S - CLOCK_SKEW_S)
+        draft.sessions.prune(int(self._now_s()) - TICKET_LIFETIME_S - CLOCK_SKEW_S, self._keys().ids)
         for edit in edits:
             edit(draft.sessions)
 

@@ -87,14 +87,14 @@ class SignInHandlers:
     def _start_session(self, user: str, address: str) -> TicketRow:
         issued_s = self.sessions.issue_at_s(user)
         self.sessions.begun(user, issued_s, address)
-        return self._response(user, self.keys.tickets().issue(user, issued_s))
+        return self._response(user, self.sessions.issue(user, issued_s))
 
     def _renew(self, ticket: tickets.Ticket, text: str) -> str:
         if time.time() - ticket.issued_s < SAME_TICKET_S:
             return text
         issued_s = self.sessions.issue_at_s(ticket.user)
         self.sessions.renewed(ticket.user, ticket.issued_s, issued_s)
-        return self.keys.tickets().issue(ticket.user, issued_s)
+        return self.sessions.issue(ticket.user, issued_s)
 
     def _response(self, user: str, ticket: str) -> TicketRow:
         cap, state = self.rights.capabilities(user), self.publisher.state

@@ -12,7 +12,7 @@ import hashlib
 import hmac
 import re
 import secrets
-from collections.abc import Callable
+from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field
 from urllib.parse import unquote
 
@@ -44,8 +44,11 @@ _CSRF_REFUSED = "The CSRF token is missing, expired or for another user. Reload 
 
 @dataclass(frozen=True, slots=True)
 class Ticket:
+    """`bound_s` is the revocation that the signature covers, if any; see `TicketKeys.issue`."""
+
     user: str
     issued_s: int
+    bound_s: int | None = None
 
 
 class TicketKeys:
@@ -58,16 +61,19 @@ class TicketKeys:
         self._public = _public_key(public_pem)
         self._old = _public_key(old_public_pem) if old_public_pem else None
         self._rotated_s = rotated_s
+        self.ids = [hashlib.sha256(pem).hexdigest()[:8] for pem in (public_pem, old_public_pem) if pem]
 
     def __repr__(self) -> str:
         return "TicketKeys(***)"
 
-    def issue(self, user: str, now_s: float) -> str:
-        """Raises ValueError for an invalid user name."""
+    def issue(self, user: str, now_s: float, ended_s: int | None = None) -> str:
+        """`ended_s` is the time up to which the user's tickets are revoked. If the clock is behind it, the signature
+        covers it, which proves that this ticket is newer. Raises ValueError for an invalid user name."""
         if not is_user(user):
             raise ValueError("a ticket is issued for name@realm only")
         payload = f"PVE:{user}:{int(now_s):08X}"
-        return f"{payload}::{self._signature(payload)}"
+        binding = _binding(int(now_s), ended_s)
+        return f"{payload}::{self._signature(payload + binding)}"
 
     def issue_challenge(self, user: str, challenge: str, now_s: float) -> str:
         """A partial ticket: it proves the password, and is only valid for presenting a second factor."""
@@ -105,16 +111,19 @@ class TicketKeys:
         signature = self._private.sign(payload.encode(), padding.PKCS1v15(), hashes.SHA256())
         return base64.b64encode(signature).decode()
 
-    def verify(self, ticket: str, now_s: float) -> Ticket:
-        """Raises Unauthenticated, with the same message for every cause."""
+    def verify(self, ticket: str, now_s: float, ended: Mapping[str, int] | None = None) -> Ticket:
+        """`ended` has each user's `ended_s`. Raises Unauthenticated, with the same message for every cause."""
         payload, signature, parsed = _parse(ticket)
         if not _in_window(parsed.issued_s, now_s):
             raise Unauthenticated(_REFUSED)
-        if _signed(self._public, signature, payload):
-            return parsed
         old_is_valid = self._rotated_s is None or parsed.issued_s <= self._rotated_s + CLOCK_SKEW_S
-        if self._old is not None and old_is_valid and _signed(self._old, signature, payload):
+        keys = [self._public, self._old] if self._old is not None and old_is_valid else [self._public]
+        if any(_signed(key, signature, payload) for key in keys):
             return parsed
+        ended_s = (ended or {}).get(parsed.user)
+        binding = _binding(parsed.issued_s, ended_s)
+        if binding and any(_signed(key, signature, payload + binding.encode()) for key in keys):
+            return Ticket(parsed.user, parsed.issued_s, ended_s)
         raise Unauthenticated(_REFUSED)
 
 
@@ -176,6 +185,10 @@ class FormerKeys:
         if self._keys is None or self._open_until_s is None:
             raise Unauthenticated(_REFUSED)
         return self._keys.verify(ticket, self.now_s()).user
+
+
+def _binding(issued_s: int, ended_s: int | None) -> str:
+    return f":after:{ended_s}" if ended_s is not None and issued_s <= ended_s else ""
 
 
 def _parse(ticket: str) -> tuple[bytes, bytes, Ticket]:

@@ -114,7 +114,7 @@ class Alerting(NodeService):
         facts_s = usage_s = 0.0
         while True:
             now_s = time.time()
-            if now_s - facts_s >= FACTS_EVERY_S:
+            if abs(now_s - facts_s) >= FACTS_EVERY_S:
                 facts_s, self._facts = now_s, self._read_facts(now_s)
             if time.monotonic() - usage_s >= USAGE_EVERY_S:
                 self.check_usage(usage_s := time.monotonic())

@@ -60,7 +60,7 @@ class Backups(NodeService):
         guests: Guests,
     ) -> None:
         self._guests, self._files, self._tasks = guests, guests.files, tasks
-        self._rights, self._storages = rights, storages
+        self._rights, self._storages, self.ages = rights, storages, guests.ages
         self._conf = (Path("/etc") if node_options.engine == "corosync" else node_options.state_dir) / "vzdump.conf"
         self._cache = node_options.local_storage / BUFFERS / "files"
         self.archives, self.records = archives, records = Archives(storages, volumes), Records(store)

@@ -103,7 +103,8 @@ class BackupHandlers:
     @handles(requests.PlanPruning, may_view)
     async def plan_pruning(self, request: requests.PlanPruning) -> list[requests.PruneMark]:
         keep, storage, rows = self._retention(request), self.storages.here(request.storage).name, []
-        for backup in pruning.marked(await self.backups.archives.look(storage, "list", guest=request.vmid), keep):
+        backups = await self.backups.archives.look(storage, "list", guest=request.vmid)
+        for backup in pruning.marked(self.backups.ages, storage, backups, keep):
             name, kind = backup["name"], backup["kind"]
             if request.type in ("", kind) and may_read(self.rights, request.user, storage, place_of(name)):
                 row = requests.PruneMark(
@@ -121,7 +122,7 @@ class BackupHandlers:
             with self.backups.archives.open(storage) as archive:
                 backups = await archive.do("list", guest=request.vmid)
                 selected = [each for each in backups if request.type in ("", each["kind"])]
-                await pruning.prune(task, archive, self.backups.records, selected, keep)
+                await pruning.prune(task, archive, self.backups.records, self.backups.ages, selected, keep)
 
         subject = f"{request.vmid}@{storage}" if request.vmid else storage
         return {"upid": self.tasks.start("prunebackups", subject, request.user, work)}

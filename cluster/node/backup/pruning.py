@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+import time
 from collections.abc import Collection
 from dataclasses import replace
 from typing import Any
 
 from cluster.backup import retention
+from cluster.node.ages import Ages
 from cluster.node.backup.archives import Archive
 from cluster.node.backup.records import Records
 from cluster.node.guests.tasks import Task
@@ -16,18 +18,31 @@ Rows = list[dict[str, Any]]
 WAITING = "Waiting for the lock of the restic repository."
 
 
-def marked(backups: Rows, keep: str) -> Rows:
+def observe(ages: Ages, storage: str, guest_id: int, backups: Rows, new: str) -> None:
+    """Call this right after `new` was named by the clock, which may be corrected during the backup."""
+    dates_s = {each["name"]: each["made_s"] for each in backups}
+    ages.observe_dated(_scope(storage, guest_id), dates_s | {new: int(time.time())})
+
+
+def marked(ages: Ages, storage: str, backups: Rows, keep: str) -> Rows:
     """Adds a `mark` to each volume. Raises InvalidInput."""
-    dated = (retention.Dated(each["name"], _group(each), each["made_s"], each["protected"]) for each in backups)
-    marks = retention.marks(dated, retention.read_retention(keep), None)
+    shifts_s: dict[str, int] = {}
+    for guest_id in {each["guest"] for each in backups}:
+        shifts_s |= ages.shifts_s(_scope(storage, guest_id))
+    dated = (
+        retention.Dated(each["name"], _group(each), each["made_s"], each["protected"], shifts_s.get(each["name"], 0))
+        for each in backups
+    )
+    marks = retention.marks(dated, retention.read_retention(keep), None, time.time())
     return [each | {"mark": marks[each["name"]]} for each in backups]
 
 
 async def prune(
-    task: Task, archive: Archive, records: Records, backups: Rows, keep: str, spared: Collection[str] = ()
+    task: Task, archive: Archive, records: Records, ages: Ages, backups: Rows, keep: str, spared: Collection[str] = ()
 ) -> None:
-    """`spared` are the backups just created, which would look old if the clock was set back."""
-    names = [each["name"] for each in marked(backups, keep) if each["mark"] == "remove" and each["name"] not in spared]
+    """`spared` are the backups just created, which are kept even if another node's clock has dated a later one."""
+    rows = marked(ages, archive.storage.name, backups, keep)
+    names = [each["name"] for each in rows if each["mark"] == "remove" and each["name"] not in spared]
     if archive.is_restic and names:
         names = await archive.do("remove", lambda _: task.log(WAITING), volumes=names)
     for name in names:
@@ -37,13 +52,14 @@ async def prune(
         await forget(task, archive, records, name)
 
 
-async def prune_after(task: Task, archive: Archive, records: Records, created: Collection[str], keep: str) -> None:
+async def prune_after(
+    task: Task, archive: Archive, records: Records, ages: Ages, created: Collection[str], keep: str
+) -> None:
     """Prune the backups of the guests that have these new ones."""
     guests = {backed_up(place_of(each).file)[:2] for each in created}
     listed = await archive.do("list", guest=next(iter(guests))[0] if len(guests) == 1 else None)
-    await prune(
-        task, archive, records, [each for each in listed if (each["guest"], each["kind"]) in guests], keep, created
-    )
+    selected = [each for each in listed if (each["guest"], each["kind"]) in guests]
+    await prune(task, archive, records, ages, selected, keep, created)
 
 
 async def forget(task: Task, archive: Archive, records: Records, name: str) -> None:
@@ -55,6 +71,10 @@ async def forget(task: Task, archive: Archive, records: Records, name: str) -> N
     left = max(await archive.do("list", guest=guest_id), key=lambda each: each["made_s"], default=None)
     now = left and replace(good, time=left["made_s"], volid=archive.volid(left["name"]), size=left["size"])
     await records.note(task, guest_id, good=now)
+
+
+def _scope(storage: str, guest_id: int | None) -> str:
+    return f"backups/{guest_id}/{storage}"
 
 
 def _group(backup: dict[str, Any]) -> str | None:

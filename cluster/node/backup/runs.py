@@ -159,7 +159,9 @@ class Runs:
         if task.unpruned:
             try:
                 with self._archives.open(options.storage, options.stall_s, options.ionice) as archive:
-                    await pruning.prune_after(task, archive, self._records, task.unpruned, options.keep)
+                    await pruning.prune_after(
+                        task, archive, self._records, self._guests.ages, task.unpruned, options.keep
+                    )
             except QuireError as error:
                 task.warn(f"Pruning is left to the next run. {error.message}")
 
@@ -197,13 +199,15 @@ class Runs:
             raise TaskFailed(Message("This node's former cluster may be running the guest. Check that, and arm HA."))
 
     async def _back_up(self, task: _GuestTask, found: Found, options: BackupOptions, archive: Archive) -> None:
-        guest_id, began_s = found.guest_id, time.time()
+        guest_id, started_s = found.guest_id, time.monotonic()
         task.log(f"Starting Backup of VM {guest_id} ({found.kind.value})")
         task.step(f"{found.kind.title} {guest_id}", 0)
         folder = await archive.do("prepare", guest=guest_id)
-        before = [each for each in await archive.do("list", guest=guest_id) if each["kind"] == found.kind.value]
+        listed, began_s = await archive.do("list", guest=guest_id), time.time()
+        before = [each for each in listed if each["kind"] == found.kind.value]
         self._check_limits(task, options, archive, before)
         name, title = _free_name(found, options, began_s, before), found.config.main.get(found.kind.name_key, "")
+        pruning.observe(self._guests.ages, archive.storage.name, guest_id, listed, name)
         place = place_of(name)
         task.hook_words = [options.mode, str(guest_id)]
         task.environment = {
@@ -225,7 +229,7 @@ class Runs:
         except BaseException:
             await self._locks.tidy(task, guest_id, archive.storage.name)
             raise
-        seconds = round(time.time() - began_s)
+        seconds = round(time.monotonic() - started_s)
         good = Good(
             int(began_s), archive.volid(name), found.node, seconds, written["size"], written["written"], task.upid
         )
@@ -300,7 +304,7 @@ class Runs:
                 if archive.is_restic:
                     task.unpruned.append(name)
                 else:
-                    await pruning.prune_after(task, archive, self._records, [name], options.keep)
+                    await pruning.prune_after(task, archive, self._records, self._guests.ages, [name], options.keep)
             await self._hook(task, options, "backup-end")
             await archive.do("keep_log", name=name, lines=task.lines)
             await self._hook(task, options, "log-end")

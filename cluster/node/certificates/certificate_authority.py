@@ -9,7 +9,7 @@ import hmac
 import ipaddress
 import uuid
 from collections.abc import Iterable
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 from cryptography import x509
 from cryptography.exceptions import InvalidSignature
@@ -22,6 +22,8 @@ from cluster.errors import InvalidInput, Unavailable
 AUTHORITY_LIFETIME = timedelta(days=3650)
 NODE_LIFETIME = timedelta(days=730)
 BACKDATED = timedelta(days=1)  # for nodes whose clock is behind
+EPOCH = datetime(1970, 1, 1, tzinfo=UTC)  # the start of a CA, so that it is valid for a clock that was reset
+EARLIEST_NOW = datetime(2027, 1, 1, tzinfo=UTC)  # a clock before this release is wrong
 REMAINDER = timedelta(days=2)  # a node's certificate ends this long before its authority
 AUTHORITY_LEFT_MIN = timedelta(days=14)  # with less, nothing is issued any more
 RENEW_BEFORE = timedelta(days=30)
@@ -41,7 +43,7 @@ def new_authority(now: datetime) -> tuple[bytes, bytes]:
         ]
     )
     certificate = (
-        builder(name, name, key.public_key(), now - BACKDATED, now + AUTHORITY_LIFETIME)
+        builder(name, name, key.public_key(), EPOCH, max(now, EARLIEST_NOW) + AUTHORITY_LIFETIME)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(key_usage(is_ca=True), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)

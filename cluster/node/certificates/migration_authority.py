@@ -1,12 +1,13 @@
 """The migration CA and its certificates, as functions from PEM to PEM.
 
-Every QEMU on a node can read the node's migration key, so nothing but migration may trust this CA.
+Every QEMU on a node can read the node's migration key, so nothing but migration may trust this CA. Its
+certificates are valid at any time, so that transfers work with any clock: trust ends when the CA is replaced.
 """
 
 from __future__ import annotations
 
 import uuid
-from datetime import datetime, timedelta
+from datetime import UTC, datetime, timedelta
 
 import msgspec
 from cryptography import x509
@@ -21,20 +22,23 @@ from cluster.node.certificates import certificate_authority as pki
 
 PATH = "priv/migration-ca.json"
 COMMON_NAME = "Quire migration CA"
-LIFETIME = timedelta(days=365)  # of the CA, and so of its certificates
+LIFETIME = timedelta(days=365)  # until the CA is replaced
+END = datetime(2999, 1, 1, tzinfo=UTC)
 PREVIOUS_MAX = 3
 
 
 class Authority(msgspec.Struct, frozen=True):
     """`nodes` are the IDs of the members when it was created, and `epoch` identifies the corosync key at that time.
 
-    `previous` has the CAs that it replaced, newest first, for the streams that were offered under them."""
+    `previous` has the CAs that it replaced, newest first, for the streams that were offered under them.
+    `created_s` is missing in the CA of an earlier release, whose validity depends on the clock."""
 
     certificate: str
     key: str
     nodes: tuple[int, ...]
     epoch: str
     previous: tuple[Authority, ...] = ()
+    created_s: int | None = None
 
     def __repr__(self) -> str:
         return "Authority(***)"
@@ -49,8 +53,8 @@ class Authority(msgspec.Struct, frozen=True):
     def is_current(self, nodes: tuple[int, ...], epoch: str, now: datetime) -> bool:
         """A removed node knows the key. It can read the store until the corosync key has been rotated, so both the
         removal and the rotation outdate the CA."""
-        renew_s = pki.ends_s(self.certificate.encode()) - pki.RENEW_BEFORE.total_seconds()
-        return (self.nodes, self.epoch) == (nodes, epoch) and now.timestamp() < renew_s
+        is_recent = self.created_s is not None and now.timestamp() < self.created_s + LIFETIME.total_seconds()
+        return (self.nodes, self.epoch) == (nodes, epoch) and is_recent
 
 
 def read(data: bytes | None) -> Authority | None:
@@ -72,14 +76,15 @@ def create(nodes: tuple[int, ...], epoch: str, now: datetime, replaces: Authorit
         ]
     )
     certificate = (
-        pki.builder(name, name, key.public_key(), now - pki.BACKDATED, now + LIFETIME)
+        pki.builder(name, name, key.public_key(), pki.EPOCH, END)
         .add_extension(x509.BasicConstraints(ca=True, path_length=0), critical=True)
         .add_extension(pki.key_usage(is_ca=True), critical=True)
         .add_extension(x509.SubjectKeyIdentifier.from_public_key(key.public_key()), critical=False)
         .sign(key, hashes.SHA256())
     )
     previous = (replace(replaces, previous=()), *replaces.previous)[:PREVIOUS_MAX] if replaces else ()
-    return Authority(pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode(), nodes, epoch, previous)
+    pems = pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode()
+    return Authority(*pems, nodes, epoch, previous, int(now.timestamp()))
 
 
 def issue(authority: Authority, name: str) -> Credentials:

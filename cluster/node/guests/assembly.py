@@ -17,6 +17,7 @@ from cluster.hypervisor.containers.base import ContainerHost
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.access.rights import Rights
+from cluster.node.ages import Ages
 from cluster.node.containers.assembly import Containers
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.admission import Admission
@@ -101,8 +102,9 @@ class Guests(NodeService):
         endpoint: Endpoint,
         quorum: StoreQuorum,
         vlans: VlanBridges,
+        ages: Ages,
     ) -> None:
-        self.hypervisor, self.ids = hypervisor, Identifiers()
+        self.hypervisor, self.ids, self.ages = hypervisor, Identifiers(), ages
         self.tasks = guest_tasks = GuestTasks(tasks)
         store = ApiStore(local_store)
         self.files = files = GuestFiles(name, store)
@@ -139,7 +141,7 @@ class Guests(NodeService):
         )
         self.snapshots = GuestSnapshots(files, operations, self.power, hypervisor, disks)
         self.consoles = Consoles(files, tasks, hypervisor, container_host, folder, open_line)
-        self.deleted = DeletedGuests(files, store, operations, disks, rights)
+        self.deleted = DeletedGuests(files, store, operations, disks, rights, ages)
         self.provisioning = Provisioning(
             files, operations, self.power, disks, self.ids, self.deleted, live_copies, room=room, images=self.images
         )

@@ -106,8 +106,8 @@ class LinkChanges(NodeService):
             self._is_over(time.time())
             return
         if self._pending is None or self._pending[0].id != trial.id:
-            left_s = min(float(trial.lasts_s), max(0.0, trial.deadline_s - time.time()))
-            self._pending, self._reverted = (trial, now_s + left_s), None
+            self._pending, self._reverted = (trial.from_now(time.time()), now_s + trial.lasts_s), None
+            self._on_change()
         late_s = now_s - self._pending[1]
         if late_s < 0:
             return
@@ -149,4 +149,6 @@ class LinkChanges(NodeService):
         """The pending change, or one that was reverted recently."""
         local_store = self._local_store
         trial = link_trial.decode(local_store.tree.read(link_trial.PATH)) if local_store.is_open else None
+        if trial is not None and self._pending is not None and self._pending[0].id == trial.id:
+            trial = self._pending[0]  # with the deadline by this node's clock
         return LinkTrialState(trial.user, trial.deadline_s) if trial is not None else self._reverted

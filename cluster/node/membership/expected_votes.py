@@ -45,6 +45,8 @@ class Expected(NodeService):
         self._backend, self._write_log = backend, write_log
         self._path = options.state_dir / "expected.json"
         self.lowered = self._read()
+        left_s = self.lowered.until_s - time.time() if self.lowered else 0.0
+        self._deadline_s = time.monotonic() + min(left_s, expected_votes.LASTS_MAX_S)
 
     async def plan(self, votes: int) -> ExpectedPlan:
         """Raises NotInCluster, InvalidInput, Unavailable."""
@@ -66,13 +68,15 @@ class Expected(NodeService):
         if plan.votes >= plan.configured_votes:
             await self.restore()
             return plan
-        before = self.lowered
+        before, deadline_before_s = self.lowered, self._deadline_s
+        self._deadline_s = time.monotonic() + lasts_s
         self._save(LoweredVotes(plan.votes, plan.configured_votes, time.time() + lasts_s, request.user))
         try:
             # With a QDevice, corosync may be quorate already. It then rejects fewer votes than are present.
             if plan.present_votes < plan.needed_now or plan.present_votes <= plan.votes:
                 await self._backend.expect(self._local_store.connection.engine, plan.votes)
         except QuireError:
+            self._deadline_s = deadline_before_s
             self._save(before)
             raise
         self._write_log(f"{request.user} lowered the expected votes to {plan.votes} for {lasts_s} s")
@@ -92,11 +96,14 @@ class Expected(NodeService):
     async def watch(self) -> None:
         while True:
             await asyncio.sleep(POLL_S)
-            if self.lowered is not None and (time.time() > self.lowered.until_s or self._all_online()):
-                try:
-                    await self.restore()
-                except QuireError as error:
-                    log.warning("The expected votes could not be restored yet: %s", error.message)
+            await self.check()
+
+    async def check(self) -> None:
+        if self.lowered is not None and (time.monotonic() > self._deadline_s or self._all_online()):
+            try:
+                await self.restore()
+            except QuireError as error:
+                log.warning("The expected votes could not be restored yet: %s", error.message)
 
     def _all_online(self) -> bool:
         document = self._local_store.document()

@@ -137,6 +137,7 @@ class Run:
             raise Changed("The job was changed during the run.")
         return [
             Expect(found.path, found.digest),
+            *records.backdating(tree, job, copy.time_s),
             *records.writing(records.copy_path(job.target, job.guest_id), copy),
             *records.writing(records.outcome_path(job), outcome),
         ]

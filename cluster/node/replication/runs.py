@@ -130,8 +130,9 @@ class Runs:
         for job in own:
             if job.target in back and not job.is_disabled and records.outcome_of(tree, job).failures:
                 self.ask(job)
-            at_s = 0 if job.name in self._requested else next_run_s(tree, job)
-            if at_s is not None and max(at_s, self._not_before_s.get(job.name, 0)) <= now_s:
+            at_s = 0 if job.name in self._requested else next_run_s(tree, job, now_s)
+            is_paused = 0 < self._not_before_s.get(job.name, 0) - now_s <= AGAIN_S  # longer: the clock was set back
+            if at_s is not None and at_s <= now_s and not is_paused:
                 due.append((at_s, job))
         for _, job in sorted(due, key=lambda each: each[0]):
             is_free = self._files.settings(job.guest_id).get("lock") in (None, "suspended")

@@ -17,11 +17,11 @@ from cluster.replication.jobs import Job
 FAILURES_TO_ALERT = 2  # in a row; a single failure may be a reboot
 
 
-def next_run_s(tree: Tree, job: Job) -> int | None:
+def next_run_s(tree: Tree, job: Job, now_s: float) -> int | None:
     copy = records.copy_on(tree, job.target, job.guest_id)
     wanted = {disk.volume for disk in present_disks(tree, job.guest_id) if disk.is_wanted}
     is_whole = copy is not None and wanted <= copy.disks.keys()
-    return schedule.next_run_s(job, records.outcome_of(tree, job), is_whole=is_whole)
+    return schedule.next_run_s(job, records.outcome_of(tree, job), now_s, is_whole=is_whole)
 
 
 def row(tree: Tree, job: Job, now_s: float) -> JobStatus:
@@ -31,7 +31,7 @@ def row(tree: Tree, job: Job, now_s: float) -> JobStatus:
     status.update({"duration": last.duration_s, "sent": last.sent})
     if (guest := tree.guests.get(job.guest_id)) is not None:
         status.update({"node": guest.node, "vmtype": guest.kind})
-        if (at_s := next_run_s(tree, job)) is not None:
+        if (at_s := next_run_s(tree, job, now_s)) is not None:
             status["next_sync"] = at_s or int(now_s)
     if last.error:
         status["error"] = last.error

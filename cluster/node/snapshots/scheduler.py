@@ -15,6 +15,7 @@ from cluster.errors import Changed, Conflict, QuireError
 from cluster.events.task_text import guest_label
 from cluster.guests.config import GuestConfig
 from cluster.message import Message
+from cluster.node.ages import Ages
 from cluster.node.lifecycle import NodeService
 from cluster.node.snapshots.selection import Selection
 from cluster.node.snapshots.tasks import SnapshotTasks
@@ -50,9 +51,10 @@ class SnapshotScheduler(NodeService):
         is_ready: Callable[[], bool],
         is_busy: Callable[[int], bool],
         now_s: Callable[[], float],
+        ages: Ages,
     ) -> None:
         self._selection, self._files, self._tasks = selection, selection.files, tasks
-        self._is_ready, self._is_busy, self._now_s = is_ready, is_busy, now_s
+        self._is_ready, self._is_busy, self._now_s, self._ages = is_ready, is_busy, now_s, ages
         self._progress: dict[tuple[str, int], _Progress] = {}
         self._problems: dict[str, str] = {}
         self._deadlines = self._files.cached(lambda: cache(self._satisfied_until))
@@ -99,7 +101,8 @@ class SnapshotScheduler(NodeService):
         schedule, guests = file.valid.get(name), self._files.ids().keys() & {guest_id}
         if schedule is None or not schedule.enabled or not self._selection.guests(schedule, guests):
             return math.inf
-        return runs.satisfied_until(schedule, self._files.find(guest_id).config, None)
+        shifts_s = self._ages.shifts_s(_scope(schedule, guest_id))
+        return runs.satisfied_until(schedule, self._files.find(guest_id).config, None, shifts_s)
 
     async def start_due(self) -> None:
         if not self._may_run():
@@ -169,10 +172,12 @@ class SnapshotScheduler(NodeService):
             return
         guest_id, newest = progress.guest_id, runs.name_at(schedule, progress.last_s)
         await self._tasks.take(guest_id, newest, schedule)
+        scope = _scope(schedule, guest_id)
+        self._ages.observe_dated(scope, runs.own_snapshots(schedule, self._files.here(guest_id).config))
 
         def expired(config: GuestConfig) -> list[str]:
             current = self._current(progress)
-            return runs.expired(current, config, newest, None) if current else []
+            return runs.expired(current, config, newest, None, self._ages.shifts_s(scope)) if current else []
 
         def check_expired(name: str, config: GuestConfig) -> None:
             if name not in expired(config):
@@ -199,6 +204,10 @@ class SnapshotScheduler(NodeService):
         if obstacle := self._selection.obstacle(schedule, guest_id):
             raise Conflict(obstacle)
         return schedule
+
+
+def _scope(schedule: Schedule, guest_id: int) -> str:
+    return f"snapshots/{guest_id}/{schedule.identity}"
 
 
 def failure_text(schedule: Schedule, guest: str, reason: str) -> str:

@@ -9,6 +9,7 @@ from cluster.node import state_folder
 from cluster.node.access.assembly import Access
 from cluster.node.access.keys import Keys, corosync_key
 from cluster.node.access.tickets import FormerKeys
+from cluster.node.ages import Ages
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.engine.backend import make_backend
@@ -49,6 +50,7 @@ class CoreServices:
         self.options = lasting(given)
         self.claim = state_folder.claim(self.options)
         self.background = Supervisor()
+        self.ages = Ages(self.options.state_dir / "ages.json")
         self._build_store()
         self._build_status(given.name)
         self._build_tasks()
@@ -111,7 +113,6 @@ class CoreServices:
         board.linked.connect(self.link_history.hear)
         for by_node in (board, self.status_keys, self.link_history):
             self.files.nodes_changed.connect(by_node.forget)
-        self.forwarding = Forwarding(self.publisher.current, lambda node_id: board.card(node_id).announcement)
         self.mount_backend = MountBackend(
             options.name, store, self.status_keys, self.publisher.current, log.rows, self.check, log.write
         )
@@ -119,8 +120,11 @@ class CoreServices:
         store.committed.connect(self.mount_backend.committed)
         store.committed.connect(self.mount.committed)
         self.health.writable_changed.connect(self.mount.writable_changed)
-        self.access = Access(options, store, self.keys, self.sender.say)
+        self.access = Access(options, store, self.keys, self.sender.say, self.ages)
         board.subscribe(SignInFailed, self.access.hear_failure)
+        self.forwarding = Forwarding(
+            self.publisher.current, lambda node_id: board.card(node_id).announcement, self.access.forwarded.redated
+        )
 
     def _build_tasks(self) -> None:
         options, store, publisher = self.options, self.local_store, self.publisher

@@ -112,6 +112,7 @@ class GuestServices(CoreServices):
             endpoint=self.endpoint,
             quorum=self.quorum,
             vlans=self.guest_networks.vlans,
+            ages=self.ages,
         )
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         store.phase_changed.connect(self.guests.strays.changed.set)

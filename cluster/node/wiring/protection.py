@@ -90,4 +90,5 @@ class ProtectionServices(GuestServices):
             is_ready=lambda: self.quorum.is_present() and not self.shutdown.has_begun(),
             is_busy=guests.tasks.is_held,
             now_s=time.time,
+            ages=self.ages,
         )

@@ -27,6 +27,7 @@ class Services(InstallationServices):
             self.mount,
             self.archive,
             self.timeline,
+            self.ages,
             self.access,
             self.volumes,
             self.storages,

@@ -21,6 +21,7 @@ from cluster.errors import InvalidInput, NotFound, SecondFactorMissing, Unauthen
 from tests.cast import ALICE, BOB
 from tests.node.access.security_key import SecurityKey
 from tests.node.access.test_requests import PASSWORD, ROOT, refused
+from tests.node.aging import let_pass
 from tests.node.alone import Alone, alone
 
 SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
@@ -313,7 +314,9 @@ async def test_t25_a_changed_key_leaves_tickets_their_time_and_a_removed_node_s_
     ticket = await sign_in(node)
     assert not rotation.is_due()
     with time_machine.travel(time.time() + 24 * 3600 + 1, tick=True):
-        assert rotation.is_due()
+        assert not rotation.is_due()
+    let_pass(node.daemon.ages, 24 * 3600)
+    assert rotation.is_due()
     await rotation.rotate()
     await node.ask(session_requests.CheckTicket(ticket))
     newer = await sign_in(node)

@@ -1,6 +1,5 @@
 """A copy of a cluster's store does not show where the guests run now, so HA must not start them on its own."""
 
-import time
 from pathlib import Path
 from unittest.mock import AsyncMock
 
@@ -17,6 +16,7 @@ from cluster.control.membership_requests import LeaveCluster, RemoveNode
 from cluster.control.storage_requests import StorageAdd, StorageChange
 from cluster.control.store_requests import StoreExchange, StoreExport, StoreImport
 from cluster.node.guests.lifecycle.deleted import KEPT_S
+from tests.node.aging import let_pass
 from tests.node.ceph.guests import run
 from tests.node.ceph.rig import cluster
 
@@ -190,7 +190,7 @@ async def test_undoing_a_join_disarms_ha(made_trio, tmp_path):
 
 @pytest.mark.slow
 @pytest.mark.parametrize("storage", ["san", "local"])
-async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_trio, tmp_path, monkeypatch, storage):
+async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_trio, tmp_path, storage):
     async with cluster(made_trio, tmp_path, hypervisor="simulated") as rig:
         host, guests = rig["alpha"].host, rig["alpha"].guests
         await run(rig, LeaveCluster())
@@ -202,7 +202,7 @@ async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_t
         backup = await host.backup_store()
         await rig.ask(StorageChange("root@pam", storage, {"shared": "1"}))
         await host.restore_store(backup, keep=True)
-        monkeypatch.setattr(guests.deleted, "_now_s", lambda: time.time() + KEPT_S)
+        let_pass(guests.ages, KEPT_S)
         guests.deleted.purge_expired()
         await rig.until(lambda: not guests.tasks.is_held(100))
         assert image.exists()

@@ -18,6 +18,7 @@ from cluster.guests.keys import Kind
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.access.rights import Rights
+from cluster.node.ages import Ages
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.admission import Admission
 from cluster.node.guests.config.files import GuestFiles
@@ -155,7 +156,10 @@ class Office:
         self.snapshots = GuestSnapshots(
             self.files, self.operations, self.power, self.hypervisor, self.disks, lambda: 1000.0
         )
-        self.deleted = DeletedGuests(self.files, self.store, self.operations, self.disks, ONLY_ROOT, lambda: 1000.0)
+        self.ages = Ages(folder / "ages.json")
+        self.deleted = DeletedGuests(
+            self.files, self.store, self.operations, self.disks, ONLY_ROOT, self.ages, lambda: 1000.0
+        )
         self.provisioning = Provisioning(
             self.files,
             self.operations,

@@ -13,6 +13,7 @@ import msgspec
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
+from cluster.node.ages import Ages
 from cluster.node.backup.assembly import Backups
 from cluster.node.ceph.lockout import CephLockout
 from cluster.node.guests.assembly import Guests
@@ -82,6 +83,7 @@ class Node:
             endpoint=Endpoint(options.address, options.port),
             quorum=Quorum(),
             vlans=SIMULATED_VLANS,
+            ages=Ages(options.state_dir / "ages.json"),
         )
         self.backups = Backups(
             options, ApiStore(store), lambda: None, self.tasks, Mock(), storages, self.volumes, self.guests

@@ -20,6 +20,7 @@ from cluster.membership.removal.rescue import rescued
 from cluster.node.backup.jobs.config_backup import ConfigBackups
 from cluster.node.guests.lifecycle.deleted import KEPT_S
 from cluster.node.guests.runtime.power import release
+from tests.node.aging import let_pass
 from tests.node.backup.office import ROOT
 from tests.node.snapshots.test_scheduler import office  # noqa: F401
 
@@ -72,13 +73,15 @@ async def test_a_stopped_guest_is_backed_up_only_after_the_confirmation(former):
 async def test_the_configuration_is_not_backed_up(former):
     daemon = former.daemon
     with pytest.raises(Unavailable, match="only a copy"):
-        await ConfigBackups(daemon.options, daemon.local_store, daemon.storages).save(None, {"storage": "local"}, "")
+        await ConfigBackups(daemon.options, daemon.local_store, daemon.storages, daemon.ages).save(
+            None, {"storage": "local"}, ""
+        )
 
 
-async def test_the_trash_expires_only_after_the_confirmation(former, monkeypatch):
+async def test_the_trash_expires_only_after_the_confirmation(former):
     guests, image = former.daemon.guests, former.image(100)
     await guests.deleted.delete(100, ROOT)
-    monkeypatch.setattr(guests.deleted, "_now_s", lambda: former.now_s + KEPT_S)
+    let_pass(guests.ages, KEPT_S)
     guests.deleted.purge_expired()
     assert not guests.tasks.is_held(100) and image.exists()
     await confirm(former)

@@ -6,8 +6,9 @@ import pytest
 
 from cluster.errors import Conflict, NotFound
 from cluster.guests.config import parse
-from cluster.node.guests.lifecycle.deleted import KEPT_S, DeletedGuests
-from tests.node.guests.office import ONLY_ROOT, Office
+from cluster.node.guests.lifecycle.deleted import KEPT_S
+from tests.node.aging import let_pass
+from tests.node.guests.office import Office
 
 
 async def test_a_deleted_guest_comes_back_as_it_was(office: Office) -> None:
@@ -46,10 +47,9 @@ async def test_a_disk_that_another_guest_took_over_outlives_it(office: Office) -
 
 
 async def test_of_two_that_had_one_id_only_the_older_expires_and_the_newer_starts_again(office: Office) -> None:
-    now_s = 0
-    deleted = DeletedGuests(office.files, office.store, office.operations, office.disks, ONLY_ROOT, lambda: now_s)
+    deleted = office.deleted
     for name in ("older", "newer"):
-        now_s += KEPT_S
+        let_pass(office.ages, KEPT_S)
         await office.provisioning.create({"name": name, "scsi0": "local:1", "ide2": "local:cloudinit"}, "root@pam", 101)
         assert await office.tasks.outcome() == "OK"
         await deleted.delete(101, "root@pam")

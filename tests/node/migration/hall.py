@@ -22,6 +22,7 @@ from cluster.hypervisor.base import Run
 from cluster.hypervisor.containers.simulated import SimulatedContainers
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node import peer_lines
+from cluster.node.ages import Ages
 from cluster.node.containers.assembly import Containers
 from cluster.node.guests.admission import Admission
 from cluster.node.guests.config.files import GuestFiles
@@ -94,7 +95,7 @@ class Node:
         )
         self.lxc, self.deleted = (
             SimulatedContainers(time.time),
-            DeletedGuests(self.files, own, operations, disks, ONLY_ROOT),
+            DeletedGuests(self.files, own, operations, disks, ONLY_ROOT, Ages(self.folder / "ages.json")),
         )
         copies = LiveCopies(self.files, hypervisor, disks, self.lxc)
         self.provisioning = guests = Provisioning(

@@ -10,6 +10,7 @@ from pathlib import Path
 from types import SimpleNamespace
 
 import pytest
+import time_machine
 from msgspec.structs import replace
 
 from cluster.control import relay
@@ -215,3 +216,12 @@ async def test_a_migration_has_the_limit_of_its_storages(hall, given, expected):
         planning.limit(wish, (await planning.checked(wish, hall.alpha.files.here(100)))[0], live=False)
         == expected << 10
     )
+
+
+@pytest.mark.parametrize("offset_days", [-4000, 30])
+async def test_a_ca_that_was_created_with_a_wrong_clock_is_valid(pair, hall, offset_days):
+    """OpenSSL verifies it with the real clock."""
+    with time_machine.travel(time.time() + offset_days * 86400, tick=True):
+        await hall.alpha.migration.certificates.authority()
+        async with pair.outbound.stream() as stream:
+            await pair.transfer(stream)

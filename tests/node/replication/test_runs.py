@@ -303,3 +303,17 @@ async def test_a_storage_that_both_nodes_see_is_refused(hall: CopyHall) -> None:
     (hall.beta.folder / "local/images").symlink_to(hall.alpha.folder / "local/images")
     await hall.add()
     assert "Mark that storage as shared" in (await hall.later())["error"]
+
+
+async def test_a_job_continues_after_the_clock_was_set_back(copied: CopyHall) -> None:
+    row = await copied.later(-30 * 86400)
+    assert row["last_sync"] == copied.now_s < row["next_sync"] <= copied.now_s + 900
+
+
+async def test_the_last_replica_is_the_newest_whatever_the_clock(copied: CopyHall) -> None:
+    await copied.add("gamma", "100-1")
+    await copied.later()
+    await copied.copiers["gamma"].edits.change("100-0", {"disable": "1"}, (), "", ROOT)
+    await copied.later(-30 * 86400)
+    times_s = replica_times(copied.store.tree, 100)
+    assert times_s["gamma"] > times_s["beta"]

@@ -37,7 +37,12 @@ class Clocked(Office):
         """The new scheduler knows as little as that of a migration's target node."""
         node = self.daemon
         self.scheduler = SnapshotScheduler(
-            node.snapshot_selection, node.snapshot_tasks, lambda: True, node.guests.tasks.is_held, lambda: self.now_s
+            node.snapshot_selection,
+            node.snapshot_tasks,
+            lambda: True,
+            node.guests.tasks.is_held,
+            lambda: self.now_s,
+            node.ages,
         )
 
     async def add(self, user=ROOT, name="auto", **values):

@@ -56,7 +56,8 @@ class Jobs(NodeService):
     ) -> None:
         self._options, self._store, self._open_line = options, store, open_line
         self._is_shutting_down = is_shutting_down
-        self._work = BackupWork(options.name, tasks, storages, backups, ConfigBackups(options, store, storages))
+        config_backups = ConfigBackups(options, store, storages, backups.ages)
+        self._work = BackupWork(options.name, tasks, storages, backups, config_backups)
         self.files = JobFiles(ApiStore(store), guest_files)
         self.changes = JobChanges(self.files, rights, storages)
         self.overview = Overview(self.files, self._nodes, time.time)

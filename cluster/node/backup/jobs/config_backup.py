@@ -15,6 +15,7 @@ from cluster.backup import age
 from cluster.backup.retention import read_retention
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
+from cluster.node.ages import Ages
 from cluster.node.options import Options
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.local_store import LocalStore
@@ -28,12 +29,13 @@ from cluster.storage.worker_calls import command, environment
 from cluster.store import exchange
 
 TIMEOUT_S = 600.0
+MEASURED_MAX = 500  # their names must fit into one argument of the worker
 _COMMAND = command("cluster.backup.config_backups")
 
 
 class ConfigBackups:
-    def __init__(self, options: Options, store: LocalStore, storages: StorageWatch) -> None:
-        self._options, self._store, self._storages = options, store, storages
+    def __init__(self, options: Options, store: LocalStore, storages: StorageWatch, ages: Ages) -> None:
+        self._options, self._store, self._storages, self._ages = options, store, storages, ages
         self._apart: dict[str, ProcessPool] = {}  # by directory, so that one that hangs blocks no other
 
     async def save(self, task: TaskContext, values: Mapping[str, str], recipients: str) -> None:
@@ -54,12 +56,14 @@ class ConfigBackups:
                 data = await asyncio.to_thread(age.encrypt, data, recipients)
             except QuireError as error:
                 raise _failed(error.message) from None
+        scope = f"config-backups/{folder}"
         words = (
             folder,
             self._options.name,
             str(int(time.time())),
             json.dumps(retention),
             age.SUFFIX if recipients else "",
+            json.dumps(self._ages.shifts_s(scope)),
         )
         ran = await self._apart.setdefault(folder, ProcessPool()).run(
             *_COMMAND, *words, timeout_s=TIMEOUT_S, given=data, environment=environment()
@@ -74,6 +78,7 @@ class ConfigBackups:
                     folder=folder,
                 )
             )
+        self._ages.observe_dated(scope, dict(result["kept"][-MEASURED_MAX:]))
         task.log(f"The cluster configuration was backed up to {result['file']}.")
         for name in result["removed"]:
             task.log(f"Removed {name}")

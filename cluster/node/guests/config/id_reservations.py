@@ -37,13 +37,13 @@ class IdReservations:
         """If the group is stalled, the ID is only known to be free on this node. Raises NotFound."""
         deadline_s = time.monotonic() + WAIT_S
         while True:
-            guest_id = self._files.next_id(self._ids, skip, time.time())
+            guest_id = self._files.next_id(self._ids, skip, time.monotonic())
             left_s = deadline_s - time.monotonic()
             if len(self._board.members) < 2 or left_s <= 0 or await self._reserve(guest_id, left_s):
                 return guest_id
 
     def on_message(self, node_id: int, message: IdReserved) -> None:
-        self._ids.reserve(message.guest_id, time.time())
+        self._ids.reserve(message.guest_id, time.monotonic())
         if (pending := self._pending.pop(message.guest_id, None)) is not None:
             pending.set_result(node_id == self._own_id())
 

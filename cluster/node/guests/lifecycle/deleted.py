@@ -1,7 +1,7 @@
 """The trash: deleted guests are kept with their disks for a week, and can be restored under their ID.
 
 Deleting is one store change, which moves the config and the guest's permissions to the trash (`trash.py`). The ID is
-free at once.
+free at once. The week is measured in the daemon's running time, so that a wrong clock cannot shorten it.
 """
 
 from __future__ import annotations
@@ -12,6 +12,7 @@ import logging
 import time
 from collections.abc import Awaitable, Callable, Collection
 from dataclasses import dataclass
+from posixpath import basename
 
 from cluster.access.names import ROOT
 from cluster.conflicts import is_stale
@@ -25,6 +26,7 @@ from cluster.guests.ownership import named_images, own_volumes
 from cluster.guests.restrictions import Origin
 from cluster.message import Message
 from cluster.node.access.rights import Rights
+from cluster.node.ages import Ages
 from cluster.node.guests.admission import Proposal
 from cluster.node.guests.config import trash
 from cluster.node.guests.config.address_changes import FULL, unchanged
@@ -43,6 +45,7 @@ from cluster.store_files.guest_rights import TRASH_SUFFIX
 ALLOCATE = "Datastore.AllocateSpace"
 KEPT_S = 7 * 86400
 LOOK_EVERY_S = 600.0
+SCOPE = "trash"
 PURGING = "destroyed"  # the lock of a trash entry whose volumes are being deleted
 
 log = logging.getLogger(__name__)
@@ -68,10 +71,11 @@ class DeletedGuests:
         operations: Operations,
         disks: Disks,
         rights: Rights,
+        ages: Ages,
         now_s: Callable[[], float] = time.time,
     ) -> None:
         self._files, self._store, self._operations, self._disks = files, store, operations, disks
-        self._rights, self._now_s = rights, now_s
+        self._rights, self._ages, self._now_s = rights, ages, now_s
         self._entries, self._purging = files.cached(self._scan), files.cached(self._scan_purging)
         self._may_manage = operations.admission.foreign_ids.is_own
 
@@ -94,9 +98,10 @@ class DeletedGuests:
         """For a stopped guest. `for_good` marks the entry for `_free`. `purge` removes the ID from backup jobs.
 
         Those volumes in `also` that nothing refers to become unused disks of the trash entry."""
-        kind, now_s = self._files.here(guest_id).kind, int(self._now_s())
-        while self._store.tree.find(path := trash.path_of(self._files.node, kind, guest_id, now_s)):
-            now_s += 1  # a guest with this ID was deleted in the same second
+        # The dates order the entries of one ID, so they must increase even if the clock does not.
+        taken_s = (each.deleted_s + 1 for each in self._entries() if each.guest_id == guest_id)
+        kind, now_s = self._files.here(guest_id).kind, max([int(self._now_s()), *taken_s])
+        path = trash.path_of(self._files.node, kind, guest_id, now_s)
 
         def plan(tree: Tree) -> Change:
             self.check_deletable(found := self._files.here(guest_id), for_good=for_good, despite=despite)
@@ -109,6 +114,7 @@ class DeletedGuests:
             return Change([*guest_lifecycle.deleted(tree, guest_id, trash=path, purge=purge), *marked])
 
         await self._files.commit(guest_id, None, plan, user)
+        self._observe()
         return self._load(trash.Entry(guest_id, kind, now_s, path))
 
     async def discard(
@@ -199,11 +205,23 @@ class DeletedGuests:
                 "vmid": each.guest_id,
                 "name": each.config.main.get(each.config.kind.name_key, f"VM {each.guest_id}"),
                 "deleted": each.deleted_s,
-                "until": each.deleted_s + KEPT_S,
+                "until": self._until_s(each),
                 "used": sum([await self._disks.used(volume) for volume in own_volumes(each.config, each.guest_id)]),
             }
             for each in entries
         ]
+
+    def _until_s(self, entry: Deleted) -> int:
+        """Keeps the nominal date while it is accurate, so that repeated requests return the same value."""
+        nominal_s, expected_s = entry.deleted_s + KEPT_S, int(self._now_s() + self._left_s(entry.path))
+        return nominal_s if abs(expected_s - nominal_s) < LOOK_EVERY_S else expected_s
+
+    def _left_s(self, path: str) -> float:
+        return KEPT_S - self._ages.age_s(SCOPE, basename(path))
+
+    def _observe(self) -> None:
+        """By file name, because renaming the node changes the path."""
+        self._ages.observe(SCOPE, [basename(each.path) for each in self._entries()])
 
     async def bring_back(self, guest_id: int, user: str) -> list[str]:
         """Returns how its permissions differ from before. Raises Conflict if the ID is in use."""
@@ -295,8 +313,9 @@ class DeletedGuests:
             self.purge_expired()
 
     def purge_expired(self) -> None:
+        self._observe()
         for each in self._entries():
-            if self._now_s() - each.deleted_s >= KEPT_S and not self._files.is_contested(self._load(each).config):
+            if self._left_s(each.path) <= 0 and not self._files.is_contested(self._load(each).config):
                 try:
                     self._purge(self._load(each), "root@pam")
                 except QuireError as error:

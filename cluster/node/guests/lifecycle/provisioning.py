@@ -206,7 +206,7 @@ class Provisioning:
         if guest_id is not None:
             return await create(guest_id)
         for _ in range(TRIES):
-            free = self._files.next_id(self._ids, foreign, self._now_s())
+            free = self._files.next_id(self._ids, foreign, time.monotonic())
             try:
                 return await create(free)
             except Conflict:
