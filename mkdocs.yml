@@ -122,6 +122,7 @@ nav:
           - decisions/mount.md
           - decisions/membership.md
           - decisions/access.md
+          - decisions/clocks.md
           - decisions/api.md
           - decisions/web-ui.md
           - decisions/monitoring.md

@@ -9,6 +9,7 @@ import tempfile
 import time
 from collections.abc import Mapping
 from pathlib import Path
+from typing import Any
 
 from cluster.availability import status, store_copies
 from cluster.backup import age
@@ -68,7 +69,7 @@ class ConfigBackups:
         ran = await self._apart.setdefault(folder, ProcessPool()).run(
             *_COMMAND, *words, timeout_s=TIMEOUT_S, given=data, environment=environment()
         )
-        result = json.loads(ran.output) if ran.status == 0 else {"error": ran.last_error}
+        result: dict[str, Any] = json.loads(ran.output) if ran.status == 0 else {"error": ran.last_error}
         if "error" in result:
             raise _failed(result["error"])
         if not result["private"]:
