@@ -239,6 +239,7 @@ class StoreState:
     digest: str
     trouble: str = ""
     lagging: tuple[str, ...] = ()
+    disk_full: bool = False
 
 
 @dataclass(frozen=True, slots=True)

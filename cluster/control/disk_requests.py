@@ -33,6 +33,29 @@ class HostDisk(Osds):
     in_use: NotRequired[str]
 
 
+class UsageEntry(TypedDict):
+    """A directory's `size` and `files` exclude what has an entry of its own."""
+
+    path: str
+    type: Literal["file", "directory"]
+    size: int
+    files: int
+    volid: NotRequired[str]
+
+
+class DiskUsage(TypedDict):
+    """`complete` is 0 if the scan reached its time limit. `inodes` is 0 if the file system has no fixed number."""
+
+    mountpoint: str
+    total: int
+    used: int
+    avail: int
+    inodes: int
+    inodes_avail: int
+    complete: int
+    entries: list[UsageEntry]
+
+
 class SmartAttribute(TypedDict):
     id: str
     name: str
@@ -130,6 +153,12 @@ class ListDisks(Request[list[HostDisk]], tag="disks.list"):
     include_partitions: bool = False
     skipsmart: bool = False
     type: str = ""
+
+
+class ShowDiskUsage(Request[DiskUsage], tag="disks.usage"):
+    """The largest files and directories on the file system of the state directory."""
+
+    user: str
 
 
 class DiskSmart(Request[Smart], tag="disks.smart"):

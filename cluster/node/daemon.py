@@ -13,6 +13,7 @@ from cluster.control.protocol import REQUESTS
 from cluster.control.request import Request
 from cluster.control.responses import response_type
 from cluster.control.server import ControlServer
+from cluster.node import state_folder
 from cluster.node.api_handlers import ApiHandlers, LocalApi
 from cluster.node.options import Options
 from cluster.node.wiring.router import Router
@@ -46,7 +47,7 @@ class Daemon(Services):
                 calls[kind] = handler
         web = self.options.web_user
         control = ControlServer(
-            self.options.socket,
+            state_folder.place_socket(self.options),
             calls,
             streams,
             () if web is None else (web.user_id,),

@@ -58,14 +58,19 @@ class Options:
         return is_demo and self.ceph_devices is None
 
     @property
+    def runtime_dir(self) -> Path:
+        """On a host it is in RAM, and so can be written while the disk is full."""
+        return Path("/run/quire") if self.engine == "corosync" else self.state_dir
+
+    @property
     def storage_runtime(self) -> Path:
         """For the storages' credentials and device links."""
-        return Path("/run/quire/storage") if self.engine == "corosync" else self.state_dir / "storage"
+        return self.runtime_dir / "storage"
 
     @property
     def machines_dir(self) -> Path:
         """Where running machines have their sockets: gone after a restart of the host, as they are."""
-        return Path("/run/quire/guests") if self.engine == "corosync" else self.state_dir / "guests"
+        return self.runtime_dir / "guests"
 
     @property
     def socket(self) -> Path:

@@ -6,10 +6,13 @@ the folder nor read what else is in it. What the files are is their owners' busi
 
 from __future__ import annotations
 
+import contextlib
 import fcntl
 import os
+from pathlib import Path
 from typing import IO
 
+from cluster.disk_space import lacks_inodes
 from cluster.errors import Conflict
 from cluster.node.options import Options
 
@@ -31,3 +34,23 @@ def claim(options: Options) -> IO[str]:
         os.chown(folder, -1, options.web_user.group_id)
         os.chmod(folder, PASSAGE_MODE)
     return lock
+
+
+def place_socket(options: Options) -> Path:
+    """Where to create the control socket, so that clients reach it at `options.socket`. Call it after `claim`.
+
+    A socket needs an inode. If none is free, it goes to the runtime directory, behind a link that was kept for this.
+    """
+    socket, elsewhere = options.socket, options.runtime_dir / "control" / "control.sock"
+    spare = socket.with_suffix(".spare")
+    if socket.parent != options.state_dir or options.runtime_dir == options.state_dir:
+        return socket
+    with contextlib.suppress(OSError):  # the attempt to create the socket reports the cause
+        if socket.is_symlink():
+            socket.replace(spare)
+        if lacks_inodes(socket.parent):
+            spare.replace(socket)
+            return elsewhere
+        if not spare.is_symlink():
+            spare.symlink_to(elsewhere)
+    return socket

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 from pathlib import Path
 
 from cluster.errors import Unavailable
@@ -23,6 +23,7 @@ class Mount:
     source: str
     type: str = ""
     options: frozenset[str] = frozenset()  # of the file system, not of the mount point
+    device: str = field(default="", compare=False)  # major:minor
 
 
 def mounts(text: str) -> list[Mount]:
@@ -32,7 +33,8 @@ def mounts(text: str) -> list[Mount]:
         fields, _, more = line.partition(" - ")
         words, about = fields.split(" "), more.split(" ")
         if len(words) > 4 and len(about) > 2:
-            found.append(Mount(_plain(words[4]), _plain(about[1]), about[0], frozenset(about[2].split(","))))
+            options = frozenset(about[2].split(","))
+            found.append(Mount(_plain(words[4]), _plain(about[1]), about[0], options, words[2]))
     return found
 
 

@@ -113,6 +113,17 @@ def name_of_file(content: str, file: str) -> tuple[str, str] | None:
     return (f"{content}/{file}", _format(content, found)) if found is not None else None
 
 
+def name_at(storage: Storage, path: str) -> str:
+    """The name of the storage's volume at this path; empty if the file is not one."""
+    for content in (*_FILES, "images"):
+        file = path.removeprefix(f"{folder_of(storage, content)}/")
+        if file != path and content == "images" and is_image(file):
+            return file
+        if file != path and content in _FILES and (found := name_of_file(content, file)):
+            return found[0]
+    return ""
+
+
 def is_image(name: str) -> bool:
     """Whether this is a name like `100/vm-100-disk-0.raw`."""
     guest, _, file = name.partition("/")

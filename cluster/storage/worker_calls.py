@@ -25,7 +25,8 @@ def command(module: str) -> tuple[str, ...]:
 
 
 def environment() -> dict[str, str]:
-    return {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8"}
+    temporary = {"TMPDIR": folder} if (folder := os.environ.get("TMPDIR")) else {}
+    return {"PATH": os.environ.get("PATH", os.defpath), "PYTHONPATH": str(ROOT), "LC_ALL": "C.UTF-8", **temporary}
 
 
 async def ask(apart: ProcessPool, storage: Storage, name: str, given: Mapping[str, Any], timeout_s: float) -> Any:

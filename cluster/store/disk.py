@@ -11,8 +11,10 @@ import os
 import sqlite3
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing, contextmanager
+from errno import ENOSPC
 from pathlib import Path
 
+from cluster.disk_space import is_full
 from cluster.errors import Conflict as ConflictError
 from cluster.errors import QuireError, StoreDamaged, Unavailable
 from cluster.replica.effects import Committed, Record
@@ -25,20 +27,28 @@ from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Conflict, Count
 from cluster.store.fsync import fsync
 from cluster.store.load import has_point, load, read_log
 from cluster.store.schema import translate_errors
+from cluster.store.write_ahead_log import LOG_FILE_BYTES
 from cluster.store.writer import Writer
 
 
 class SqliteDisk:
-    """Implements `Disk`. Call `load`, then `start`, before writing."""
+    """Implements `Disk`. Call `load`, then `start`, before writing.
 
-    def __init__(self, path: Path) -> None:
+    With `even_if_full`, a full disk opens it read-only, and `start` reports that as a failed write.
+    """
+
+    def __init__(self, path: Path, *, even_if_full: bool = False) -> None:
         self.path = path
+        self.is_read_only = False
         self._writer: Writer | None = None
         self._mark = marks.Mark("", 0)
         self._inodes: dict[str, int] = {}
         self._lock: int | None = _lock(path)
         try:
-            _checkpoint(path)
+            if even_if_full:
+                self.is_read_only = not _checkpoint_unless_full(path)
+            else:
+                _checkpoint(path)
         except BaseException:
             self.close()
             raise
@@ -93,6 +103,9 @@ class SqliteDisk:
         on_persisted: Callable[[int], None],
         on_failed: Callable[[str, int], None],
     ) -> None:
+        if self.is_read_only:
+            loop.call_soon_threadsafe(on_failed, "The store was opened read-only, because the disk is full.", ENOSPC)
+            return
         self._inodes = {"": _inode(self.path)}
         self._writer = Writer(self.path, loop, on_persisted, on_failed, self._mark)
 
@@ -107,6 +120,8 @@ class SqliteDisk:
     def write_out(self, then: Callable[[], None]) -> None:
         if self._writer is not None:
             self._writer.write_out(then)
+        elif self.is_read_only:
+            then()
 
     def trim(self, keep_bytes: int = KEEP_LOG_BYTES, keep_entries: int = KEEP_LOG_ENTRIES) -> None:
         if self._writer is not None:
@@ -140,9 +155,9 @@ class SqliteDisk:
 # --- closed stores ----------------------------------------------------------------------------------------------------
 
 
-def open_disk(path: Path) -> SqliteDisk:
+def open_disk(path: Path, *, even_if_full: bool = False) -> SqliteDisk:
     """Raises StoreDamaged, or Unavailable if the store is unreadable or open in another process."""
-    return SqliteDisk(path)
+    return SqliteDisk(path, even_if_full=even_if_full)
 
 
 def create(path: Path, uuid: str, node_id: int, votes: int) -> None:
@@ -185,6 +200,24 @@ def _checkpoint(path: Path) -> None:
         busy = connection.execute("PRAGMA wal_checkpoint(TRUNCATE)").fetchone()[0]
         if busy:
             raise Unavailable(f"The store {path} is being read by another process.")
+
+
+def _checkpoint_unless_full(path: Path) -> bool:
+    """Returns False if the disk has no room for it."""
+    # Not even attempted without room for the index: SQLite maps it into memory, where a full disk causes SIGBUS.
+    if not is_full(path.parent, schema.OPEN_BYTES):
+        try:
+            _checkpoint(path)
+        except StoreDamaged:
+            raise
+        except Unavailable:
+            if not is_full(path.parent, LOG_FILE_BYTES):
+                raise
+        else:
+            return True
+    with translate_errors(path):
+        schema.index_of(path).unlink(missing_ok=True)  # a stale one would make readers rebuild it on the disk
+    return False
 
 
 def _lock(path: Path) -> int:

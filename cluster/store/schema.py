@@ -15,6 +15,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster.disk_space import is_full
 from cluster.errors import StoreDamaged, StoreTooNew, Unavailable
 from cluster.replica.messages import Point
 from cluster.replica.snapshot import RequestResult
@@ -23,6 +24,7 @@ from cluster.replica.tree import Entry as TreeEntry
 APPLICATION_ID = 0x51756972
 FORMAT = 1
 BUSY_TIMEOUT_S = 10.0
+OPEN_BYTES = 256 << 10  # of free space, for SQLite to create the WAL and its index
 CHECKSUM_BYTES = 16
 PAGE_BYTES = 512  # SQLite's minimum, because the WAL is written in whole pages
 ZERO_CHECKSUM = b"\0" * CHECKSUM_BYTES
@@ -75,17 +77,32 @@ class Header(msgspec.Struct, array_like=True):
 
 def connect(path: Path, *, read_only: bool = False) -> sqlite3.Connection:
     """A connection in autocommit mode. Raises Unavailable or StoreDamaged."""
-    uri = f"{path.absolute().as_uri()}?mode={'ro' if read_only else 'rw'}"
+    if not read_only:
+        return _connect(path, "mode=rw", "PRAGMA synchronous = FULL")
+    if index_of(path).exists() or not is_full(path.parent, OPEN_BYTES):
+        return _connect(path, "mode=ro")
+    # SQLite cannot create its files. Without an index there is no writer, so the reader needs no locks.
+    if path.with_name(path.name + "-wal").exists():
+        return _connect(path, "mode=ro&vfs=unix-none", "PRAGMA locking_mode = EXCLUSIVE")  # indexes the WAL in memory
+    return _connect(path, "mode=ro&immutable=1")
+
+
+def index_of(path: Path) -> Path:
+    """The WAL's index, which SQLite rebuilds for the first connection."""
+    return path.with_name(path.name + "-shm")
+
+
+def _connect(path: Path, parameters: str, pragma: str = "") -> sqlite3.Connection:
+    uri = f"{path.absolute().as_uri()}?{parameters}"
     with translate_errors(path):
         connection = sqlite3.connect(
             uri, uri=True, timeout=BUSY_TIMEOUT_S, isolation_level=None, check_same_thread=False
         )
-        if not read_only:
-            try:
-                connection.execute("PRAGMA synchronous = FULL")
-            except BaseException:
-                connection.close()
-                raise
+        try:
+            connection.execute(pragma)
+        except BaseException:
+            connection.close()
+            raise
     return connection
 
 

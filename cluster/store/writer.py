@@ -20,13 +20,14 @@ from errno import EIO, ENOSPC, EROFS
 from pathlib import Path
 from queue import Empty, SimpleQueue
 
+from cluster.disk_space import is_full
 from cluster.errors import QuireError
 from cluster.replica.effects import AppendRecord, Committed, InstallRecord, PromiseRecord, Record
 from cluster.replica.log import Entry
 from cluster.store.base import KEEP_LOG_BYTES, KEEP_LOG_ENTRIES, Counters
 from cluster.store.mark import Mark, MarkFile
 from cluster.store.records import STATEMENT_BYTES_MAX, STATEMENT_ROWS_MAX, Records
-from cluster.store.schema import connect
+from cluster.store.schema import OPEN_BYTES, connect
 from cluster.store.write_ahead_log import WriteAheadLog
 
 BATCH_MAX = 256
@@ -347,7 +348,7 @@ def _errno(error: Exception, path: Path) -> int:
         disk = os.statvfs(path.parent)
         if disk.f_flag & os.ST_RDONLY:
             return EROFS
-        if not disk.f_bfree:
+        if is_full(path.parent, OPEN_BYTES):
             return ENOSPC
     if isinstance(error, OSError) and error.errno is not None:
         return error.errno

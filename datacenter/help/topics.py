@@ -226,6 +226,7 @@ TOPICS: dict[str, dict[str, str]] = {
         "shell": "nodes#open-a-shell",
         "network": "host-network",
         "storage": "storage",
+        "disk-usage": "full-disk",
         "disks": "storage-pools#create-a-pool-on-empty-disks",
         "services": "installation#services-and-directories",
         "certificates/upload": "certificates#install-your-own-certificate",

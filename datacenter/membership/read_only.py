@@ -21,6 +21,7 @@ class ReadOnly:
     reason: str
     missing: tuple[NodeState, ...]
     step: str
+    full_node: str = ""  # the banner links to this node's disk usage
 
 
 def read_only(cluster: ClusterState) -> ReadOnly | None:
@@ -28,6 +29,10 @@ def read_only(cluster: ClusterState) -> ReadOnly | None:
     if cluster.store is None or cluster.store.writable:
         return None
     missing = tuple(node for node in cluster.nodes if node.online is False)
+    if cluster.store.trouble and cluster.store.disk_full:
+        headline = gettext("Disk full: this node is read-only.")
+        step = gettext("Delete ISO images, backups or unused disks, or delete other files in the node's shell.")
+        return ReadOnly("bad", headline, translate(cluster.store.trouble), missing, step, full_node=cluster.local_node)
     if cluster.store.trouble:
         headline = gettext("Configuration store error: this node is read-only.")
         step = gettext("Fix the cause. The node then recovers automatically within 30 seconds.")

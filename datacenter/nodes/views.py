@@ -23,6 +23,7 @@ from datacenter.machines import inventory, table
 from datacenter.nodes import actions, capacity, sections, tables
 from datacenter.nodes.actions import NODE_AUDIT
 from datacenter.nodes.certificates import CERTIFICATES, DOMAINS
+from datacenter.nodes.disk_usage import FILE_SYSTEM, LARGEST
 from datacenter.nodes.disks import DISKS
 from datacenter.nodes.options import OPTIONS
 from datacenter.nodes.packages import PACKAGES, VERSIONS
@@ -36,13 +37,21 @@ from datacenter.sheets.privileges import Privileges
 # Each page is named after its first table.
 TABLE_PAGES = {
     each[0].name: each
-    for each in ((DISKS,), (OPTIONS,), (CERTIFICATES, DOMAINS), (PACKAGES, VERSIONS), firewall.OF_NODE)
+    for each in (
+        (DISKS,),
+        (FILE_SYSTEM, LARGEST),
+        (OPTIONS,),
+        (CERTIFICATES, DOMAINS),
+        (PACKAGES, VERSIONS),
+        firewall.OF_NODE,
+    )
 }
 MENU = (
     "network",
     "firewall",
     "storage",
     "disks",
+    "disk-usage",
     "services",
     "time",
     "options",
@@ -187,7 +196,7 @@ def node_sections(name: str) -> SectionMenu:
         Section(_("Summary"), reverse("node", args=[name])),
         Section(_("Shell"), reverse("node-shell", args=[name]), permission=perm(f"/nodes/{name}", "Sys.Console")),
     ]
-    needed = {"journal": perm(f"/nodes/{name}", "Sys.Syslog")}
+    needed = {"journal": perm(f"/nodes/{name}", "Sys.Syslog"), "disk-usage": perm(f"/nodes/{name}", "Sys.Modify")}
     others = [
         Section(entries[tab][0], reverse("node-tab", args=[name, tab]), entries[tab][1], needed.get(tab, SIGNED_IN))
         for tab in MENU

@@ -20,9 +20,11 @@ from cluster.errors import NoQuorum, OutcomeUnknown, StoreRefusal
 from demo.places import OWN_STATE
 from demo.visitor import eventually
 from tests.scenarios.evidence import ask
-from tests.scenarios.healing import PAUSE_S, await_write, watch_healing
+from tests.scenarios.filler import filling_up
+from tests.scenarios.healing import PAUSE_S, await_one_store, await_write, watch_healing
 from tests.scenarios.load import FAILED, OK, UNKNOWN, Load
 from tests.scenarios.office import NAMES, Office
+from tests.scenarios.test_consoles import heard, shell
 
 BALLAST = f"{OWN_STATE}/ballast"
 FULL_S = 30.0
@@ -80,6 +82,28 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
             make_room(office, name)
     assert [standing(office, name)["trouble"] for name in victims] == [""] * len(victims)
     tell(f"disk full on {', '.join(victims)}: {healing}; {office.judged(load, logs)}; before: {office.judged(filling)}")
+
+
+def test_a_member_boots_with_a_full_disk(office: Office) -> None:
+    alpha, gamma = office["alpha"], office["gamma"]
+    office.cut_power(["gamma"])
+    office.lab.start("gamma")
+    gamma.enter = office.lab.enter("gamma")
+    for ring_id in office.lab.path("gamma", "/var/lib/corosync").glob("ringid_*"):
+        ring_id.unlink()  # corosync does not flush it
+    with filling_up(office.lab, "gamma"):
+        office.start(["gamma"])
+        eventually("gamma reports the cause", lambda: "is full" in standing(office, "gamma")["trouble"], FULL_S)
+        assert "gamma" in gamma.command("cat", "/etc/pve/corosync.conf").stdout
+        eventually("alpha manages gamma", lambda: alpha.get("/nodes/gamma/disks/usage")["avail"] == 0, FULL_S)
+        with shell(alpha, "gamma") as line:
+            line.send(b"0:14:echo $((6*7))\r")
+            heard(line, b"42")
+        ask(alpha, store_requests.StoreWrite("while-gamma-is-full", b"x"))
+    await_one_store(office.nodes, FULL_S)
+    ask(gamma, store_requests.StoreWrite("gamma-is-back", b"x"))
+    on_disk = office.lab.path("gamma", f"{office.lab.disk('gamma')}/var/lib/corosync")
+    eventually("the ring ID is on disk again", lambda: list(on_disk.glob("ringid_*")), FULL_S)
 
 
 def await_full(office: Office, load: Load, name: str) -> None:

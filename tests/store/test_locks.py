@@ -13,8 +13,8 @@ from pathlib import Path
 
 from cluster.replica.operations import Write
 from cluster.store.scrub import Scrub
+from tests.full_disk import small_disk
 from tests.store.scribe import Scribe, read_back
-from tests.store.test_writer import small_disk
 
 LOOK = """
 import contextlib, sqlite3, sys

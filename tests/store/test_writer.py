@@ -6,8 +6,7 @@ import errno
 import os
 import subprocess
 import threading
-from collections.abc import Callable, Iterator
-from contextlib import contextmanager
+from collections.abc import Callable
 from pathlib import Path
 
 import pytest
@@ -15,6 +14,7 @@ import pytest
 from cluster.replica.operations import Write
 from cluster.store import disk as store
 from cluster.store import write_ahead_log, writer
+from tests.full_disk import small_disk
 from tests.store.scribe import Scribe, read_back
 
 
@@ -131,18 +131,6 @@ def test_a_full_wal_is_checkpointed_without_delaying_a_write(scribe: Scribe, mon
         scribe.append(Write("motd", bytes(1 << 20)))
         scribe.loop.wait(lambda: scribe.loop.tickets[-1:] == [scribe.ticket])
     assert scribe.path.with_name("store.db-wal").stat().st_size < grown + 2 * write_ahead_log.LOG_FILE_BYTES
-
-
-@contextmanager
-def small_disk(path: Path, size: str) -> Iterator[Path]:
-    if os.geteuid() != 0:
-        pytest.skip("needs root, to mount a small disk")
-    path.mkdir()
-    subprocess.run(["mount", "-t", "tmpfs", "-o", f"size={size}", "small", str(path)], check=True, timeout=10)
-    try:
-        yield path
-    finally:
-        subprocess.run(["umount", "-l", str(path)], check=True, timeout=10)
 
 
 def test_a_full_disk_is_reported_once_and_flushed_entries_survive(tmp_path: Path) -> None:

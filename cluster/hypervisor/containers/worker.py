@@ -27,7 +27,7 @@ from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.containers import cgroups, inside, maintenance, nics, templates
 from cluster.hypervisor.containers.namespaces import as_its_root, own_mounts
 from cluster.message import Message
-from cluster.storage import file_systems
+from cluster.storage import file_systems, memory_folder
 from cluster.storage.file_systems import run
 
 SCRATCH = Path("/run/quire-unpacking")
@@ -42,6 +42,7 @@ def start(config: GuestConfig, paths: dict[str, str], folder: str) -> list[str]:
     place, ranges, warnings = Path(folder), id_map(config), []
     if not _text(f"{folder}/config").startswith(MARK) and _text(f"{folder}/config"):
         raise TaskFailed(Message("The LXC container {folder} was not created by Quire. Rename it.", folder=folder))
+    memory_folder.follow_disk(place)
     (place / START_LOG).unlink(missing_ok=True)  # a start that fails early must not report the previous log
     _check_bridges(config.main)
     _allow(ranges)

@@ -43,13 +43,13 @@ class RootSessionHandlers:
             "ticket": self.keys.tickets().issue(ROOT, self.sessions.issue_at_s(ROOT)),
             "CSRFPreventionToken": tickets.issue_csrf_token(self.keys.csrf(), ROOT, now_s),
         }
-        file = await asyncio.to_thread(_write, options.state_dir / "sessions", json.dumps(session), now_s)
+        file = await asyncio.to_thread(_write, options.runtime_dir / "sessions", json.dumps(session), now_s)
         return {"file": file, "address": options.address, "port": options.port, "fingerprint": fingerprint}
 
 
 def _write(folder: Path, text: str, now_s: float) -> str:
     """Also deletes earlier files that were never read."""
-    folder.mkdir(mode=0o700, exist_ok=True)
+    folder.mkdir(mode=0o700, parents=True, exist_ok=True)
     for old in folder.iterdir():
         if old.stat().st_mtime < now_s - UNREAD_S_MAX:
             old.unlink(missing_ok=True)

@@ -19,7 +19,7 @@ from cluster.access.names import realm_of
 from cluster.access.tfa import SecondFactors
 from cluster.access.tfa_lines import Entry
 from cluster.access.user_cfg import UserConfig
-from cluster.errors import NoQuorum, SecondFactorMissing, Unauthenticated, Unavailable
+from cluster.errors import NoQuorum, SecondFactorMissing, StoreRefusal, Unauthenticated, Unavailable
 from cluster.message import Message
 from cluster.node.access import webauthn
 from cluster.node.access.directory import Directory, Draft
@@ -68,7 +68,7 @@ class FactorCheck:
 
         try:
             refusal = await self._directory.change(edit, user=user, door="node")
-        except (NoQuorum, Unavailable):
+        except (NoQuorum, Unavailable, StoreRefusal):  # the last one from a full or failing disk
             refusal = self._verify_read_only(user, kind, code, challenge)
         if refusal:
             raise Unauthenticated(refusal)

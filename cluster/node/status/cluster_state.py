@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 
@@ -131,4 +132,5 @@ def store_state(replica: Replica, document: Document | None, board: Board, troub
         reason = joined([reason, Message("Missing: {names}.", names=names) if missing else "", *reports])
     late = {one.node_id for one in replica.behind}
     lagging = tuple(node.name for node in document.nodes() if node.node_id in late) if document is not None else ()
-    return StoreState(replica.writable, reason, Revision(point.epoch, point.index), point.hash.hex(), trouble, lagging)
+    revision, disk_full = Revision(point.epoch, point.index), replica.failed_errno == errno.ENOSPC
+    return StoreState(replica.writable, reason, revision, point.hash.hex(), trouble, lagging, disk_full)

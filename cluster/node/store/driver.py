@@ -126,7 +126,10 @@ class Driver:
         elif isinstance(event, engine_base.EngineLost):
             self.feed(ViewLost(event.reason))
         elif isinstance(event, engine_base.GroupChanged) and event.group == GROUP and self._is_member(event):
-            self.feed(ViewChanged(event.ring, event.members))
+            if self.replica.phase is Phase.FAILED:  # a new connection has joined; the others would wait for its state
+                self._start(self.engine.leave(GROUP))
+            else:
+                self.feed(ViewChanged(event.ring, event.members))
 
     def _is_member(self, view: engine_base.GroupChanged) -> bool:
         return any(member.node_id == self.replica.node_id for member in view.members)

@@ -132,7 +132,7 @@ class LocalStore(NodeService):
 
     def open(self) -> None:
         """Open the store, or create a standalone one. Raises StoreDamaged or Unavailable."""
-        self._attach(*open_store(self.path))
+        self._attach(*open_store(self.path, even_if_full=True))
 
     def _attach(self, disk: Disk, durable: DurableState) -> None:
         self.disk, self.damage = disk, ""

@@ -9,6 +9,7 @@ from cluster.errors import Busy, NoQuorum, Unavailable
 from cluster.model import ClusterState
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import AnyOperation
+from cluster.replica.replica import Phase
 
 CONFIRM_S = 30.0  # covers a membership change
 
@@ -46,6 +47,10 @@ class StoreQuorum:
         """Whether an administrator has lowered the expected votes on this node far enough."""
         state = self.state()
         return bool(state and state.lowered and state.quorum and state.quorum.quorate)
+
+    def has_failed_alone(self) -> bool:
+        """Whether this is a standalone node that cannot write, and so has no other node to wait for."""
+        return self.store.is_open and not self.store.clustered and self.store.replica.phase is Phase.FAILED
 
     def others_are_off(self) -> bool:
         return not self.store.clustered or self.is_overridden()

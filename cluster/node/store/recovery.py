@@ -8,6 +8,7 @@ import logging
 import os
 from collections.abc import Callable
 
+from cluster.disk_space import lacks_inodes
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
 from cluster.node.store.local_store import LocalStore
@@ -127,6 +128,12 @@ class Recovery:
 def advice(number: int, reason: str, folder: str) -> str:
     """The cause and the fix for an errno."""
     goes_on = Message("The node then recovers automatically; until then it is read-only.")
+    if number == errno.ENOSPC and lacks_inodes(folder):
+        return Message(
+            "The disk with {folder} has no free inodes. Delete files that are no longer needed. {goes_on}",
+            folder=folder,
+            goes_on=goes_on,
+        )
     if number == errno.ENOSPC:
         return Message("The disk with {folder} is full. Free up disk space. {goes_on}", folder=folder, goes_on=goes_on)
     if number == errno.EROFS:
@@ -148,7 +155,7 @@ def has_space(folder: str) -> bool:
         stats = os.statvfs(folder)
     except OSError:
         return False
-    return stats.f_bavail * stats.f_frsize > 2 * PROBE_BYTES
+    return stats.f_bavail * stats.f_frsize > 2 * PROBE_BYTES and not lacks_inodes(folder)
 
 
 def probe(folder: str) -> None:

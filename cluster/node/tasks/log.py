@@ -6,12 +6,13 @@ a terminal and a page before it is written. Which task runs, and what a line mea
 
 from __future__ import annotations
 
-import os
+import contextlib
 from collections.abc import Iterable, Iterator
 from pathlib import Path
 
 from cluster.errors import InvalidInput, Unavailable
 from cluster.node.tasks.upid import Upid, parse_upid
+from cluster.node.tasks.write_buffer import WriteBuffer
 
 LINE_LENGTH_MAX = 4096  # characters
 INDEX_SIZE_MAX = 50_000  # bytes, then it becomes index.1
@@ -32,31 +33,21 @@ class TaskFiles:
 
     def __init__(self, root: Path) -> None:
         self._root = root
-        try:
-            root.mkdir(mode=0o750, parents=True, exist_ok=True)
-        except OSError as error:
-            raise Unavailable(f"The task log directory cannot be created: {error.strerror}.") from error
+        self._buffer = WriteBuffer(root)
 
     def path(self, upid: Upid) -> Path:
         return self._root / f"{upid.start_time_s:08X}"[-1] / str(upid)
 
     def append(self, upid: Upid, lines: Iterable[str]) -> None:
-        """Add lines that are already safe. Raises Unavailable."""
-        text = "".join(line + "\n" for line in lines)
-        path = self.path(upid)
-        try:
-            path.parent.mkdir(mode=0o750, exist_ok=True)
-            descriptor = os.open(path, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW, 0o640)
-            with os.fdopen(descriptor, "w", encoding="utf-8") as file:
-                file.write(text)
-        except OSError as error:
-            raise Unavailable(f"The log of a task cannot be written: {error.strerror}.") from error
+        """Add lines that are already safe."""
+        self._buffer.append(self.path(upid), _encoded(lines))
 
     def lines(self, upid: Upid) -> list[str]:
-        try:
-            return self.path(upid).read_text(encoding="utf-8", errors="replace").splitlines()
-        except OSError:
-            return []
+        return self._lines(self.path(upid))
+
+    def flush(self) -> None:
+        """Retry the writes that the disk has refused."""
+        self._buffer.flush()
 
     def retitle(self, former: str, name: str) -> None:
         """The tasks of a node that has another name are under that one. Raises Unavailable."""
@@ -74,7 +65,7 @@ class TaskFiles:
             raise Unavailable(f"The tasks cannot be put under the new name: {error.strerror}.") from error
 
     def remove(self, upid: Upid) -> None:
-        self.path(upid).unlink(missing_ok=True)
+        self._buffer.remove(self.path(upid))
 
     # --- finished tasks -----------------------------------------------------------------------------------------------
 
@@ -91,13 +82,10 @@ class TaskFiles:
 
     def add_finished(self, upid: Upid, end_time_s: int, status: str) -> None:
         index = self._root / "index"
-        try:
-            if index.exists() and index.stat().st_size > INDEX_SIZE_MAX:
+        with contextlib.suppress(OSError):
+            if index.stat().st_size > INDEX_SIZE_MAX:
                 index.replace(self._root / "index.1")
-            with index.open("a", encoding="utf-8") as file:
-                file.write(f"{upid} {end_time_s:08X} {status}\n")
-        except OSError as error:
-            raise Unavailable(f"The index of the tasks cannot be written: {error.strerror}.") from error
+        self._buffer.append(index, _encoded([f"{upid} {end_time_s:08X} {status}"]))
 
     # --- running tasks ------------------------------------------------------------------------------------------------
 
@@ -112,18 +100,17 @@ class TaskFiles:
         return found
 
     def set_running(self, upids: Iterable[Upid]) -> None:
-        temporary = self._root / "active.tmp"
-        try:
-            temporary.write_text("".join(f"{upid} 0\n" for upid in upids), encoding="utf-8")
-            temporary.replace(self._root / "active")
-        except OSError as error:
-            raise Unavailable(f"The list of running tasks cannot be written: {error.strerror}.") from error
+        self._buffer.replace(self._root / "active", _encoded(f"{upid} 0" for upid in upids))
 
     def _read(self, name: str) -> list[str]:
-        try:
-            return (self._root / name).read_text(encoding="utf-8", errors="replace").splitlines()
-        except OSError:
-            return []
+        return self._lines(self._root / name)
+
+    def _lines(self, path: Path) -> list[str]:
+        return self._buffer.read(path).decode(errors="replace").splitlines()
+
+
+def _encoded(lines: Iterable[str]) -> bytes:
+    return "".join(f"{line}\n" for line in lines).encode()
 
 
 def is_ended(lines: list[str]) -> bool:

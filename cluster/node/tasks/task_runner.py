@@ -28,6 +28,7 @@ from cluster.node.tasks.upid import Upid, parse_upid, process_start_ticks
 RUNNING_MAX = 64
 FINISHED_MAX = 500  # remembered, with their logs
 DRAIN_S = 10.0
+FLUSH_EVERY_S = 5.0
 LINES_MAX = 10_000  # of one task; what comes after is dropped, with a note
 UNEXPECTED = "unexpected status"  # Proxmox VE's words for a task whose end nobody saw
 
@@ -141,7 +142,7 @@ class TaskRunner(NodeService):
     # --- running ------------------------------------------------------------------------------------------------------
 
     def start(self, type_: str, id_: str, user: str, work: Callable[[TaskContext], Awaitable[None]]) -> str:
-        """Begin a task and return its UPID. Raises Busy, Unavailable (the log cannot be written)."""
+        """Begin a task and return its UPID. Raises Busy."""
         if len(self._running) >= RUNNING_MAX:
             raise Busy(Message("Too many tasks are running on this node. Wait for one to end."))
         upid = self._new_upid(type_, id_, user)
@@ -169,6 +170,11 @@ class TaskRunner(NodeService):
             raise Unavailable("The task is still running.")
         return self.status(upid)
 
+    async def watch(self) -> None:
+        while True:
+            await asyncio.sleep(FLUSH_EVERY_S)
+            self._files.flush()
+
     async def drain(self) -> None:
         await self.close(DRAIN_S)
 
@@ -179,6 +185,7 @@ class TaskRunner(NodeService):
             self._cancel(job)
         if jobs:
             await asyncio.wait(jobs, timeout=timeout_s)
+        self._files.flush()
 
     async def _run(self, context: TaskContext, upid: Upid, work: Callable[[TaskContext], Awaitable[None]]) -> None:
         state = self._running[str(upid)]
@@ -257,10 +264,7 @@ class TaskRunner(NodeService):
 
     def _write(self, upid: Upid, lines: Sequence[str], first: int) -> None:
         safe = [one_safe_line(line) for line in lines]
-        try:
-            self._files.append(upid, safe)
-        except Unavailable as error:
-            _log.error("%s", error.message)  # a full disk must not stop the work that may be freeing it
+        self._files.append(upid, safe)
         self._tell(TaskLines(str(upid), first, tuple(safe)))
 
     def _update(self, upid: Upid, *, step: str, progress: float) -> None:
@@ -275,11 +279,8 @@ class TaskRunner(NodeService):
         )
         self._jobs.pop(name, None)
         self._finished[name] = state
-        try:
-            self._files.add_finished(upid, int(self._now_s()), status)
-            self._files.set_running(map(parse_upid, self._running))
-        except Unavailable as error:
-            _log.error("%s", error.message)
+        self._files.add_finished(upid, int(self._now_s()), status)
+        self._files.set_running(map(parse_upid, self._running))
         self._forget_oldest()
         self._tell(state)
 

@@ -16,6 +16,7 @@ from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.events.cluster_log import ClusterLog
 from cluster.node.events.timeline import EventTimeline
 from cluster.node.forwarding import Forwarding
+from cluster.node.full_disk.scratch import ScratchSpace
 from cluster.node.lifecycle import Supervisor
 from cluster.node.links.history import LinkHistoryRings
 from cluster.node.membership.removed import Removed
@@ -49,6 +50,7 @@ class CoreServices:
         self.options = lasting(given)
         self.claim = state_folder.claim(self.options)
         self.background = Supervisor()
+        self.scratch = ScratchSpace(self.options)
         self._build_store()
         self._build_status(given.name)
         self._build_tasks()

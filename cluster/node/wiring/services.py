@@ -16,6 +16,7 @@ class Services(InstallationServices):
     def in_start_order(self) -> list[NodeService]:
         return [
             Interpreter(),
+            self.scratch,
             self.network_host,
             self.environment,
             self.local_store,

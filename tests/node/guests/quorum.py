@@ -16,6 +16,9 @@ class Quorum:
 
     others_are_off = is_overridden
 
+    def has_failed_alone(self):
+        return False
+
     def exclusion(self):
         return self.notice
 

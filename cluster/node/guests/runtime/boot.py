@@ -277,7 +277,7 @@ class BootStart:
             return Mode.QUORUM
         if self._rule.quorum.is_overridden():
             return Mode.OVERRIDDEN
-        wait_s = boot_wait_s(self._files.read(OPTIONS) or b"")
+        wait_s = 0 if self._rule.quorum.has_failed_alone() else boot_wait_s(self._files.read(OPTIONS) or b"")
         return Mode.ALONE if time.monotonic() - self._alone_since_s >= wait_s else Mode.WAITING
 
     def _is_wanted(self, guest_id: int) -> bool:

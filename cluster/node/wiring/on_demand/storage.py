@@ -6,6 +6,7 @@ from cluster.node.availability.handlers import AvailabilityHandlers
 from cluster.node.backup.handlers import BackupHandlers
 from cluster.node.backup.jobs.handlers import JobHandlers
 from cluster.node.backup.repository_handlers import RepositoryHandlers
+from cluster.node.full_disk.handlers import DiskUsageHandlers
 from cluster.node.host_disks.handlers import HostDiskHandlers
 from cluster.node.replication.handlers import ReplicationHandlers
 from cluster.node.storage.download_handlers import DownloadHandlers
@@ -27,6 +28,7 @@ def build_handlers(node: Services) -> list[object]:
         StorageHandlers(storages, node.publisher, directory, rights, node.ceph_loader),
         ScanHandlers(node.options, storages, volumes, directory.read),
         HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes),
+        DiskUsageHandlers(node.options, storages, rights),
         PoolHandlers(directory, node.local_store, storages, rights),
         VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),
         VolumeCopyHandlers(node.guests, node.forwarding.others),
