@@ -54,6 +54,7 @@ nav:
       - Storage and network:
           - tasks/storage.md
           - tasks/storage-pools.md
+          - tasks/full-disk.md
           - tasks/ceph.md
           - tasks/ceph-maintenance.md
           - tasks/host-network.md

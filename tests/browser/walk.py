@@ -33,7 +33,7 @@ DATACENTER = (
     "mappings", "mappings/usb", "mappings/dir", "capacity",
 )  # fmt: skip
 NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
-NODE += ("/options", "/disks")
+NODE += ("/options", "/disks", "/disk-usage")
 PAGES = [f"/datacenter/{name}" for name in DATACENTER] + [f"/nodes/alpha{tab}" for tab in NODE] + ["/account"]
 # Of a machine that `furnished.py` makes.
 MACHINE = [f"/machines/100{tab}" for tab in (

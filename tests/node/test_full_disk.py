@@ -15,7 +15,9 @@ from cluster.control import access_requests, guest_requests, session_requests, s
 from cluster.control.client import Client
 from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import QuireError, StoreRefusal
+from cluster.node.certificates import custom, own_files
 from cluster.node.options import Options
+from cluster.replica.operations import Write
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.cast import ALICE
@@ -24,6 +26,7 @@ from tests.full_disk import SHORTAGES, fill, free, small_disk
 from tests.node.access.test_requests import PASSWORD, ROOT
 from tests.node.access.test_second_factors import code, finish, half, with_authenticator
 from tests.node.alone import Alone, alone
+from tests.node.certificates.test_custom import CURVE, pair
 
 pytestmark = pytest.mark.slow
 CAUSES = {"space": "is full. Free up disk space", "inodes": "has no free inodes. Delete"}
@@ -145,3 +148,19 @@ async def test_the_banner_links_to_the_largest_files(full: Alone, disk: Path) ->
     free(disk)
     await until(lambda: full.daemon.publisher.current().store.writable and not full.daemon.health.trouble)
     assert link not in await root.page("/datacenter/log")
+
+
+async def test_a_new_certificate_is_installed_once_there_is_room(disk: Path, monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(own_files, "LOOK_AGAIN_S", 0.05)
+    certificate, key = pair(CURVE)
+    paths = custom.certificate_paths("alpha")
+    async with alone(disk) as node:
+        fill(disk)  # the store's preallocated log still has room
+        await node.change(Write(paths[0], certificate), Write(paths[1], key))
+        await node.write("motd", "still writable")
+        free(disk)
+        await until(lambda: node.daemon.served.certificate.read_bytes() == certificate)
+        node.daemon.served.certificate.write_bytes(certificate + b"\n")
+    fill(disk)
+    async with alone(disk) as node:
+        assert (await node.ask(StoreRead("motd")))["data"] == b"still writable"

@@ -50,12 +50,13 @@ class OwnFiles(NodeService):
         self._renamed = renamed
         self._options, self._local_store, self._served, self._busy = options, local_store, served, busy
         self.corosync_key = KeyRotation(options.authkey, local_store, busy)
+        self._refused: set[Callable[[], None]] = set()  # copies that the disk has refused
         self._reloader = ConfigReloader(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
     async def startup(self) -> None:
         self._served.open_to_web()
-        self.serve_stored_certificate()
+        self._copy(self.serve_stored_certificate)
 
     async def close(self) -> None:
         self._served.stop()
@@ -73,6 +74,8 @@ class OwnFiles(NodeService):
         """A node that starts under a new name has a certificate for the former one until its first look."""
         has_looked = False
         while True:
+            for copy in () if self._busy() else tuple(self._refused):
+                self._copy(copy)
             if self._local_store.replica.writable and not self._busy():
                 has_looked = True
                 try:
@@ -86,13 +89,24 @@ class OwnFiles(NodeService):
         paths = {change.path for one in changes if one.applied is not None for change in one.applied.paths}
         configuration = whole or CONFIGURATION in paths
         if configuration:
-            self._copy_configuration()
+            self._copy(self._copy_configuration)
         if (configuration or KEY in paths) and not self._busy():
-            self.corosync_key.install()
+            self._copy(self.corosync_key.install)
         if whole or any(path.startswith(f"nodes/{self._options.name}/") for path in paths):
-            self.serve_stored_certificate()
+            self._copy(self.serve_stored_certificate)
         if configuration and (document := self._local_store.document()) is not None:
             self.nodes_changed.emit(frozenset(node.node_id for node in document.nodes()))
+
+    def _copy(self, copy: Callable[[], None]) -> None:
+        """A full disk must neither interrupt a commit nor stop the daemon. The copy is retried until it succeeds."""
+        try:
+            copy()
+        except OSError as error:
+            if copy not in self._refused:
+                log.warning("A file cannot be copied from the store to this host yet: %s", error)
+            self._refused.add(copy)
+        else:
+            self._refused.discard(copy)
 
     def serve_stored_certificate(self) -> None:
         pair = self._stored_certificate()

@@ -68,10 +68,12 @@ class KeyRotation:
             await asyncio.sleep(POLL_S)
             if not self._local_store.is_open or self._busy():
                 continue
-            self.install()
             try:
+                self.install()
                 await self._lead()
                 await self._seek()
+            except OSError as error:
+                log.debug("The corosync key cannot be written yet: %s", error)  # the next poll retries
             except QuireError as error:
                 log.info("The corosync key is not rotated yet: %s", error.message)
 
