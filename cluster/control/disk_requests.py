@@ -41,6 +41,7 @@ class UsageEntry(TypedDict):
     size: int
     files: int
     volid: NotRequired[str]
+    content: NotRequired[str]
 
 
 class DiskUsage(TypedDict):

@@ -26,6 +26,12 @@ class Entry(TypedDict):
     files: int
 
 
+def mount_points(folder: str) -> list[str]:
+    """Every place where the folder's file system is mounted."""
+    device = mount_table.holding(folder).device
+    return [each.place for each in mount_table.current() if each.device == device]
+
+
 class Scan:
     def __init__(self, folder: str, seconds: float) -> None:
         self.is_complete = True
@@ -35,16 +41,14 @@ class Scan:
         # Numbers of files matter only where inodes run short.
         has_few_inodes = stats.f_ffree < stats.f_files / 10
         self._used_inodes = stats.f_files - stats.f_ffree if has_few_inodes else sys.maxsize
-        mounts, own = mount_table.current(), mount_table.holding(folder)
         # Another file system may hang, so its mount point is never touched.
-        self._foreign = {each.place for each in mounts if each.device != own.device}
-        self._roots = [each.place for each in mounts if each.place not in self._foreign]
+        self._foreign = {each.place for each in mount_table.current()} - set(mount_points(folder))
         self._seen: set[int] = set()
         self._found: list[Entry] = []
 
-    def run(self, first: Iterable[str]) -> list[Entry]:
-        """The largest first. The directories in `first` are scanned before time can run out elsewhere."""
-        for path in (*first, *self._roots):
+    def run(self, paths: Iterable[str]) -> list[Entry]:
+        """The largest first. `paths` may overlap, and are scanned in order until time runs out."""
+        for path in paths:
             if mount_table.holding(path).place not in self._foreign:
                 self._visit(path, 0)
         return sorted(self._found, key=self._share, reverse=True)[:ENTRIES_MAX]
@@ -87,9 +91,9 @@ class Scan:
             return  # it was deleted meanwhile, or is not readable
 
 
-def main(seconds: str, folder: str, *first: str) -> None:
+def main(seconds: str, folder: str, *paths: str) -> None:
     scan = Scan(folder, float(seconds))
-    json.dump({"entries": scan.run(first), "complete": scan.is_complete}, sys.stdout)
+    json.dump({"entries": scan.run(paths), "complete": scan.is_complete}, sys.stdout)
 
 
 if __name__ == "__main__":

@@ -53,7 +53,8 @@ def move_to_memory(folder: Path) -> None:
             for entry in on_disk.iterdir():
                 if entry.is_dir() and not entry.is_symlink():
                     (folder / entry.name).mkdir(exist_ok=True)
-                    _run("mount", "--no-canonicalize", "--rbind", entry, folder / entry.name)
+                    # As a slave, so that the later unmount does not propagate to the original's own mounts.
+                    _run("mount", "--no-canonicalize", "--rbind", "--make-rslave", entry, folder / entry.name)
                 elif not _is_log(entry):
                     _copy(entry, folder / entry.name)
         except (OSError, Unavailable):

@@ -39,16 +39,14 @@ class SqliteDisk:
 
     def __init__(self, path: Path, *, even_if_full: bool = False) -> None:
         self.path = path
-        self.is_read_only = False
         self._writer: Writer | None = None
         self._mark = marks.Mark("", 0)
         self._inodes: dict[str, int] = {}
         self._lock: int | None = _lock(path)
         try:
-            if even_if_full:
-                self.is_read_only = not _checkpoint_unless_full(path)
-            else:
-                _checkpoint(path)
+            self.is_read_only = not _checkpoint_unless_full(path)
+            if self.is_read_only and not even_if_full:
+                raise Unavailable(f"The store {path} cannot be opened, because its disk is full.")
         except BaseException:
             self.close()
             raise

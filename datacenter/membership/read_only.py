@@ -31,7 +31,10 @@ def read_only(cluster: ClusterState) -> ReadOnly | None:
     missing = tuple(node for node in cluster.nodes if node.online is False)
     if cluster.store.trouble and cluster.store.disk_full:
         headline = gettext("Disk full: this node is read-only.")
-        step = gettext("Delete ISO images, backups or unused disks, or delete other files in the node's shell.")
+        step = gettext(
+            "Delete ISO images or backups, or delete other files in the node's shell. "
+            "Then resume any VM that was paused for lack of space."
+        )
         return ReadOnly("bad", headline, translate(cluster.store.trouble), missing, step, full_node=cluster.local_node)
     if cluster.store.trouble:
         headline = gettext("Configuration store error: this node is read-only.")

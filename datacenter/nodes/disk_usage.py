@@ -29,7 +29,7 @@ async def _entries(request: Any) -> list[dict[str, Any]]:
 
 def _row(entry: dict[str, Any], node: str) -> dict[str, Any]:
     volid, is_directory = entry.get("volid", ""), entry["type"] == "directory"
-    url = reverse("node-storage", args=[node, volid.partition(":")[0]]) if volid else ""
+    url = reverse("storage-tab", args=[node, volid.partition(":")[0], entry["content"]]) if volid else ""
     return {
         "path": entry["path"].rstrip("/") + "/" if is_directory else entry["path"],
         "size": entry["size"],

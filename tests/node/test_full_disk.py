@@ -124,6 +124,9 @@ async def test_after_a_crash_acknowledged_changes_are_visible_and_guests_start(
         await until(lambda: "VM 100: started" in str(node.daemon.tasks.log(start_all)))
         assert (await finished(node, guest_requests.EndGuest(100, "stop")))[1][-1] == "TASK OK"
         assert (await finished(node, guest_requests.StartGuest(100)))[1][-1] == "TASK OK"
+        free(disk)
+        await until(lambda: node.daemon.local_store.replica.writable)
+        assert (await node.ask(StoreRead("motd")))["data"] == b"acknowledged"
 
 
 async def test_a_user_with_totp_signs_in(full: Alone) -> None:
@@ -136,6 +139,7 @@ async def test_the_banner_links_to_the_largest_files(full: Alone, disk: Path) ->
     assert link in await root.page("/datacenter/log")
     page = await root.page("/nodes/alpha/disk-usage")
     assert page.index(f"{disk}/ballast/data") < page.index("local:iso/old.iso")
+    assert 'href="/storage/alpha/local/iso"' in page and "old.iso" in await root.page("/storage/alpha/local/iso")
     usage = (await root.get("/api2/json/nodes/alpha/disks/usage")).json()["data"]
     assert (usage["mountpoint"], usage["avail"], usage["complete"]) == (str(disk), 0, 1)
     assert {"volid": "local:iso/old.iso", "size": 3 << 20}.items() <= next(

@@ -9,7 +9,7 @@ import time
 from collections.abc import Iterable
 
 from cluster.control.disk_requests import DiskUsage, ShowDiskUsage, UsageEntry
-from cluster.host_disks.largest import SHARE_MIN, Entry
+from cluster.host_disks.largest import SHARE_MIN, Entry, mount_points
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
@@ -28,6 +28,7 @@ class DiskUsageHandlers:
     def __init__(self, options: Options, storages: StorageWatch, rights: Rights) -> None:
         self._node, self._folder = options.name, os.path.realpath(options.state_dir)
         self._storages, self._rights = storages, rights
+        self._has_host = options.engine == "corosync"
         self._worker, self._scanning = ProcessPool(), asyncio.Lock()
         self._last: tuple[float, DiskUsage] | None = None
 
@@ -58,9 +59,10 @@ class DiskUsageHandlers:
 
     async def _scan(self, usage: DiskUsage) -> None:
         storages = [each for each in self._storages.enabled() if each.path and not each.can.is_pool]
+        of_host = (*SUSPECTS, *mount_points(self._folder)) if self._has_host else ()
         ran = await self._worker.run(
             *worker_calls.command("cluster.host_disks.largest"),
-            *(str(SCAN_S), self._folder, *(each.path for each in storages), self._folder, *SUSPECTS),
+            *(str(SCAN_S), self._folder, *(each.path for each in storages), self._folder, *of_host),
             timeout_s=TIMEOUT_S,
             environment=worker_calls.environment(),
         )
@@ -81,7 +83,8 @@ def _row(entry: Entry, storages: Iterable[Storage]) -> UsageEntry:
     row = UsageEntry(
         path=path, type="directory" if entry["is_directory"] else "file", size=entry["size"], files=entry["files"]
     )
-    volids = (f"{each.name}:{name}" for each in storages if (name := names.name_at(each, path)))
-    if not entry["is_directory"] and (volid := next(volids, "")):
-        row["volid"] = volid
+    for storage in () if entry["is_directory"] else storages:
+        if name := names.name_at(storage, path):
+            row["volid"], row["content"] = f"{storage.name}:{name}", names.place_of(name).content
+            break
     return row
