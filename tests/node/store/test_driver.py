@@ -1,4 +1,4 @@
-"""A driver that has left the group retries until it has rejoined."""
+"""A driver that has left the group retries until it has rejoined, unless its disk has failed."""
 
 from __future__ import annotations
 
@@ -7,7 +7,9 @@ from typing import Any
 
 import pytest
 
+from cluster.engine.base import GroupChanged
 from cluster.errors import Unavailable
+from cluster.model import Member, RingId
 from cluster.node.store import driver as module
 from cluster.node.store.driver import GROUP, Driver
 from cluster.replica.events import HistoryFetched
@@ -46,5 +48,20 @@ async def test_rejoining_is_retried_until_it_succeeds(monkeypatch: pytest.Monkey
         async with asyncio.timeout(10):
             await engine.joined.wait()
         assert engine.calls == [f"leave {GROUP}", *[f"join {GROUP}"] * 4]
+    finally:
+        await driver.close()
+
+
+async def test_a_failed_store_leaves_a_group_that_a_new_connection_has_joined() -> None:
+    """Otherwise the other nodes would wait for its state at every view change."""
+    disk, engine = MemoryDisk.create("lineage", 1, 1), BusyEngine(0)
+    replica = Replica(disk.load(), lambda text: {}, "")
+    histories: Any = HistoryFetched  # unused
+    driver = Driver(replica, disk, engine, histories, lambda changes, whole: None, lambda: None)  # type: ignore[arg-type]
+    try:
+        driver.fail("The disk is full.")
+        driver.on_engine_event(GroupChanged(GROUP, RingId(4, 1), (Member(1, 100), Member(2, 100))))
+        await asyncio.gather(*driver._tasks)
+        assert engine.calls == [f"leave {GROUP}"] * 2
     finally:
         await driver.close()
