@@ -13,8 +13,8 @@ from cluster.model import ClusterState, NodeState, Quorum
 from datacenter.language.translation import translate
 
 Advice = Literal[
-    "store-error", "removed", "not-listed", "keys-refused", "address-changed", "withdrawn", "no-corosync", "no-quorum",
-    "synchronizing",
+    "disk-full", "store-error", "removed", "not-listed", "keys-refused", "address-changed", "withdrawn", "no-corosync",
+    "no-quorum", "synchronizing",
 ]  # fmt: skip
 
 
@@ -27,6 +27,7 @@ class ReadOnly:
     reason: str
     missing: tuple[NodeState, ...]
     step: str
+    full_node: str = ""  # the banner links to this node's disk usage
 
     @property
     def level(self) -> str:
@@ -42,6 +43,13 @@ def read_only(cluster: ClusterState) -> ReadOnly | None:
     if cluster.store is None or cluster.store.writable:
         return None
     missing = tuple(node for node in cluster.nodes if node.online is False)
+    if cluster.store.trouble and cluster.store.disk_full:
+        headline = gettext("Disk full: this node is read-only.")
+        step = gettext(
+            "Delete ISO images or backups, or delete other files in the node's shell. "
+            "Then resume any VM that was paused for lack of space."
+        )
+        return ReadOnly("disk-full", headline, translate(cluster.store.trouble), missing, step, cluster.local_node)
     if cluster.store.trouble:
         headline = gettext("Configuration store error: this node is read-only.")
         step = gettext("Fix the cause. The node then recovers automatically within 30 seconds.")

@@ -123,9 +123,14 @@ def edit_configuration(host, change):
     host.put("/quire/store/file", path="corosync.conf", content=text, digest=stored["digest"])
 
 
-@action("store-error")
+@action("disk-full")
 def free_space(world, host):
     host.path(FILLER).unlink(missing_ok=True)
+
+
+@action("store-error")
+def repair_disk(world, host):
+    host.disk.mend()
 
 
 @action("no-corosync")

@@ -14,7 +14,6 @@ import time
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from demo.places import MOUNT
 from lab import faults
 from lab.kernel import nft
 from tests.campaign import advice, facts, invariants
@@ -377,8 +376,8 @@ def disk_full(world, host, reboots=False):
         yield
         world.await_daemons(host)
         with contextlib.suppress(*FAILURES):
-            if len(world.conditions) == 1 and advice.has_banner(host, "store-error"):
-                advice.follow(world, host, ("store-error",))
+            if len(world.conditions) == 1 and advice.has_banner(host, "disk-full"):
+                advice.follow(world, host, ("disk-full",))
         world.until(lambda: advice.free_space(world, host) or True, 30)
 
 
@@ -387,17 +386,32 @@ def disk_full_at_boot(world, host):
     yield from disk_full(world, host, reboots=True)
 
 
-@condition("slow-disk")
-def slow_disk(world, host):
-    disk = failing.Failing(failing.compiled(world.site.folder), world.site.folder / f"{host}.delay")
-    disk.mend()
-    host.variables = disk.environment
+@contextlib.contextmanager
+def faulty_disk(world, host):
+    host.disk = failing.Failing(failing.compiled(world.site.folder), world.site.folder / f"{host}.fault")
+    host.disk.mend()
+    host.variables = host.disk.environment
     host.restart_daemon()
     world.await_daemons(host)
-    disk.slow_down(150)
-    yield
-    disk.mend()
+    yield host.disk
+    host.disk.mend()
     host.variables = {}
+
+
+@condition("slow-disk")
+def slow_disk(world, host):
+    with faulty_disk(world, host) as disk:
+        disk.slow_down(150)
+        yield
+
+
+@condition("failing-disk")
+def failing_disk(world, host):
+    with impairing(world, host), faulty_disk(world, host) as disk:
+        disk.fail()
+        yield
+        if len(world.conditions) == 1 and advice.has_banner(host, "store-error"):
+            advice.follow(world, host, ("store-error",))
 
 
 # --- everything -------------------------------------------------------------------------------------------------------
@@ -463,9 +477,6 @@ def majority_lost(world, host):
     world.followed["found a new cluster"] += 1
     advice.leave(world, host)
     world.require(3, "the survivor is writable", lambda: host.post("/cluster/ha/status/arm-ha") or True, 30)
-    for each in rest:  # their guests' local disks are lost
-        for config in host.path(f"{MOUNT}/nodes/{world.name_of(each)}").glob("*/*.conf"):
-            config.unlink()
     membership.found_cluster(world, host)
     world.allowed |= kept
     for each in rest:

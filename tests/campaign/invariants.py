@@ -95,8 +95,18 @@ def settle(world):
     promises_hold(world, files)
     revocations_hold(world)
     nothing_disappeared(world, files)
+    forget_lost_guests(world, files)
     world.allowed = {key: {value} for key, value in world.facts.items()}
     world.was_disturbed = world.is_unsettled = False
+
+
+def forget_lost_guests(world, files):
+    """A new host with the name of a lost one would inherit its guests without their disks."""
+    hosts, member = facts.hosts_by_node(world.site, files), world.members[0]
+    for path in files:
+        if (found := facts.CONFIG.fullmatch(path) or facts.DELETED.fullmatch(path)) and found[1] not in hosts:
+            member.path(f"{MOUNT}/{path}").unlink()
+            world.observe(member)
 
 
 def complete_operations(world):

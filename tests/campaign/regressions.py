@@ -11,7 +11,8 @@ REGRESSIONS = {
     "rotate-keys+earlier-disk": "keys-refused",
     "write+boots-without-web-port": "synchronizing",
     "write+partition": "no-quorum",
-    "write+disk-full-at-boot": "store-error",  # the daemon exited
+    "write+disk-full-at-boot": "disk-full",  # the daemon exited
+    "write+failing-disk": "store-error",
     "delete-guest+clock-weeks-behind": "",  # the guest was purged from the trash
     "migrate-ha+restored-afterwards": "",  # the guest ran twice
     "write+partial-partition": "withdrawn",
