@@ -43,6 +43,7 @@ class Connection:
         self.problem = ""  # why the engine is not connected although it should be
         self._on_event, self._on_problem = on_event, on_problem
         self._retrying: asyncio.Task[None] | None = None
+        self._is_wanted = False  # a loss that is reported during `disconnect` must not start another attempt
 
     @property
     def idle(self) -> bool:
@@ -51,6 +52,7 @@ class Connection:
 
     async def connect(self) -> None:
         """Make one attempt. On failure, stops the engine and raises Unavailable."""
+        self._is_wanted = True
         try:
             await self.service.start()
             await self.engine.start(self._dispatch)
@@ -69,10 +71,10 @@ class Connection:
 
     async def disconnect(self, *, stop_service: bool) -> None:
         """Idempotent."""
-        if self._retrying is not None:
-            self._retrying.cancel()
-            await asyncio.gather(self._retrying, return_exceptions=True)
-            self._retrying = None
+        self._is_wanted = False
+        if (retrying := self._retrying) is not None:
+            retrying.cancel()
+            await asyncio.gather(retrying, return_exceptions=True)
         await self.engine.stop()
         self.connected, self.problem = False, ""
         if stop_service:
@@ -93,5 +95,5 @@ class Connection:
         if isinstance(event, EngineLost):
             self.connected, self.problem = False, event.reason
         self._on_event(event)
-        if isinstance(event, EngineLost):
+        if isinstance(event, EngineLost) and self._is_wanted:
             self.connect_in_background()
