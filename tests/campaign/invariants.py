@@ -58,14 +58,14 @@ def check_now(world):
 def majority_writes(world):
     def accepts():
         candidates = [host for host in world.members if not world.impaired[host]]
-        if not world.is_majority(candidates):
+        if not world.is_surely_majority(candidates):
             return True
         candidates = [host for host in candidates if not advice.due(world, host)]
         accepted, errors = writers(world, candidates)
         if accepted:
             world.observe(accepted[-1])
         candidates = [host for host in candidates if host in world.members]
-        if not world.is_majority(candidates):
+        if not world.is_surely_majority(candidates):
             return True
         return (world.is_majority(accepted) and set(world.healthy) & set(candidates) <= set(accepted)) or Missing(
             errors

@@ -74,6 +74,12 @@ class World:
         votes = facts.of_kind(self.facts, "votes")
         return 2 * sum(votes.get(host.name, 0) for host in hosts) > sum(votes.values())
 
+    def is_surely_majority(self, hosts):
+        """Whatever has become of the membership changes whose outcome is unknown."""
+        votes = {host: self.allowed.get(("votes", host.name), {None}) for host in self.site.hosts}
+        present = sum(min(each or 0 for each in votes[host]) for host in hosts)
+        return present > sum(max(each or 0 for each in votes[host]) for host in votes if host not in hosts)
+
     @property
     def is_calm(self):
         return not any(self.excuses.values())
