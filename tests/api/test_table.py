@@ -82,6 +82,7 @@ ROOT_ONLY = {
     ("DELETE", "/cluster/config/qdevice"),
     ("GET", "/cluster/config/undo-join"),
     ("POST", "/cluster/config/undo-join"),
+    ("POST", "/cluster/config/links/repair"),
     ("POST", "/cluster/config/links/trial"),
     ("DELETE", "/cluster/config/links/trial"),
     ("POST", "/cluster/config/nodes/{node}"),

@@ -44,7 +44,7 @@ PARTITION_MUTANTS = {
     "shared disks start without quorum": (without_quorum, "shared_disk", "in local_storages", "or True"),
     "a migrating guest starts without quorum": (without_quorum, "refusal", '== "migrate"', '== ""'),
     "an uncommitted lock is ignored": (without_quorum, "refusal", "guest.is_in_doubt or", ""),
-    "no node withdraws": (Withdrawal, "step", "self._switch()", "pass"),
+    "no node withdraws": (Withdrawal, "step", "self._rounds >= delay_ticks", "False"),
 }  # fmt: skip
 KILLED_BY = {
     "a revoked lease is renewed": 86, "a start needs no lease": 51, "a fence device error is ignored": 15,

@@ -123,7 +123,7 @@ def test_usage_shows_what_is_needed_and_what_may_be_left_out() -> None:
     assert usage(COMMANDS["store ls"]) == "pvecm store ls [<path>] [OPTIONS]"
 
 
-LINKED = ("answer-file", "create", "add", "addnode", "join", "links set", "check create", "check join")
+LINKED = ("answer-file", "create", "add", "addnode", "join", "links set", "links repair", "check create", "check join")
 
 
 @pytest.mark.parametrize("name", COMMANDS)

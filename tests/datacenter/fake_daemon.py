@@ -249,6 +249,7 @@ class FakeDaemon:
             session_requests.RenewAfterJoin: self._renew,
             session_requests.SignOut: lambda request: None,
             paths_ask.LinkHistory: lambda request: link_past(time.time()),
+            paths_ask.RepairLinks: lambda request: {"steps": [], "warnings": []},
             paths_ask.ChangeLinks: lambda request: {"upid": self.begin("clusterlinks", ("Add link 2",), lambda: None)},
             witnessing.SetUpWitness: lambda request: {"upid": self.begin("clusterwitness", ("Enrol",), lambda: None)},
             witnessing.RemoveWitness: lambda request: {"upid": self.begin("witnessremove", ("Commit",), lambda: None)},

@@ -5,13 +5,14 @@ from __future__ import annotations
 from dataclasses import replace
 from typing import Any
 
-from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RevertLinks, SetExpected
+from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RepairLinks, RevertLinks, SetExpected
 from cluster.errors import Conflict
 from cluster.model import LinkTrialState, LoweredVotes
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
 CHANGE, CONFIRM = "/datacenter/cluster/links", "/datacenter/cluster/links/trial"
+REPAIR = "/datacenter/cluster/links/repair"
 
 
 def typed(**changes: str) -> dict[str, Any]:
@@ -48,6 +49,20 @@ async def test_a_refusal_is_at_its_link_and_nothing_typed_asks_nothing(visitor: 
     daemon.refusals[ChangeLinks] = Conflict("taken", fields={"link0": "10.1.0.2 is given twice."})
     answer = await visitor.post(CHANGE, typed(link0_beta="10.1.0.2"))
     assert answer.status_code == 422 and '<p class="form-error" data-field="link0">' in text(answer)
+
+
+async def test_a_node_without_quorum_offers_a_repair_of_all_addresses(visitor: Visitor, daemon: FakeDaemon) -> None:
+    daemon.form(3)
+    assert REPAIR not in text(await visitor.get("/datacenter/cluster"))
+    for name in ("beta", "gamma"):
+        daemon.set_online(name, False)
+    assert REPAIR in text(await visitor.get("/datacenter/cluster"))
+    assert "Add link" not in text(await visitor.get(REPAIR))
+    assert (await visitor.post(REPAIR, typed(link0_beta=" 10.9.0.2"))).status_code == 204
+    assert daemon.last(RepairLinks).links == {
+        0: "alpha=10.0.0.1,beta= 10.9.0.2,gamma=10.0.0.3",
+        1: "alpha=10.1.0.1,beta=10.1.0.2,gamma=10.1.0.3",
+    }
 
 
 async def test_what_is_on_trial_is_shown_and_kept_or_taken_back(visitor: Visitor, daemon: FakeDaemon) -> None:

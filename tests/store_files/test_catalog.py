@@ -4,6 +4,10 @@ import importlib
 import re
 from pathlib import Path
 
+import pytest
+
+from cluster.alerts import edits
+from cluster.formats.sections import Section
 from cluster.network.sdn import files as sdn
 from cluster.node.certificates import custom, first_start
 from cluster.node.firewall import files as firewall_files
@@ -29,7 +33,7 @@ COMPUTED = (
     "replication.records",
     # Checked by test_computed_paths_are_declared
     "node.sdn.address_sync", "node.sdn.changes", "node.acme.certificates", "node.certificates.handlers",
-    "node.certificates.own_files", "node.firewall.changes",
+    "node.certificates.own_files", "node.firewall.changes", "node.alerts.watch",
     # Not the store
     "backup.archives.",
 )  # fmt: skip
@@ -70,11 +74,16 @@ def test_computed_paths_are_declared():
         *first_start.certificate_paths("a"),
         *custom.certificate_paths("a"),
     ]
-    assert undeclared([*networks, *certificates, firewall_files.path_of("/nodes/a")]) == set()
+    alerts = edits.replaced(
+        lambda _path: None, Section("webhook", "ops", {"url": "https://ops.example"}), "s", "root@pam"
+    )
+    assert len(alerts) == 2
+    assert undeclared([*networks, *certificates, firewall_files.path_of("/nodes/a"), *alerts]) == set()
 
 
-def test_every_file_of_a_configured_node_is_declared(tmp_path):
-    unpack("0.3.0.node.txz", tmp_path)
+@pytest.mark.parametrize("archive", ["0.3.0.node.txz", "0.4.0.node.txz", "0.4.0.cluster.txz"])
+def test_every_file_of_a_configured_node_is_declared(tmp_path, archive):
+    unpack(archive, tmp_path)
     scribe = Scribe(next(tmp_path.rglob("store.db")), make=False)
     scribe.disk.close()
     tree = scribe.machine.tree

@@ -119,7 +119,7 @@ _GIVEN = {
     "/config/nodes/": "node=beta",
     "POST /cluster/config/(nodes/{node}|preflight) ": "node=gamma port=8006 link0=127.101.0.3 link1=127.101.1.3",
     "/links/history": "peer=beta",
-    "/config/links(/plan)? ": "link0=alpha=127.101.5.1,beta=127.101.5.2,priority=1",
+    "/config/links(/plan|/repair)? ": "link0=alpha=127.101.5.1,beta=127.101.5.2,priority=1",
     "/certificates/custom": "key=a",
     "/services/": "service=corosync",
     "/scan/ceph": "monhost=127.0.0.1:1",

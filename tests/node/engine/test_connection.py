@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 
+from cluster.engine.base import EngineLost
 from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import Unavailable
 from cluster.node.engine.connection import Connection, NoService
@@ -21,3 +22,35 @@ async def test_a_failed_attempt_reports_its_reason() -> None:
     async with asyncio.timeout(10):
         assert await problems.get() == connection.problem == "corosync found no interface"
     await connection.disconnect(stop_service=False)
+
+
+class SlowService:
+    def __init__(self):
+        self.starting = 0
+
+    async def start(self):
+        self.starting += 1
+        try:
+            await asyncio.Event().wait()
+        finally:
+            self.starting -= 1
+
+
+async def turns(count):
+    for _ in range(count):
+        await asyncio.sleep(0)
+
+
+async def test_a_loss_during_a_disconnect_leaves_no_attempt_behind():
+    """A second attempt would stop the engine that the first has started, and neither would ever succeed."""
+    for delay in range(1, 6):
+        service = SlowService()
+        connection = Connection(StandaloneEngine(1), service, lambda _event: None, lambda _problem: None)
+        connection.connect_in_background()
+        await turns(1)
+        disconnecting = asyncio.create_task(connection.disconnect(stop_service=False))
+        await turns(delay)
+        connection._dispatch(EngineLost("corosync has exited."))
+        await disconnecting
+        await turns(3)
+        assert (service.starting, connection.idle) == (0, True), delay
