@@ -78,7 +78,7 @@ def repair(values: Values, daemon: BlockingClient) -> int:
     plan = daemon.call(request, REQUEST_S)
     if values.get("dry-run"):
         return show_plan(plan, values)
-    lines = ["This node now uses the new addresses. Run the same command on every node that stays offline."]
+    lines = ["This node now uses the new addresses. Run the same command on every other node."]
     present(plan, values, lines)
     return 0
 

@@ -270,12 +270,13 @@ class Admission(msgspec.Struct, frozen=True):
 
 
 class MembershipStatus(msgspec.Struct, frozen=True):
-    """Only a member with quorum grants an `admission`. Any other returns the corosync.conf of its host as
-    `configuration`. No field is set if the member does not know the sender."""
+    """Only a member with quorum grants an `admission`. Any other returns its committed corosync.conf as
+    `configuration`, and the `version` of its host's file. No field is set if the member does not know the sender."""
 
     removed: Removal | None = None
     admission: Admission | None = None
     configuration: str = ""
+    version: int = 0
 
     @property
     def is_final(self) -> bool:
@@ -283,11 +284,12 @@ class MembershipStatus(msgspec.Struct, frozen=True):
 
 
 class MembershipQuery(msgspec.Struct, frozen=True):
-    """The body of `PeerStanding`. `configuration` is the corosync.conf of the sender's host; 0.4.0 sends none."""
+    """The body of `PeerStanding`. The last two fields are as in the response; 0.4.0 sends neither."""
 
     node: str
     fingerprint: str
     configuration: str | None = None
+    version: int = 0
 
 
 class PeerStanding(Request[MembershipStatus], tag="peer.standing"):

@@ -255,6 +255,8 @@ def about_versions(nodes: Sequence[NodeFacts]) -> list[Finding]:
 
 
 def _same_version(code: str, program: str, versions: dict[str, str], severity: Severity) -> list[Finding]:
+    if not versions:
+        return []
     if len(set(versions.values())) != 1:
         sentence = Message("Mixed {program} versions: {listed}.", program=program, listed=_by_node(versions))
         return [finding(code, severity, sentence, advice=Message("Upgrade the older nodes."))]

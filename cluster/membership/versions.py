@@ -1,18 +1,18 @@
 """Decides between the versions of corosync.conf that nodes have. Pure.
 
-corosync exits when it meets a higher `config_version`, so the highest version must reach every node, and a node never
-goes back. A node's own file can be ahead of the store after a repair without quorum. Such a file only tells corosync
-where the nodes are: votes are always counted by the committed node list.
+corosync exits when it meets a higher `config_version`, so a host's version never falls, and the highest one reaches
+every host. Only committed content is passed on with it: a file that was edited or repaired on one host may be wrong.
 """
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterable
+from collections.abc import Collection, Iterable, Mapping
 
 from cluster.corosync import conf
 from cluster.corosync.conf.link_edits import set_link
 from cluster.corosync.names import is_literal
 from cluster.errors import InvalidInput, QuireError
+from cluster.formats.text import read_text
 from cluster.membership.links.plan import LinkSpec
 from cluster.message import Message
 from cluster.model import Node
@@ -34,15 +34,30 @@ def entry_of(document: conf.Document, node_id: int) -> Node | None:
     return next((node for node in document.nodes() if node.node_id == node_id), None)
 
 
-def supersedes(offered: conf.Document, local: conf.Document | None, *, is_committed: bool) -> bool:
-    """Two files can have the same version if one was edited without quorum. The committed one then wins."""
-    if local is None or offered.config_version > local.config_version:
-        return True
-    return is_committed and offered.config_version == local.config_version and offered.root != local.root
+def text_of(document: conf.Document) -> str:
+    return read_text(document.source).text if document.source else conf.render(document)
+
+
+def following_quorum(committed: conf.Document, local: conf.Document | None) -> conf.Document | None:
+    """The next file of a host that a member with quorum has sent its own to, or None if nothing changes."""
+    if local is None or committed.config_version > local.config_version:
+        return committed
+    wanted = committed
+    if committed.config_version < local.config_version:
+        wanted = conf.with_version(committed, local.config_version)
+    return wanted if conf.render(wanted) != conf.render(local) else None
+
+
+def following_peers(committed: conf.Document | None, version: int, local: conf.Document | None) -> conf.Document | None:
+    """The same without quorum. `committed` is the newest usable file of the peers, and `version` their highest."""
+    base = newest(local, committed)
+    if base is not None and base.config_version < version:
+        return conf.with_version(base, version)
+    return base if base is not local else None
 
 
 def is_usable(document: conf.Document, node_id: int, own_addresses: Collection[str]) -> bool:
-    """Whether this host could run corosync with the file. That keeps a mistyped repair from spreading."""
+    """Whether this host could run corosync with the file."""
     node = entry_of(document, node_id)
     addresses = [link.address for link in node.links] if node else []
     return bool(addresses) and all(each in own_addresses or not is_literal(each) for each in addresses)
@@ -66,18 +81,36 @@ def has_same_members(one: conf.Document, other: conf.Document) -> bool:
     return members(one) == members(other)
 
 
-def with_addresses_of(committed: conf.Document, local: conf.Document) -> conf.Document:
-    """The committed file with the addresses of a newer local one, and a version above both."""
+def addresses_in(document: conf.Document) -> dict[tuple[int, int], str]:
+    """By node ID and link number."""
+    return {(node.node_id, link.number): link.address for node in document.nodes() for link in node.links}
+
+
+def has_other_addresses(one: conf.Document, other: conf.Document) -> bool:
+    """corosync cannot reload such a change."""
+    theirs = addresses_in(other)
+    return any(theirs.get(key, address) != address for key, address in addresses_in(one).items())
+
+
+def to_commit(
+    committed: conf.Document, local: conf.Document, reported: Mapping[int, Collection[str]], *, is_trusted: bool
+) -> conf.Document:
+    """What becomes of a host's newer file. `reported` are the addresses that the online nodes have.
+
+    A trusted file is committed whole if it has the same members. Of any other, only the addresses are."""
+    given = addresses_in(local)
+    plausible = {
+        key: address
+        for key, address in given.items()
+        if key[0] not in reported or address in reported[key[0]] or not is_literal(address)
+    }
+    if is_trusted and plausible == given and has_same_members(committed, local):
+        return local
     merged = committed
-    for number in set(committed.link_numbers()) & set(local.link_numbers()):
-        addresses = {
-            listed.name: link.address
-            for node in local.nodes()
-            for link in node.links
-            if link.number == number and (listed := entry_of(committed, node.node_id))
-        }
+    for number in committed.link_numbers():
+        nodes = [node for node in committed.nodes() if (node.node_id, number) in plausible]
         try:
-            merged = set_link(merged, number, addresses)
+            merged = set_link(merged, number, {node.name: plausible[node.node_id, number] for node in nodes})
         except QuireError:  # a node that the local file does not list has one of these addresses
             continue
     return conf.with_version(merged, local.config_version + 1)

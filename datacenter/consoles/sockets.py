@@ -121,7 +121,7 @@ async def _open(send: Send) -> None:
 
 
 async def _refuse(send: Send, error: QuireError, sentence: str) -> None:
-    refusal = codec.to_json({"code": error.code, "message": sentence}).decode()
+    refusal = codec.to_json({"code": error.code, "message": sentence, "fields": error.fields}).decode()
     await send({"type": "websocket.send", "text": refusal})
     await send({"type": "websocket.close", "code": REFUSED})
 

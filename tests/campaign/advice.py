@@ -8,6 +8,7 @@ import re
 import signal
 
 from demo.places import OWN_STATE
+from demo.visitor import Refused
 from lab import faults
 from tests.campaign import facts
 from tests.campaign.hosts import FAILURES
@@ -104,8 +105,11 @@ def set_addresses(world, host):
             others[0].run_tool("pvecm", "links", "set", *options(moved))
             return
         for each in world.members:
-            if shown(each) is not None:
+            try:
                 each.run_tool("pvecm", "links", "repair", *options(moved))
+            except Refused as refused:
+                if "has quorum" not in refused.message:  # the repaired majority then passes its file on
+                    raise
 
 
 @action("not-listed")

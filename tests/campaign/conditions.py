@@ -19,8 +19,7 @@ from lab.kernel import nft
 from tests.campaign import advice, facts, invariants
 from tests.campaign.hosts import FAILURES, INTERFACES
 from tests.campaign.operations import configuration, membership
-from tests.campaign.world import ANY
-from tests.releases import before
+from tests.campaign.world import ANY, NotApplicable
 from tests.store import failing
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86400
@@ -31,14 +30,14 @@ CONDITIONS = {}
 class Condition:
     """Conditions of one `group` do not overlap, and one that is `exclusive` overlaps with none.
 
-    One that happens `afterwards` is no reason for an operation to fail."""
+    One that is `harmless`, or happens only afterwards, is no reason for an operation to fail."""
 
     run: Callable
     on_actor: bool = False
     strikes: bool = False
     group: str = ""
     exclusive: bool = False
-    afterwards: bool = False
+    harmless: bool = False
 
 
 def condition(name, **traits):
@@ -124,7 +123,7 @@ def corosync_broken(world, host):
         follow_advice(world, host, "no-corosync")
 
 
-@condition("rebooted-at-once", on_actor=True, afterwards=True)
+@condition("rebooted-at-once", on_actor=True, harmless=True)
 def rebooted_at_once(world, host):
     yield
     with impairing(world, host):
@@ -135,7 +134,7 @@ def rebooted_at_once(world, host):
 # --- a node is outdated -----------------------------------------------------------------------------------------------
 
 
-@condition("earlier-disk", exclusive=True, afterwards=True)
+@condition("earlier-disk", exclusive=True, harmless=True)
 def earlier_disk(world, host):
     image, copy = world.lab.image(host.name), world.site.folder / "earlier.img"
     with impairing(world, host):
@@ -153,7 +152,7 @@ def earlier_disk(world, host):
         world.boot(host)
 
 
-@condition("not-listed", exclusive=True, afterwards=True)
+@condition("not-listed", exclusive=True, harmless=True)
 def not_listed(world, host):
     """A second administrator deletes the node's entry from corosync.conf by mistake."""
     other = world.pick(set(world.healthy) - {host} if len(world.members) > 2 and not world.guests(host) else ())
@@ -173,14 +172,13 @@ def not_listed(world, host):
 
 @condition("previous-release", group="release")
 def previous_release(world, host):
-    with before.release_before() as checkout:
-        host.checkout = checkout
-        host.restart_daemon()
-        world.await_daemons(host)
-        yield
-        host.checkout = world.site.checkout
-        host.restart_daemon()
-        world.await_daemons(host)
+    host.checkout = world.site.previous_release
+    host.restart_daemon()
+    world.await_daemons(host)
+    yield
+    host.checkout = world.site.checkout
+    host.restart_daemon()
+    world.await_daemons(host)
 
 
 # --- the network ------------------------------------------------------------------------------------------------------
@@ -236,7 +234,7 @@ def boots_without_web_port(world, host):
         world.boot(host)
         invariants.check_now(world)
         if world.until(lambda: advice.shown(host) == "synchronizing", 3):
-            advice.follow(world, host, ("synchronizing",))
+            world.followed["synchronizing"] += 1  # the advice is to wait
 
 
 @condition("partial-partition", group="network")
@@ -259,6 +257,10 @@ def packet_loss(world, host):
         faults.delay(world.lab, host.name, ms=0)
 
 
+def with_higher_version(text):
+    return re.sub(r"config_version: \d+", f"config_version: {facts.version_in(text) + 50}", text)
+
+
 def renumber(world, hosts, interfaces):
     """The hosts boot with other addresses. `settle` then follows the advice on their pages."""
     invariants.settle(world)
@@ -270,25 +272,24 @@ def renumber(world, hosts, interfaces):
         world.boot(*hosts)
 
 
-@condition("address-changed", exclusive=True, afterwards=True)
+@condition("address-changed", exclusive=True, harmless=True)
 def address_changed(world, host):
     yield
     renumber(world, [host], INTERFACES)
 
 
-@condition("all-addresses-changed", exclusive=True, afterwards=True)
+@condition("all-addresses-changed", exclusive=True, harmless=True)
 def all_addresses_changed(world, host):
     yield
     renumber(world, (), INTERFACES)
 
 
-@condition("renumbered-by-hand", exclusive=True, afterwards=True)
+@condition("renumbered-by-hand", exclusive=True, harmless=True)
 def renumbered_by_hand(world, host):
     """The link addresses change, and are repaired with an editor, as on Proxmox VE."""
     yield
     invariants.settle(world)
-    text = world.members[0].path(advice.CONF).read_text()
-    text = re.sub(r"config_version: \d+", f"config_version: {facts.version_in(text) + 50}", text)
+    text = with_higher_version(world.members[0].path(advice.CONF).read_text())
     world.was_disturbed = True
     for each in world.members:
         old = each.links
@@ -325,12 +326,12 @@ def wrong_clock(offset_s):
     return run
 
 
-condition("clock-minutes-ahead", on_actor=True)(wrong_clock(10 * MINUTE_S))
-condition("clock-weeks-behind", on_actor=True)(wrong_clock(-30 * DAY_S))
-condition("other-clock-hours-ahead")(wrong_clock(3 * HOUR_S))
+condition("clock-minutes-ahead", on_actor=True, harmless=True)(wrong_clock(10 * MINUTE_S))
+condition("clock-weeks-behind", on_actor=True, harmless=True)(wrong_clock(-30 * DAY_S))
+condition("other-clock-hours-ahead", harmless=True)(wrong_clock(3 * HOUR_S))
 
 
-@condition("clock-jumps-weeks", on_actor=True, afterwards=True)
+@condition("clock-jumps-weeks", on_actor=True, harmless=True)
 def clock_jumps_weeks(world, host):
     yield
     set_clock(world, host, 30 * DAY_S)
@@ -443,7 +444,7 @@ def lose(world, lost):
     return survivors
 
 
-@condition("half-lost", exclusive=True, afterwards=True)
+@condition("half-lost", exclusive=True, harmless=True)
 def half_lost(world, host):
     """All nodes lose power, and as many as may be lost never boot again."""
     yield
@@ -463,7 +464,7 @@ def half_lost(world, host):
             world.require(3, " ".join(words), lambda words=words: [survivor.run_tool(*words)], 60)
 
 
-@condition("majority-lost", exclusive=True, afterwards=True)
+@condition("majority-lost", exclusive=True, harmless=True)
 def majority_lost(world, host):
     """One node of a larger cluster survives, and founds a new cluster."""
     yield
@@ -496,7 +497,39 @@ def second_administrator(world, host):
     yield
 
 
-@condition("restored-afterwards", exclusive=True, afterwards=True)
+@condition("repaired-by-mistake", group="network", exclusive=True)
+def repaired_by_mistake(world, host):
+    """A node that is cut off gets two repairs with typos, so its version overtakes the cluster's."""
+    name = world.name_of(world.pick(set(world.members) - {host} if len(world.members) > 2 else ()))
+    if not world.is_majority(set(world.members) - {host}):
+        raise NotApplicable
+    with impairing(world, host):
+        with web_port_cut(world, host):
+            faults.cut(world.lab, [host.name], others(world, host))
+            for typo in ("10.77.0.98", "10.77.0.99"):
+                words = ("pvecm", "links", "repair", f"--link0={name}={typo}")
+                world.until(lambda words=words: host.run_tool(*words), 30)
+            yield
+        faults.heal(world.lab)
+
+
+@condition("invalid-edit", exclusive=True)
+def invalid_edit(world, host):
+    """One host's own corosync.conf gets a higher version and a setting that corosync rejects. Then all lose power."""
+    if not world.is_majority(set(world.members) - {host}):
+        raise NotApplicable
+    text = host.path(advice.CONF).read_text().replace("totem {", "totem {\n  crypto_cipher: aes265")
+    with impairing(world, host):
+        host.path(advice.CONF).write_text(with_higher_version(text))
+        host.send(signal.SIGKILL, "corosync ")
+        yield
+        hosts = [each for each in world.members if each.is_on]
+        for each in hosts:
+            each.shut_down()
+        world.boot(*hosts)
+
+
+@condition("restored-afterwards", exclusive=True, harmless=True)
 def restored_afterwards(world, host):
     """A second administrator restores / to the revision before the operation."""
     point = configuration.note_revision(world, host)

@@ -1,6 +1,7 @@
 """The hosts of a campaign: their power, disks, clocks and addresses, and the node on each of them."""
 
 import contextlib
+import functools
 import http.client
 import os
 import re
@@ -23,6 +24,7 @@ from lab import disks, faults, power, processes
 from lab.hosts import LINKS_NETWORK, MANAGEMENT_NETWORK, Lab
 from lab.kernel import ip_batch
 from tests import preloaded
+from tests.releases import before
 
 PROGRAM = str(Path(__file__).with_name("node.py"))
 NODES_MAX, DISK_MIB, PASSWORD = 5, 96, "campaign"
@@ -215,6 +217,11 @@ class Site:
 
     def __getitem__(self, name):
         return next(host for host in self.hosts if host.name == name)
+
+    @functools.cached_property
+    def previous_release(self):
+        before.unpack(f"{before.VERSION}.tar.xz", self.folder / "previous")
+        return self.folder / "previous"
 
     def host_at(self, address):
         return self.hosts[int(address.rpartition(".")[2]) % RENUMBERED - 1]

@@ -7,6 +7,9 @@ REGRESSIONS = {
     "join+corosync-broken": "no-corosync",  # the new node withdrew for the broken one
     "write+renumbered-by-hand": "",  # the edited file was replaced by the earlier version
     "write+all-addresses-changed": "address-changed",
+    "edit-corosync-conf+repaired-by-mistake": "",  # the typo stopped the majority, and the edit was reverted
+    "write+invalid-edit": "",  # the invalid file spread to every node
+    "migrate-disks+clock-minutes-ahead": "",  # streams between the nodes were refused
     "rotate-keys+restored-afterwards": "",  # revoked keys and tokens became valid again
     "rotate-keys+earlier-disk": "keys-refused",
     "write+boots-without-web-port": "synchronizing",

@@ -117,7 +117,7 @@ class Life:
         return world.pick(host for host in candidates if not world.is_afflicted(host))
 
     def _register(self, name, victim):
-        self.world.excuses[name] = not CONDITIONS[name].afterwards
+        self.world.excuses[name] = not CONDITIONS[name].harmless
         self._report(f"{name} begins on {victim}; {self.world.actor} acts")
         self.world.conditions[name], self.world.victims[name] = CONDITIONS[name].run(self.world, victim), [victim]
 

@@ -18,9 +18,9 @@ def life():
         yield life
 
 
-def test_one_command_on_one_node_repairs_the_links_of_all(life):
+def test_a_repair_with_a_typo_is_refused_or_can_be_repeated(life):
     world = life.world
-    first, *others = world.members
+    first, second, _ = world.members
     repair = ("pvecm", "links", "repair")
     with pytest.raises(Refused, match="has quorum"):
         first.run_tool(*repair, f"--link0={first}=10.77.0.99")
@@ -32,10 +32,12 @@ def test_one_command_on_one_node_repairs_the_links_of_all(life):
     options = [f"--{link}={','.join(f'{each}={each.links[link]}' for each in world.members)}" for link in first.links]
     with pytest.raises(Refused, match="lacks an address"):
         first.run_tool(*repair, options[0])
+    first.run_tool(*repair, *(each.replace(second.address(each[2:7]), "10.77.9." + each[6]) for each in options))
     with world.promising({("links", host.name): tuple(host.links.values()) for host in world.members}):
-        first.run_tool(*repair, *options)
-    invariants.settle(world)
-    assert not world.followed and all(host.links["link0"] in host.path(advice.CONF).read_text() for host in others)
+        for host in (first, second):
+            host.run_tool(*repair, *options)
+    invariants.settle(world)  # the third node receives the committed addresses over HTTPS
+    assert not world.followed
 
 
 def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):

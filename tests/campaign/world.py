@@ -82,7 +82,8 @@ class World:
 
     @property
     def is_calm(self):
-        return not any(self.excuses.values())
+        is_joining = self.contact is not None  # a join refuses clocks that differ
+        return not any(self.excuses.values()) and not (is_joining and any(h.clock_offset_s for h in self.site.hosts))
 
     def is_afflicted(self, host):
         return any(host in hosts for hosts in self.victims.values())

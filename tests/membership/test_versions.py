@@ -48,6 +48,18 @@ def test_a_file_is_usable_only_on_a_host_that_has_its_addresses():
 
 def test_a_repair_of_an_outdated_file_never_changes_the_members():
     committed = conf.add_node(conf.rename_node(TWO, "beta", "second"), node(3, "gamma"))
-    merged = versions.with_addresses_of(committed, conf.with_version(MOVED, 50))
+    merged = versions.to_commit(committed, conf.with_version(MOVED, 50), {}, is_trusted=True)
     assert addresses(merged) == {"alpha": "10.9.0.1", "second": "10.9.0.2", "gamma": "10.0.0.3"}
     assert versions.has_same_members(merged, committed) and merged.config_version == 51
+
+
+@pytest.mark.parametrize(("is_trusted", "name"), [(True, "edited"), (False, "office")])
+def test_other_settings_are_committed_only_from_a_trusted_file(is_trusted, name):
+    wanted = versions.to_commit(TWO, conf.rename_cluster(MOVED, "edited"), {}, is_trusted=is_trusted)
+    assert (wanted.cluster_name, addresses(wanted)) == (name, addresses(MOVED))
+
+
+def test_an_address_that_its_online_node_lacks_is_not_committed():
+    wanted = versions.to_commit(TWO, MOVED, {1: {"10.9.0.1"}, 2: {"10.0.0.2"}}, is_trusted=True)
+    assert addresses(wanted) == {"alpha": "10.9.0.1", "beta": "10.0.0.2"}
+    assert versions.has_other_addresses(MOVED, wanted) and not versions.has_other_addresses(TWO, TWO)

@@ -10,6 +10,7 @@ import msgspec
 from cluster import codec
 
 PURPOSE, MAC_BYTES = b"quire link reports 1\n", 32
+UNCOMMITTED = -1  # the `config_version` of a host whose corosync.conf differs from its store's
 
 
 class Standing(msgspec.Struct, array_like=True, frozen=True):

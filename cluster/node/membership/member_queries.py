@@ -44,6 +44,11 @@ class Responses:
     strangers: dict[str, str] = field(default_factory=dict)
     other_keys: set[str] = field(default_factory=set)
 
+    @property
+    def with_quorum(self) -> str:
+        """A member that has quorum, or ""."""
+        return next((name for name, status in self.statuses.items() if status.admission), "")
+
 
 @dataclass(frozen=True)
 class MemberQueries:
@@ -51,12 +56,12 @@ class MemberQueries:
     store: LocalStore
 
     async def query(
-        self, documents: Iterable[Document], skipped: Collection[int], configuration: str, deadline_s: float
+        self, documents: Iterable[Document], skipped: Collection[int], offer: MembershipStatus, deadline_s: float
     ) -> Responses:
         """Queries the nodes of these files. Returns as soon as a response is final."""
         responses = Responses()
         contacts = self._contacts(documents, {*skipped, self.store.node_id()})
-        queries = [asyncio.create_task(self._query(each, configuration, deadline_s, responses)) for each in contacts]
+        queries = [asyncio.create_task(self._query(each, offer, deadline_s, responses)) for each in contacts]
         try:
             for query in asyncio.as_completed(queries):
                 await query
@@ -84,12 +89,12 @@ class MemberQueries:
             found += [Contact(node.name, each, fingerprint) for each in (*addresses, *(x.address for x in node.links))]
         return list(dict.fromkeys(found))
 
-    async def _query(self, contact: Contact, configuration: str, deadline_s: float, responses: Responses) -> None:
+    async def _query(self, contact: Contact, offer: MembershipStatus, deadline_s: float, responses: Responses) -> None:
         if not await reachability.answers(contact.address, self.options.port):  # a request would block a thread
             return
         for certificate in self._own_certificates():
             try:
-                status = await self._query_as(certificate, contact, configuration, deadline_s)
+                status = await self._query_as(certificate, contact, offer, deadline_s)
             except FingerprintMismatch:
                 responses.strangers[contact.name] = contact.address
                 return
@@ -104,8 +109,14 @@ class MemberQueries:
             if status.is_final:
                 return
 
-    async def _query_as(self, own: bytes, contact: Contact, configuration: str, deadline_s: float) -> MembershipStatus:
-        body = codec.to_json(MembershipQuery(self.options.name, certificate_authority.fingerprint(own), configuration))
+    async def _query_as(
+        self, own: bytes, contact: Contact, offer: MembershipStatus, deadline_s: float
+    ) -> MembershipStatus:
+        body = codec.to_json(
+            MembershipQuery(
+                self.options.name, certificate_authority.fingerprint(own), offer.configuration, offer.version
+            )
+        )
         member = peer.Peer(contact.address, self.options.port, contact.fingerprint, deadline_s=deadline_s)
         status = await peer.standing(member, self.store.node_id(), corosync_key(self.options.authkey), body)
         return msgspec.convert(status, MembershipStatus)

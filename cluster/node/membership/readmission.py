@@ -7,15 +7,16 @@ from __future__ import annotations
 
 import asyncio
 import logging
+from collections import deque
 from collections.abc import Callable, Collection
+from pathlib import Path
 
 import msgspec
 
 from cluster import codec
-from cluster.control.membership_requests import Admission, Removal
+from cluster.control.membership_requests import Admission, MembershipStatus, Removal
 from cluster.corosync.conf import Document
 from cluster.errors import QuireError, Unavailable
-from cluster.formats.text import read_text
 from cluster.membership import versions
 from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message, joined, listed
@@ -25,12 +26,14 @@ from cluster.node.host.interfaces import local_addresses
 from cluster.node.membership.member_queries import MemberQueries, Responses
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.machine import CONFIGURATION
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
 POLL_S = 3.0
 OFFER_EVERY = 4  # polls between two offers to the missing nodes
 STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
-NAMED_MAX = 4
+NAMED_MAX, OFFERS_MAX = 4, 64
+REPLACED = "corosync.conf.replaced"
 
 log = logging.getLogger(__name__)
 
@@ -55,7 +58,7 @@ class Readmission:
         self._in_doubt = False  # read-only at the last poll
         self._polls = 0
         self._responses = Responses()
-        self._offered: Document | None = None
+        self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
 
     @property
@@ -95,15 +98,23 @@ class Readmission:
         self._path.unlink(missing_ok=True)
         self._notice = None
 
-    def own_file(self) -> str:
-        document = self._local_store.own_copy()
-        return read_text(document.source).text if document is not None else ""
+    def offer(self) -> MembershipStatus:
+        """After a power cut, the last commit may be in the host's file and in the log, but not in the tree yet."""
+        store = self._local_store
+        local, committed = store.own_copy(), store.document()
+        if local is not None and local.source in store.replica.machine.uncommitted_writes(CONFIGURATION):
+            committed = local
+        text = versions.text_of(committed) if committed is not None else ""
+        return MembershipStatus(configuration=text, version=local.config_version if local is not None else 0)
 
-    def on_offer(self, configuration: str) -> None:
-        """The file of a node that has the cluster's key. It is considered at the next poll."""
-        offered = versions.parse_or_none(configuration)
-        if offered is not None and self._in_doubt and self.is_usable(offered):
-            self._offered = versions.newest(self._offered, offered)
+    def on_offer(self, offer: MembershipStatus) -> None:
+        """From a node that has the cluster's key. It is considered at the next poll."""
+        if self._in_doubt:
+            self._offers.append(offer)
+
+    async def member_with_quorum(self) -> str:
+        """The name of one that responds now, or ""."""
+        return (await self._query((), LATER_S)).with_quorum
 
     def is_usable(self, document: Document) -> bool:
         node_id = self._local_store.node_id()
@@ -128,7 +139,8 @@ class Readmission:
         is_member = store.is_open and store.clustered and not self._busy()
         was_in_doubt, self._in_doubt = self._in_doubt, is_member and not store.replica.writable
         if not self._in_doubt:
-            self._responses, self._offered = Responses(), None
+            self._responses = Responses()
+            self._offers.clear()
         if (is_member and self.notice is not None) or (was_in_doubt and self._in_doubt):
             await self._look(LATER_S)
         elif is_member and not self._in_doubt and self._polls % OFFER_EVERY == 0:
@@ -138,7 +150,7 @@ class Readmission:
 
     async def _query(self, skipped: Collection[int], deadline_s: float) -> Responses:
         documents = filter(None, (self._local_store.document(), self._local_store.own_copy()))
-        return await self._queries.query(documents, skipped, self.own_file(), deadline_s)
+        return await self._queries.query(documents, skipped, self.offer(), deadline_s)
 
     async def _look(self, deadline_s: float) -> None:
         """Failures are logged, and retried at the next poll."""
@@ -151,7 +163,8 @@ class Readmission:
             log.warning("Could not compare this node's configuration with the members': %s", error)
 
     async def _apply(self, responses: Responses) -> None:
-        offered, self._offered = self._offered, None
+        offers = [*self._offers, *responses.statuses.values()]
+        self._offers.clear()
         for name, status in responses.statuses.items():
             if status.removed is not None:
                 self._save_notice(name, status.removed)
@@ -159,11 +172,15 @@ class Readmission:
             if status.admission is not None:
                 await self.readmit(status.admission)
                 return
-        files = [offered, *(versions.parse_or_none(each.configuration) for each in responses.statuses.values())]
-        newest = versions.newest(*filter(self.is_usable, filter(None, files)))
-        is_needed = not self._local_store.replica.writable and self.notice is None
-        if newest and is_needed and versions.supersedes(newest, self._local_store.own_copy(), is_committed=False):
-            await self.install(read_text(newest.source).text)
+        if self._local_store.replica.writable or self.notice is not None:
+            return
+        files = filter(None, (versions.parse_or_none(each.configuration) for each in offers))
+        committed, version = (
+            versions.newest(*filter(self.is_usable, files)),
+            max((x.version for x in offers), default=0),
+        )
+        if wanted := versions.following_peers(committed, version, self._local_store.own_copy()):
+            await self.install(wanted)
 
     def _is_out(self) -> bool:
         """Whether the local store shows that this node was removed."""
@@ -183,23 +200,35 @@ class Readmission:
         """Adopts what a member with quorum has."""
         key, committed = admission.corosync_authkey.encode("latin-1"), versions.parse_or_none(admission.corosync_conf)
         has_other_key = key != corosync_key(self._options.authkey)
-        is_newer = committed and versions.supersedes(committed, self._local_store.own_copy(), is_committed=True)
-        if not (has_other_key or is_newer or self.notice is not None or (self._is_out() and not self.admitted)):
+        local = self._local_store.own_copy()
+        wanted = versions.following_quorum(committed, local) if committed is not None else None
+        if wanted is not None and local is not None and self.is_usable(local) and not self.is_usable(wanted):
+            wanted = None  # the members may be about to commit the same repair
+        if not (has_other_key or wanted or self.notice is not None or (self._is_out() and not self.admitted)):
             return
         if has_other_key:
             write_durably(self._options.authkey, key, KEY_MODE)
         self.forget()
         self.admitted = self._is_out()
         log.warning("This node was readmitted with the cluster's current configuration.")
-        await self.install(admission.corosync_conf if is_newer else "")
+        await self.install(wanted)
 
-    async def install(self, configuration: str) -> None:
+    async def install(self, document: Document | None) -> None:
         """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
         async with self._installing:
-            if configuration:
-                try:
-                    write_durably(self._options.configuration, configuration.encode(), CONFIGURATION_MODE)
-                except OSError as error:
-                    raise Unavailable(f"{self._options.configuration} cannot be written: {error.strerror}.") from None
-                log.warning("Restarting corosync with a newer corosync.conf.")
+            if document is not None:
+                self.keep_copy()
+                self._write(self._options.configuration, versions.text_of(document).encode())
+                log.warning("Restarting corosync with version %d of corosync.conf.", document.config_version)
             await self._local_store.restart_engine(STOP_S)
+
+    def keep_copy(self) -> None:
+        """The host's file may have an administrator's edits. Raises Unavailable."""
+        if (path := self._options.configuration).exists():
+            self._write(path.with_name(REPLACED), path.read_bytes())
+
+    def _write(self, path: Path, data: bytes) -> None:
+        try:
+            write_durably(path, data, CONFIGURATION_MODE)
+        except OSError as error:
+            raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

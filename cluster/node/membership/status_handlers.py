@@ -17,9 +17,9 @@ from cluster.control.proof import ReplayCache, check_proof, is_made_with
 from cluster.corosync import names
 from cluster.corosync.conf import Document
 from cluster.errors import InvalidInput
-from cluster.formats.text import read_text
 from cluster.membership.keys import KEY, KEY_FORMER, KEY_OLDER, older_keys
 from cluster.membership.removal import tombstone
+from cluster.membership.versions import text_of
 from cluster.node.access import require
 from cluster.node.access.keys import Keys
 from cluster.node.certificates import certificate_authority, first_start
@@ -46,8 +46,8 @@ class MembershipStatusHandlers:
         if was_removed(self.store.tree, query.node) or not (key := self.keys.corosync()):
             return status
         check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
-        self.readmission.on_offer(query.configuration)
-        return MembershipStatus(configuration=self.readmission.own_file())
+        self.readmission.on_offer(MembershipStatus(configuration=query.configuration, version=query.version))
+        return self.readmission.offer()
 
     def _standing(self, request: PeerStanding, query: MembershipQuery) -> MembershipStatus:
         document, tree, unknown = self.store.document(), self.store.tree, MembershipStatus()
@@ -81,7 +81,7 @@ class MembershipStatusHandlers:
 
 def _admission(document: Document, key: bytes) -> MembershipStatus:
     """Uses the configuration in effect, because the committed file may be damaged."""
-    return MembershipStatus(admission=Admission(read_text(document.source).text, key.decode("latin-1")))
+    return MembershipStatus(admission=Admission(text_of(document), key.decode("latin-1")))
 
 
 def _check_knew_a_key(tree: Tree, current: bytes, request: PeerStanding, seen: ReplayCache) -> None:

@@ -15,7 +15,7 @@ from cluster.membership import roles
 from cluster.membership.links import trial
 from cluster.membership.partitions import withdrawal
 from cluster.membership.partitions.connectivity import Connectivity
-from cluster.membership.partitions.reports import Standing
+from cluster.membership.partitions.reports import UNCOMMITTED, Standing
 from cluster.membership.partitions.withdrawal import Withdrawal
 from cluster.membership.workflow.journal import replace_durably
 from cluster.message import Message
@@ -98,13 +98,14 @@ class PartitionHealing(NodeService):
 
     async def _tick(self, document: Document) -> None:
         me, votes = self.store.node_id(), {node.node_id: node.votes for node in document.nodes()}
-        await self.exchange.configure(document, me)
+        local = self.store.own_copy() or document
+        await self.exchange.configure(local, me)  # the probes go where corosync's packets go
         if self._policy is None or self._policy.links.node_id != me:
             self._policy = Withdrawal(Connectivity(me), is_active=bool(self.store.suspension))
         policy, links = self._policy, self._policy.links
         self.exchange.receive(links)
         self._track_corosync()
-        standing = self._standing(votes.get(me, 0), document.config_version)
+        standing = self._standing(votes.get(me, 0), document.config_version if local == document else UNCOMMITTED)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
         policy.step(electorate.needed(votes))

@@ -42,7 +42,7 @@ TRIM_EVERY_S = 600.0
 WRITABLE_TIMEOUT_S = 10.0
 
 log = logging.getLogger(__name__)
-_parsed = lru_cache(maxsize=2)(conf.parse)  # needed at every commit, and rarely changes
+_parsed = lru_cache(maxsize=4)(conf.parse)  # needed at every commit, and rarely changes
 
 
 class LocalStore(NodeService):

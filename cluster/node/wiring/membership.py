@@ -51,6 +51,7 @@ class MembershipServices(ProtectionServices):
             changed=self.refresh.soon,
         )
         busy = self.workflow_running.is_set
-        self.link_repair = LinkRepair(options, store, host, self.removed.readmission, self.check, busy)
+        self.link_repair = LinkRepair(options, store, host, self.removed.readmission, self.check, board, busy)
+        store.committed.connect(self.link_repair.on_commit)
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

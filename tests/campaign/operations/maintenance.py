@@ -3,7 +3,7 @@
 from demo.places import MOUNT
 from demo.visitor import Refused
 from tests.campaign.operations.table import administrator, operation
-from tests.campaign.world import DISTURBED_TASK_S, TASK_S, Unfinished
+from tests.campaign.world import DISTURBED_TASK_S, TASK_S, NotApplicable, Unfinished
 
 
 @operation("maintenance-mode")
@@ -35,6 +35,8 @@ def reboot(world):
 
 @operation("rolling-update")
 def rolling_update(world):
+    if not all(world.is_majority(set(world.members) - {host}) for host in world.members):
+        raise NotApplicable
     actor = administrator(world)
     yield actor
     world.may_move(world.guests())

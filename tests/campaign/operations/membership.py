@@ -2,7 +2,9 @@
 
 import re
 import signal
+import ssl
 
+from demo.places import MOUNT, PORT
 from demo.visitor import ROOT
 from lab import processes
 from tests.campaign import facts
@@ -34,6 +36,19 @@ def found_cluster(world, host):
     world.allowed = {key: {value} for key, value in world.facts.items()}
 
 
+def contact(world):
+    """A member to join through. One that has just joined changes its certificate a few seconds later."""
+    host = administrator(world)
+
+    def serves_its_certificate():
+        stored = host.path(f"{MOUNT}/local/pve-ssl.pem").read_text()
+        served = ssl.get_server_certificate((host.address("mgmt0"), PORT), timeout=10)
+        return ssl.PEM_cert_to_DER_cert(served) == ssl.PEM_cert_to_DER_cert(stored)
+
+    world.until(serves_its_certificate, 15)
+    return host
+
+
 def join_with(world, host, changes=(), **parameters):
     """The part of a join after its `yield`."""
     peer = next(
@@ -59,14 +74,14 @@ def writes_alone(world, host):
 
 @operation("join")
 def join(world):
-    world.contact, host = administrator(world), world.spare()
+    world.contact, host = contact(world), world.spare()
     yield host
     join_with(world, host)
 
 
 @operation("join-with-token")
 def join_with_token(world):
-    world.contact, host = administrator(world), world.spare()
+    world.contact, host = contact(world), world.spare()
     invitation = world.contact.post("/cluster/config/tokens", name=f"join{world.number()}")["invitation"]
     yield host
     with world.promising(entry(world, host, host.node)):
@@ -79,7 +94,7 @@ def join_with_token(world):
 def join_as_witness(world):
     if world.witnesses & set(world.members):
         raise NotApplicable
-    world.contact, host = administrator(world), world.spare()
+    world.contact, host = contact(world), world.spare()
     yield host
     world.witnesses.add(host)
     join_with(world, host, witness=1)
@@ -87,7 +102,7 @@ def join_as_witness(world):
 
 @operation("join-with-import")
 def join_with_import(world):
-    world.contact, host, vmid = administrator(world), world.spare(), world.number()
+    world.contact, host, vmid = contact(world), world.spare(), world.number()
     world.task(host, "/nodes/localhost/qemu", vmid=vmid, memory=32, scsi0="local:0.001")
     yield host
     join_with(world, host, {("guest", vmid): host.name}, **{"import": 1})
@@ -134,11 +149,14 @@ def remove_and_undo(world):
     yield actor
     with world.promising(before):
         actor.run_tool("pvecm", "undo", "removal", name)
+    world.allow(("votes", host.name), None)  # it votes only once a member with quorum has readmitted it
 
 
 @operation("replace")
 def replace(world):
-    world.contact = world.pick(world.healthy if len(world.members) > 2 else ())
+    if len(world.members) < 3:
+        raise NotApplicable
+    world.contact = contact(world)
     others = set(world.healthy) - {world.contact} - world.witnesses
     host = world.pick(each for each in others if world.name_of(each) == each.name and not world.guests(each))
     if not world.is_majority(set(world.healthy) - {host}) or world.is_afflicted(host):
@@ -149,7 +167,7 @@ def replace(world):
 
     def complete():
         if not host.is_clustered:
-            world.contact = world.pick(world.healthy)
+            world.contact = contact(world)
             join_with(world, host, replace=1)
         world.impaired[host] -= 1
 
@@ -164,7 +182,8 @@ def replace(world):
 def rename_node(world):
     actor = administrator(world)
     yield actor
-    host = subject(world, world.members)
+    protected = facts.of_kind(world.facts, "ha").keys()
+    host = subject(world, (each for each in world.members if protected.isdisjoint(world.guests(each))))
     old = world.name_of(host)
     name = f"node{world.number()}" if old == host.name else host.name
     with world.promising({("member", host.name): name}):

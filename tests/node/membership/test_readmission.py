@@ -29,6 +29,7 @@ class Alpha(Readmission):
         options.configuration.write_text(text_of(5))
         self.skipped, self.restarts, self.responses = [], 0, Responses(strangers={"beta": "127.0.0.2"})
         self.replica = SimpleNamespace(writable=True, members={OWN.node_id})
+        self.replica.machine = SimpleNamespace(uncommitted_writes=lambda _path: [])
         store = SimpleNamespace(is_open=True, clustered=True, is_listed=True, replica=self.replica)
         store.node_id, store.document, store.restart_engine = lambda: OWN.node_id, lambda: BASE, self.restart
         store.own_copy = lambda: versions.parse_or_none(options.configuration.read_bytes())
@@ -96,19 +97,39 @@ async def test_a_readmitted_node_takes_the_current_key(alpha, key, restarts):
     assert (alpha.options.authkey.read_text(), alpha.restarts) == (key, restarts)
 
 
-@pytest.mark.parametrize("source", ["admission", "response", "offer"])
-@pytest.mark.parametrize("version", [4, 5, 6])
-async def test_only_a_newer_file_is_adopted_or_a_committed_one_of_the_same_version(alpha, source, version):
-    offered = text_of(version, conf.rename_cluster(BASE, "other"))
-    statuses = {"admission": MembershipStatus(admission=Admission(offered, "now")), "offer": MembershipStatus()}
-    alpha.responses = Responses({"beta": statuses.get(source, MembershipStatus(configuration=offered))})
+OTHER = conf.rename_cluster(BASE, "other")
+
+
+@pytest.mark.parametrize(("version", "expected"), [(4, 5), (5, 5), (6, 6)])
+async def test_the_content_of_a_member_with_quorum_is_adopted_but_never_a_lower_version(alpha, version, expected):
+    alpha.responses = Responses({"beta": MembershipStatus(admission=Admission(text_of(version, OTHER), "now"))})
+    await alpha.looks(False, False, False)
+    assert (alpha.options.configuration.read_text(), alpha.restarts) == (text_of(expected, OTHER), 1)
+    assert alpha.options.configuration.with_name("corosync.conf.replaced").read_text() == text_of(5)
+
+
+@pytest.mark.parametrize("is_response", [True, False])
+@pytest.mark.parametrize(
+    ("committed", "version", "expected"),
+    [
+        (4, 4, text_of(5)),
+        (5, 5, text_of(5)),
+        (6, 6, text_of(6, OTHER)),
+        (5, 50, text_of(50)),
+        (6, 9, text_of(9, OTHER)),
+    ],
+    ids=["older", "equal", "newer", "edited", "newer and edited"],
+)
+async def test_without_quorum_only_newer_commits_and_the_highest_version_are_adopted(
+    alpha, is_response, committed, version, expected
+):
+    offer = MembershipStatus(configuration=text_of(committed, OTHER), version=version)
+    alpha.responses = Responses({"beta": offer} if is_response else {})
     await alpha.looks(False)
-    if source == "offer":
-        alpha.on_offer(offered)
+    if not is_response:
+        alpha.on_offer(offer)
     await alpha.looks(False, False)
-    is_adopted = version == 6 or (version, source) == (5, "admission")
-    assert alpha.options.configuration.read_text() == (offered if is_adopted else text_of(5))
-    assert alpha.restarts == is_adopted
+    assert (alpha.options.configuration.read_text(), alpha.restarts) == (expected, expected != text_of(5))
 
 
 async def test_a_file_that_does_not_list_this_node_is_not_adopted(alpha):
