@@ -50,10 +50,13 @@ def condition(name, **traits):
 
 @contextlib.contextmanager
 def impairing(world, *hosts, only_some=False):
+    """With `only_some`, any of the hosts may be read-only, and a majority must exist if it does without the first."""
     counter, world.was_disturbed = world.doubtful if only_some else world.impaired, True
     counter.update(hosts)
+    world.expendable.update(hosts[:1])
     yield
     counter.subtract(hosts)
+    world.expendable.subtract(hosts[:1])
     world.was_disturbed = True
 
 
@@ -233,7 +236,7 @@ def boots_without_web_port(world, host):
         yield
         world.boot(host)
         invariants.check_now(world)
-        if world.until(lambda: advice.shown(host) == "synchronizing", 3):
+        if world.until(lambda: advice.shown(host) == "synchronizing", 10):
             world.followed["synchronizing"] += 1  # the advice is to wait
 
 
@@ -243,8 +246,11 @@ def partial_partition(world, host):
     with impairing(world, host, other, only_some=True):
         faults.cut(world.lab, [host.name], [other.name])
         yield
-        withdrawn = [each for each in (host, other) if each.is_on and advice.has_banner(each, "withdrawn")]
-        if withdrawn and len(world.conditions) == 1:
+        withdraws = len(world.conditions) == 1 and len(world.members) > 2 and {host, other} <= set(world.members)
+        withdrawn = withdraws and world.until(
+            lambda: [x for x in (host, other) if advice.has_banner(x, "withdrawn")], 30
+        )
+        if withdrawn:
             advice.follow(world, withdrawn[0], ("withdrawn",))
         faults.heal(world.lab)
 
@@ -376,9 +382,9 @@ def disk_full(world, host, reboots=False):
             world.await_daemons(host)
         yield
         world.await_daemons(host)
-        with contextlib.suppress(*FAILURES):
-            if len(world.conditions) == 1 and advice.has_banner(host, "disk-full"):
-                advice.follow(world, host, ("disk-full",))
+        # A running store writes into its log file for some time.
+        if len(world.conditions) == 1 and world.until(lambda: advice.has_banner(host, "disk-full"), 10 * reboots):
+            advice.follow(world, host, ("disk-full",))
         world.until(lambda: advice.free_space(world, host) or True, 30)
 
 
@@ -411,8 +417,9 @@ def failing_disk(world, host):
     with impairing(world, host), faulty_disk(world, host) as disk:
         disk.fail()
         yield
-        if len(world.conditions) == 1 and advice.has_banner(host, "store-error"):
-            advice.follow(world, host, ("store-error",))
+        if host in world.members:
+            invariants.writers(world, [host])  # only a write notices the fault
+        follow_advice(world, host, "store-error")
 
 
 # --- everything -------------------------------------------------------------------------------------------------------

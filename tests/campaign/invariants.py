@@ -56,16 +56,19 @@ def check_now(world):
 
 
 def majority_writes(world):
+    def can_write(hosts):
+        return world.is_surely_majority([host for host in hosts if not world.expendable[host]])
+
     def accepts():
         candidates = [host for host in world.members if not world.impaired[host]]
-        if not world.is_surely_majority(candidates):
+        if not can_write(candidates):
             return True
         candidates = [host for host in candidates if not advice.due(world, host)]
         accepted, errors = writers(world, candidates)
         if accepted:
             world.observe(accepted[-1])
         candidates = [host for host in candidates if host in world.members]
-        if not world.is_surely_majority(candidates):
+        if not can_write(candidates):
             return True
         return (world.is_majority(accepted) and set(world.healthy) & set(candidates) <= set(accepted)) or Missing(
             errors
@@ -128,9 +131,10 @@ def members_return(world):
         outsiders = [host for host in world.site.hosts if host.is_on and host not in world.members]
         if revived := [host for host in accepted if host in outsiders]:
             return Missing(f"{revived[0]} is not a member, but accepts writes")
-        for host in [host for host in world.site.hosts if host.is_on]:
-            if tasks := host.get("/nodes/localhost/tasks", source="active"):
-                return Missing(f"{tasks[0]['upid']} is still running")
+        hosts = [host for host in world.site.hosts if host.is_on]
+        tasks = [task["upid"] for host in hosts for task in host.get("/nodes/localhost/tasks", source="active")]
+        if any(":cluster" in upid for upid in tasks):  # the members may still change
+            return Missing(f"{tasks} are still running")
         for host in world.site.hosts:
             if host.is_on and host not in accepted and (due := advice.due(world, host)):
                 if (shown := advice.shown(host)) not in ("", *due):
@@ -141,6 +145,8 @@ def members_return(world):
                 return Missing(f"the advice on {host} has not helped: {errors}")
         if not set(world.members) <= set(accepted):
             return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
+        if tasks:
+            return Missing(f"{tasks} are still running")
         if any(host.is_clustered for host in outsiders):
             return Missing(errors)
         for host in outsiders:

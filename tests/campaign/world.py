@@ -39,6 +39,7 @@ class World:
         self.victims = {}  # the hosts of each active condition
         self.impaired = Counter()  # hosts that need not accept writes
         self.doubtful = Counter()  # hosts of which some need not
+        self.expendable = Counter()  # those on which a majority must not depend
         self.held_off = set()
         self.was_disturbed = False  # so HA may have moved its guests
         self.actor = self.contact = None

@@ -48,7 +48,9 @@ class ConfigReloader:
     async def _reload_when_due(self, running: int, committed: int) -> None:
         if self._due is None or self._due[0] != committed:
             self._due = committed, self._clock_s() + GRACE_S
-        if self._clock_s() >= self._due[1]:
+        local = self._local_store.own_copy()
+        is_on_disk = local is not None and local.config_version >= committed  # a full disk delays the copy
+        if is_on_disk and self._clock_s() >= self._due[1]:
             self._due = committed, self._clock_s() + RETRY_S
             await self._reload(running, committed)
 

@@ -15,6 +15,7 @@ from cluster.node.store.local_store import LocalStore
 @dataclass
 class Engine:
     version: int = 1
+    on_disk: int = 0
     reads: bool = True
     encrypted: bool | None = None
     reloads: list[float] = field(default_factory=list)
@@ -34,6 +35,7 @@ def alpha(engine: Engine, listed: bool = True, committed: int = 7) -> ConfigRelo
     document = SimpleNamespace(config_version=committed)
     connection = SimpleNamespace(engine=engine, connected=True)
     local_store = SimpleNamespace(is_open=True, is_listed=listed, document=lambda: document, connection=connection)
+    local_store.own_copy = lambda: SimpleNamespace(config_version=engine.on_disk or committed)
     return ConfigReloader(cast(LocalStore, local_store), lambda: engine.now_s)
 
 
@@ -54,6 +56,14 @@ async def test_a_workflow_can_reload_first() -> None:
     await poll_at(reloader, engine, 0, GRACE_S - 1)
     engine.version = 7
     assert await poll_at(reloader, engine, GRACE_S, 500) == []
+
+
+async def test_the_reload_waits_for_a_file_that_a_full_disk_has_refused() -> None:
+    engine = Engine(on_disk=1)
+    reloader = alpha(engine)
+    assert await poll_at(reloader, engine, 0, GRACE_S) == []
+    engine.on_disk = 7
+    assert await poll_at(reloader, engine, GRACE_S + 1) == [GRACE_S + 1]
 
 
 async def test_a_failed_reload_is_retried_after_a_delay() -> None:
