@@ -42,6 +42,7 @@ class UsageEntry(TypedDict):
     files: int
     volid: NotRequired[str]
     content: NotRequired[str]
+    protected: NotRequired[int]  # 1 for a file of the configuration store
 
 
 class DiskUsage(TypedDict):

@@ -31,8 +31,10 @@ class Guest:
     is_in_doubt: bool
 
 
-def refusal(guest: Guest, local_storages: Collection[str], *, others_are_off: bool) -> str:
-    """Why the guest must wait for quorum, or "". `others_are_off` is the administrator's statement."""
+def refusal(guest: Guest, local_storages: Collection[str], *, others_are_off: bool, failure: str = "") -> str:
+    """Why the guest must wait for quorum, or "". `others_are_off` is the administrator's statement.
+
+    `failure` is the cause and the fix if the node is read-only for another reason than missing votes."""
     values = guest.config.main
     if guest.has_ha:
         return Message("It is managed by HA.")
@@ -44,7 +46,7 @@ def refusal(guest: Guest, local_storages: Collection[str], *, others_are_off: bo
         return Message("Its first start must store a UUID for the TPM.")
     if others_are_off:
         return ""
-    advice = Message("If the missing nodes are powered off, lower the expected votes to start it.")
+    advice = failure or Message("If the missing nodes are powered off, lower the expected votes to start it.")
     if guest.has_replica:
         return Message("It is replicated to another node. {advice}", advice=advice)
     if key := shared_disk(guest.config, local_storages):

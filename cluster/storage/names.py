@@ -43,6 +43,7 @@ _FILES = {
     "snippets": re.compile(_PART),
     "import": re.compile(rf"{_PART}\.((?:qcow2|raw|img|vmdk|vdi|vhdx?)(?:{_COMPRESSED})?|ova|ovf|vmx)", re.IGNORECASE),
 }
+_IN_DIRECTORY_VOLUME = re.compile(r"(.+?\.(?:disks|subvol))/")
 _BACKUP = re.compile(r"vzdump-(lxc|openvz|qemu)-([1-9][0-9]{0,8})-(\d{4}_\d\d_\d\d-\d\d_\d\d_\d\d)\..+")
 _BACKUP_FILE = re.compile(rf"\.?{_BACKUP.pattern}|quire-store-")  # also a partial one, or one of the cluster config
 _ENDINGS = {
@@ -114,12 +115,16 @@ def name_of_file(content: str, file: str) -> tuple[str, str] | None:
 
 
 def name_at(storage: Storage, path: str) -> str:
-    """The name of the storage's volume at this path; empty if the file is not one."""
+    """The name of the storage's volume that is or contains this path, or "". A directory's path ends with a slash."""
     for content in (*_FILES, "images"):
         file = path.removeprefix(f"{folder_of(storage, content)}/")
-        if file != path and content == "images" and is_image(file):
+        if file == path:
+            continue
+        if inside := _IN_DIRECTORY_VOLUME.match(file):
+            file = inside[1]
+        if content == "images" and is_image(file):
             return file
-        if file != path and content in _FILES and (found := name_of_file(content, file)):
+        if content in _FILES and (found := name_of_file(content, file)):
             return found[0]
     return ""
 

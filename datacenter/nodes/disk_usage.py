@@ -34,7 +34,12 @@ def _row(entry: dict[str, Any], node: str) -> dict[str, Any]:
         "path": entry["path"].rstrip("/") + "/" if is_directory else entry["path"],
         "size": entry["size"],
         "files": entry["files"] if is_directory else "",
-        "volume": {"template": "nodes/_volume_link.html", "volid": volid, "url": url},
+        "volume": {
+            "template": "nodes/_volume_link.html",
+            "volid": volid,
+            "url": url,
+            "protected": entry.get("protected"),
+        },
     }
 
 

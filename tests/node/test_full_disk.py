@@ -13,6 +13,7 @@ import pytest
 
 from cluster.control import access_requests, guest_requests, session_requests, storage_requests, task_requests
 from cluster.control.client import Client
+from cluster.control.disk_requests import ShowDiskUsage
 from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import QuireError, StoreRefusal
 from cluster.node.certificates import custom, own_files
@@ -138,6 +139,7 @@ async def test_the_banner_links_to_the_largest_files(full: Alone, disk: Path) ->
     await until(lambda: full.daemon.publisher.current().store.trouble)
     assert link in await root.page("/datacenter/log")
     page = await root.page("/nodes/alpha/disk-usage")
+    assert "Configuration store: do not delete" in page
     assert page.index(f"{disk}/ballast/data") < page.index("local:iso/old.iso")
     assert 'href="/storage/alpha/local/iso"' in page and "old.iso" in await root.page("/storage/alpha/local/iso")
     usage = (await root.get("/api2/json/nodes/alpha/disks/usage")).json()["data"]
@@ -168,3 +170,24 @@ async def test_a_new_certificate_is_installed_once_there_is_room(disk: Path, mon
     fill(disk)
     async with alone(disk) as node:
         assert (await node.ask(StoreRead("motd")))["data"] == b"still writable"
+
+
+async def test_an_ha_guests_stop_warns_and_disk_usage_explains_backups_and_the_store(disk: Path) -> None:
+    backup = "vzdump-qemu-100-2026_01_01-00_00_00.disks"
+    async with alone(disk, hypervisor="simulated") as node:
+        await finished(node, guest_requests.CreateGuest({"memory": "64"}, 100, True))
+        await node.write("ha/resources.cfg", "vm: 100\n")
+        (disk / "vz/dump" / backup).mkdir(parents=True)
+        (disk / "vz/dump" / backup / "scsi0.qcow2").write_bytes(bytes(1 << 20))
+        fill(disk)
+        with pytest.raises(QuireError):
+            for number in range(20):
+                await node.ask(StoreWrite(f"filling-{number}", os.urandom(900_000)))
+        await until(lambda: node.daemon.health.trouble)
+        _, log = await finished(node, guest_requests.EndGuest(100, "stop"))
+        assert "HA will start vm:100 again" in log[0] and log[-1] == "TASK WARNINGS: 1"
+        with pytest.raises(QuireError, match="disk is full"):
+            await node.ask(guest_requests.StartGuest(100))
+        entries = {Path(each["path"]).name: each for each in (await node.ask(ShowDiskUsage(ROOT)))["entries"]}
+        assert entries["scsi0.qcow2"]["volid"] == f"local:backup/{backup}" and entries["store.db-wal"]["protected"]
+        free(disk)

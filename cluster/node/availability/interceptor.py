@@ -25,6 +25,8 @@ from cluster.node.availability.editor import Editor
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.tasks import Task
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.quorum import store_failure
+from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import TaskRunner
 
 GUEST_REQUESTS = (
@@ -83,9 +85,17 @@ class Interceptor:
                     Message("{sid} is managed by HA and would be restarted. Disable HA for it first.", sid=sid)
                 )
             case requests.EndGuest() if not self._store.replica.writable:
-                pass  # a clean shutdown is allowed while the lease runs out
+                # A clean shutdown is allowed while the lease runs out.
+                is_undone = request.how in ("stop", "shutdown") and files.resources[sid].state == "started"
+                warning = Message(
+                    "This node is read-only, so the stop is not recorded and HA will start {sid} again. "
+                    "To prevent that, set its requested state to stopped on a writable node.",
+                    sid=sid,
+                )
+                with because(warning=warning if is_undone else ""):
+                    return await proceed()
             case requests.StartGuest() if files.is_managed(sid) and not self._store.replica.writable:
-                raise NoQuorum(Message("{sid} is managed by HA, and cannot start without quorum.", sid=sid))
+                raise NoQuorum(self._cannot_start(sid))
             case requests.StartGuest() if files.is_managed(sid) and (request.machine or request.force_cpu):
                 raise Conflict(f"{sid} is managed by HA, which starts it from its config. Omit machine and force-cpu.")
             case requests.StartGuest() | requests.EndGuest(how="stop" | "shutdown") if files.is_managed(sid):
@@ -94,6 +104,11 @@ class Interceptor:
             case MigrateGuest() if is_armed and sid in files.status.service_status:
                 return await self._migrate(request, sid, proceed)
         return await proceed()
+
+    def _cannot_start(self, sid: str) -> str:
+        if failure := store_failure(self._store):
+            return Message("{sid} is managed by HA, and cannot start on this node. {reason}", sid=sid, reason=failure)
+        return Message("{sid} is managed by HA, and cannot start without quorum.", sid=sid)
 
     async def _request_state(self, request: requests.StartGuest | requests.EndGuest, sid: str, is_armed: bool) -> str:
         """Stores the requested state even while HA is disarmed, so that arming does not undo it. Returns "" if the

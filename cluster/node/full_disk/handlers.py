@@ -27,6 +27,7 @@ SUSPECTS = ("/var/log", "/var/cache", "/var/tmp", "/tmp", "/root", "/home", "/va
 class DiskUsageHandlers:
     def __init__(self, options: Options, storages: StorageWatch, rights: Rights) -> None:
         self._node, self._folder = options.name, os.path.realpath(options.state_dir)
+        self._database = os.path.realpath(options.store)
         self._storages, self._rights = storages, rights
         self._has_host = options.engine == "corosync"
         self._worker, self._scanning = ProcessPool(), asyncio.Lock()
@@ -68,7 +69,7 @@ class DiskUsageHandlers:
         )
         found = json.loads(ran.check("cluster.host_disks.largest").output)
         usage["complete"] = int(found["complete"])
-        usage["entries"] = [_row(each, storages) for each in found["entries"]]
+        usage["entries"] = [_row(each, storages, self._database) for each in found["entries"]]
 
 
 def _is_alike(now: DiskUsage, before: DiskUsage) -> bool:
@@ -78,13 +79,15 @@ def _is_alike(now: DiskUsage, before: DiskUsage) -> bool:
     return has_same_space and inodes_changed <= (before["inodes"] - before["inodes_avail"]) * SHARE_MIN / 2
 
 
-def _row(entry: Entry, storages: Iterable[Storage]) -> UsageEntry:
+def _row(entry: Entry, storages: Iterable[Storage], database: str) -> UsageEntry:
     path = entry["path"]
     row = UsageEntry(
         path=path, type="directory" if entry["is_directory"] else "file", size=entry["size"], files=entry["files"]
     )
-    for storage in () if entry["is_directory"] else storages:
-        if name := names.name_at(storage, path):
+    if path in (database, f"{database}-wal", f"{database}-shm"):
+        row["protected"] = 1
+    for storage in storages:
+        if name := names.name_at(storage, f"{path}/" if entry["is_directory"] else path):
             row["volid"], row["content"] = f"{storage.name}:{name}", names.place_of(name).content
             break
     return row

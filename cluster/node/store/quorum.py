@@ -2,16 +2,27 @@
 
 from __future__ import annotations
 
+import errno
 from collections.abc import Callable
 from dataclasses import dataclass
 
 from cluster.errors import Busy, NoQuorum, Unavailable
+from cluster.message import Message
 from cluster.model import ClusterState
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import AnyOperation
 from cluster.replica.replica import Phase
 
 CONFIRM_S = 30.0  # covers a membership change
+
+
+def store_failure(store: LocalStore) -> str:
+    """The cause and the fix if the node is read-only for a reason of its own, whatever the votes are."""
+    if not store.is_open or store.replica.phase is not Phase.FAILED:
+        return ""
+    if store.replica.failed_errno == errno.ENOSPC:
+        return Message("The node's disk is full. Free up disk space first.")
+    return Message("The node's configuration store has failed. Fix the cause that the banner shows first.")
 
 
 @dataclass(frozen=True)
@@ -47,6 +58,9 @@ class StoreQuorum:
         """Whether an administrator has lowered the expected votes on this node far enough."""
         state = self.state()
         return bool(state and state.lowered and state.quorum and state.quorum.quorate)
+
+    def failure(self) -> str:
+        return store_failure(self.store)
 
     def has_failed_alone(self) -> bool:
         """Whether this is a standalone node that cannot write, and so has no other node to wait for."""

@@ -151,6 +151,8 @@ class TaskRunner(NodeService):
         self._running[str(upid)] = self._named(replace(state_of(upid), cause=given.cause, target=given.target))
         self._files.set_running(map(parse_upid, self._running))
         context = TaskContext(self, upid)
+        if given.warning:
+            context.warn(given.warning)
         job = asyncio.create_task(self._run(context, upid, work), name=str(upid))
         self._jobs[str(upid)] = job
         self._tell(self._running[str(upid)])

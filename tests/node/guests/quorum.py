@@ -4,6 +4,10 @@
 class Quorum:
     def __init__(self):
         self.present, self.overridden, self.notice, self.operations = True, False, "", []
+        self.trouble = ""
+
+    def failure(self):
+        return self.trouble
 
     def is_present(self):
         return self.present

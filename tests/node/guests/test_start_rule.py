@@ -158,3 +158,10 @@ async def test_an_outdated_vm_cannot_be_hibernated_but_stopped_and_started(offic
     for action in office.power.stop, office.power.start, office.power.hibernate:
         action(100, ROOT)
         assert await office.tasks.outcome() == "OK"
+
+
+async def test_a_full_disk_is_named_instead_of_missing_votes(office):
+    await office.files.change(100, lambda config: config.main.update(scsi1="nas:100/vm-100-disk-1.raw"), ROOT)
+    office.quorum.present, office.quorum.trouble = False, "The disk is full."
+    office.power.start(100, ROOT)
+    assert "alpha is read-only. Its disk scsi1 is on shared storage. The disk is full." in await office.tasks.outcome()

@@ -63,15 +63,10 @@ class StartRule:
         has_quorum = await self.quorum.confirm()
         kind = self.files.here(guest_id).kind
         if not has_quorum and (reason := self.refusal(guest_id)):
-            raise NoQuorum(
-                Message(
-                    "{kind} {guest_id} cannot start while {node} has no quorum. {reason}",
-                    kind=kind.title,
-                    guest_id=guest_id,
-                    node=self.files.node,
-                    reason=reason,
-                )
-            )
+            params = {"kind": kind.title, "guest_id": guest_id, "node": self.files.node, "reason": reason}
+            if self.quorum.failure():
+                raise NoQuorum(Message("{kind} {guest_id} cannot start while {node} is read-only. {reason}", **params))
+            raise NoQuorum(Message("{kind} {guest_id} cannot start while {node} has no quorum. {reason}", **params))
         return has_quorum
 
     async def begin(self, task: Task, guest_id: int, edit: Edit, record: Edit | None = None) -> None:
@@ -101,7 +96,7 @@ class StartRule:
         )
         local = {each.name for each in self.storages() if not each.shared}
         return self.quorum.exclusion() or without_quorum.refusal(
-            guest, local, others_are_off=self.quorum.others_are_off()
+            guest, local, others_are_off=self.quorum.others_are_off(), failure=self.quorum.failure()
         )
 
 
