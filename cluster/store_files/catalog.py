@@ -23,6 +23,7 @@ from cluster.store_files.node_references import node_lists
 _file = partial(StoreFile, readers=Readers.AUDITORS, join=Join.DROP, rescue=Rescue.KEEP)
 _shared = partial(_file, restore=Restore.SETTINGS)
 _copied = partial(_shared, join=Join.COPY)
+_entries = partial(_file, restore=Restore.ENTRIES)
 _private = partial(_file, readers=Readers.ROOT, restore=Restore.CREDENTIALS)
 _record = partial(_file, join=Join.IGNORE, restore=Restore.STATE)
 _generated = partial(_record, stays_with_cluster=True)
@@ -168,6 +169,7 @@ _JOBS = (
 _HA = (
     _shared(
         "ha/resources.cfg",
+        restore=Restore.HA_RESOURCES,
         rescue=Rescue.SET_ASIDE_WITH_NOTE,
         nodes=node_lists("ha"),
         without_guest=guest_references.without_ha_resource,
@@ -178,7 +180,11 @@ _HA = (
     _shared("ha/groups.cfg", rescue=Rescue.SET_ASIDE, nodes=node_lists("ha")),
     _shared("ha/groups.cfg.old", rescue=Rescue.SET_ASIDE),
     _shared(
-        "priv/fence.cfg", readers=Readers.ROOT, rescue=Rescue.SET_ASIDE_WITH_NOTE, nodes=node_references.FENCE_DEVICES
+        "priv/fence.cfg",
+        readers=Readers.ROOT,
+        restore=Restore.FENCE_DEVICES,
+        rescue=Rescue.SET_ASIDE_WITH_NOTE,
+        nodes=node_references.FENCE_DEVICES,
     ),
     _state("ha/manager_status"),
     _state("ha/crm_commands"),
@@ -200,6 +206,7 @@ _OPTIONS = (
     # The site filters the options for each user.
     _shared(
         "datacenter.cfg",
+        restore=Restore.OPTIONS,
         readers=Readers.USERS,
         secrets=Secrets((masks.url_password("(?:http_proxy|template-server)"),), "Sys.Modify"),
         write_privilege="Sys.Modify",
@@ -216,11 +223,11 @@ _OPTIONS = (
 # Quire does not use these, but a store that was imported from Proxmox VE has them.
 _PROXMOX_VE = (
     _shared("vzdump.cron"),
-    _shared("notifications.cfg", secrets=Secrets((masks.url_path("url"), masks.value("(?:header|body)")))),
-    _copied("status.cfg", secrets=Secrets((masks.value("(?:token|otel-headers)"),))),
-    _shared("sdn/ipams.cfg", secrets=Secrets((masks.value("token"),))),
-    _shared("sdn/dns.cfg", secrets=_KEY),
-    _shared("ha/fence.cfg", readers=Readers.ROOT, rescue=Rescue.SET_ASIDE),  # holds passwords
+    _entries("notifications.cfg", secrets=Secrets((masks.url_path("url"), masks.value("(?:header|body)")))),
+    _entries("status.cfg", join=Join.COPY, secrets=Secrets((masks.value("(?:token|otel-headers)"),))),
+    _entries("sdn/ipams.cfg", secrets=Secrets((masks.value("token"),))),
+    _entries("sdn/dns.cfg", secrets=_KEY),
+    _private("ha/fence.cfg", rescue=Rescue.SET_ASIDE),  # holds passwords
 )
 FILES = (
     *_GUESTS, *_STORAGE, *_ACCESS, *_HA, *_JOBS, *_OPTIONS, *_NETWORKS, *_NODES, *_CERTIFICATES, *_MEMBERSHIP,
@@ -256,6 +263,10 @@ NODE_REFERENCES = {each.pattern: each.nodes for each in FILES if each.nodes}
 def declaration_of(path: str) -> StoreFile:
     """`path` must be normalized."""
     return next((each for each in (*FILES, *_UNDECLARED) if each.match(path)), _OTHER)
+
+
+def secrets_in(path: str) -> Secrets:
+    return declaration_of(path).secrets or Secrets(())
 
 
 def guest_of(path: str) -> int | None:

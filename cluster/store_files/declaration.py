@@ -58,9 +58,13 @@ class Restore(Enum):
     GUEST = auto()  # the settings, where the guest is now
     WITH_GUEST = auto()  # if the ID still belongs to the same guest
     USERS = auto()  # without making a credential valid again
-    STORAGES = auto()  # these three: each entry only together with its own secret
+    STORAGES = auto()  # these five: each entry only together with its own secret
     REALMS = auto()
     ALERTS = auto()
+    FENCE_DEVICES = auto()
+    ENTRIES = auto()
+    OPTIONS = auto()  # except those whose secret has changed
+    HA_RESOURCES = auto()  # without the requested states
     REPLICATION = auto()  # the options of the existing jobs
     COROSYNC = auto()  # only by name, and without the membership
     CEPH = auto()  # of a deployed cluster only by name, and without the daemons

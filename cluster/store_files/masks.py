@@ -40,9 +40,18 @@ class Secrets:
         text = "".join(map(self._masked_chunk, chunks(original)))
         return data if text == original else text.encode("utf-8", "replace")
 
+    def values(self, data: bytes) -> set[str]:
+        return set(self._found(data))
+
+    def differ(self, one: bytes, other: bytes) -> bool:
+        return one != other and self.values(one) != self.values(other)
+
     def count_masks(self, data: bytes) -> int:
-        return sum(
-            found[2].strip() == MASK
+        return sum(each == MASK for each in self._found(data))
+
+    def _found(self, data: bytes) -> Iterator[str]:
+        return (
+            found[2].strip()
             for chunk in chunks(read_text(data, "cp1252").text)
             for pattern in self._candidates(chunk)
             for found in pattern.finditer(chunk)

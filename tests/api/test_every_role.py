@@ -98,7 +98,7 @@ async def callers(node: Alone) -> list[Caller]:
 
 
 def signed_in(node: Alone, user: str) -> dict[str, str]:
-    ticket = node.daemon.keys.tickets().issue(user, time.time() - 5)
+    ticket = node.daemon.access.sessions.issue(user, int(time.time()) - 5)
     token = issue_csrf_token(node.daemon.keys.csrf(), user, time.time())
     return {"Authorization": f"PVEAuthCookie={quote(ticket, safe='')}", "CSRFPreventionToken": token}
 

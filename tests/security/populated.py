@@ -161,7 +161,7 @@ class Site(Office):
     def _credentials(self, user: str) -> dict[str, str]:
         if "!" in user:
             return {"Authorization": f"PVEAPIToken={user}={TOKEN_SECRET}"}
-        ticket = quote(self.daemon.keys.tickets().issue(user, time.time() - 5), safe="")
+        ticket = quote(self.daemon.access.sessions.issue(user, int(time.time()) - 5), safe="")
         csrf = issue_csrf_token(self.daemon.keys.csrf(), user, time.time())
         return {"Authorization": f"PVEAuthCookie={ticket}", "CSRFPreventionToken": csrf}
 

@@ -5,6 +5,7 @@ import re
 import pytest
 
 from cluster.access import user_cfg
+from cluster.availability import resources
 from cluster.corosync import conf
 from cluster.model import Link, Node
 from cluster.node.store.operations import writes
@@ -33,11 +34,13 @@ def commit(tree, operations):
 class Restored:
     """Restores `scope` after one change has turned the files `then` into `now`."""
 
-    def __init__(self, then, now, scope="", by_hand=False):
+    def __init__(self, then, now, scope="", by_hand=False, running=()):
         before, tree = tree_of(then), tree_of(now)
         changed = frozenset(path for path in then.keys() | now.keys() if then.get(path) != now.get(path))
         edit = Edit(tuple((path, "file" if path in now else "removed") for path in changed), by_hand)
-        self.plan = plan_restore(tree, scope, (), Past(lambda path: content_in(before, path), changed, (edit,)))
+        self.plan = plan_restore(
+            tree, scope, running, 1000, Past(lambda path: content_in(before, path), changed, (edit,))
+        )
         commit(tree, self.plan.operations)
         self.files = {path: data.decode() for path in then.keys() | now.keys() if (data := tree.read(path)) is not None}
         self.reasons = " ".join(each["reason"] for each in self.plan.skipped)
@@ -119,6 +122,25 @@ def test_a_replication_job_keeps_the_direction_that_a_migration_gave_it():
     assert restored.files["replication.cfg"] == job.format("alpha", "*/5", "beta")
 
 
+def test_a_restore_makes_ha_neither_start_nor_stop_a_guest():
+    then = "vm: 100\n\tstate stopped\n\tmax_restart 5\n\nvm: 101\n\nvm: 102\n\tstate stopped\n\nvm: 103\n"
+    now = "vm: 100\n\tstate started\n\nvm: 101\n\tstate disabled\n"
+    restored = Restored({resources.PATH: then}, {resources.PATH: now}, running=(100, 102))
+    found = resources.parse(restored.files[resources.PATH].encode())[0]
+    assert [each.state for each in found.values()] == ["started", "disabled", "started", "stopped"]
+    assert found["vm:100"].max_restart == 5
+
+
+def test_a_later_guest_keeps_its_ha_resource_and_pool_and_other_losses_are_named():
+    now = {VM: "name: new\n", resources.PATH: "vm: 100\n", "user.cfg": "pool:lab::100::\n"}
+    restored = Restored({"user.cfg": "pool:lab::::\n"}, now)
+    assert restored.files[resources.PATH] == "vm: 100\n" and restored.users.pools["lab"].guests == ("100",)
+    assert restored.plan.warnings == []
+    assert Restored({"user.cfg": ""}, now).plan.warnings == [
+        "These guests stay, but lose their entries in user.cfg: 100."
+    ]
+
+
 # --- users ------------------------------------------------------------------------------------------------------------
 
 
@@ -172,6 +194,21 @@ def test_every_way_to_regain_access_is_named(then, now, expected):
     assert named.startswith(expected)
 
 
+def test_the_access_that_returns_with_a_realm_is_named():
+    users = {"user.cfg": "user:ann@ld:1:0::::::\nacl:1:/:ann@ld:Administrator:\n"}
+    realm = "ldap: ld\n\tserver1 one\n"
+    then = {**users, "domains.cfg": realm}
+    assert Restored(then, users).returning == [
+        "User ann@ld, who can sign in again",
+        "Role Administrator on / for ann@ld",
+        "Sign-in through realm ld",
+    ]
+    assert Restored(then, {**users, "domains.cfg": realm.replace("one", "two") + "\ttfa type=oath\n"}).returning == [
+        "Sign-in through realm ld without a second factor",
+        "Sign-in through realm ld with other settings: server1",
+    ]
+
+
 # --- entries with secrets ---------------------------------------------------------------------------------------------
 
 ENTRIES = [
@@ -189,11 +226,35 @@ def test_an_entry_returns_only_with_its_own_secret(path, entry, secret_path, sec
         assert {key: text.strip() for key, text in restored.files.items()} == {key: then[key].strip() for key in then}
         assert not restored.reasons
     now = {path: entry.format("new"), secret_path: secret.format("two")}
-    for earlier in (then, {}):
+    for earlier, reason in ((then, "nas stays as it is"), ({}, "nas was created later")):
         restored = Restored(earlier, now)
-        assert restored.files == now and "nas stays as it is" in restored.reasons
+        assert restored.files == now and reason in restored.reasons
     cleared = {path: entry.format("new")}
-    assert Restored(then, cleared, "priv").files == cleared
+    assert Restored(then, cleared, "priv").files == Restored(then, cleared).files == cleared
+
+
+@pytest.mark.parametrize(
+    ("path", "secret", "other"),
+    [
+        ("domains.cfg", "openid: sso\n\tclient-key {}\n", "\npve: pve\n\tcomment {}\n"),
+        ("alerts.cfg", "webhook: chat\n\turl https://chat/{}\n", "\nrule: disk\n\tseverity {}\n"),
+        ("priv/fence.cfg", "fence: alpha\n\tsnmp_priv_passwd {}\n", "\nfence: beta\n\tip {}\n"),
+        ("status.cfg", "influxdb: db\n\ttoken {}\n", "\ngraphite: g\n\tserver {}\n"),
+        ("datacenter.cfg", "http_proxy: http://me:{}@proxy\n", "keyboard: {}\n"),
+        (VM, "cipassword: {}\n", "name: {}\n"),
+    ],
+)
+def test_a_secret_in_a_settings_file_is_not_rewound(path, secret, other):
+    then, now = ({path: secret.format(each) + other.format(each)} for each in ("old", "new"))
+    for scope in ("", path):
+        restored = Restored(then, now, scope, by_hand=True)
+        assert secret.format("new") in restored.files[path] and other.format("old") in restored.files[path]
+        assert secret.format("old") not in restored.files[path] and "password or key has changed" in restored.reasons
+
+
+def test_an_unknown_private_file_is_not_called_a_key():
+    refusal = Restored({"priv/notes.txt": "old"}, {"priv/notes.txt": "new"}, "priv/notes.txt").plan.refusal
+    assert "unknown private files" in refusal and "pvecm store show" in refusal
 
 
 def test_a_newer_storage_stays_while_a_guest_uses_it():

@@ -19,10 +19,10 @@ from cluster.conflicts import read_modify_write
 from cluster.errors import Busy
 from cluster.formats.sections import Section
 from cluster.message import Message
-from cluster.node.access import user_records
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.operations import Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import AnyOperation, Tree
+from cluster.store_files import user_records
 
 T = TypeVar("T")
 
@@ -151,7 +151,7 @@ class Draft:
                 check(file.path, before, text)
                 changed[file.path] = text
         if user_cfg.PATH in changed:
-            changed |= user_records.pruned(self.tree, self._former_ids, self.users)
+            changed |= user_records.pruned(self.tree, self._former_ids, self.users, self.tree.read)
         changed |= {path: data for path, data in self._raw.items() if data != self.tree.read(path)}
         operations: list[AnyOperation] = [
             Expect(path, "" if (old := self.tree.read(path)) is None else digest_of(old)) for path in changed

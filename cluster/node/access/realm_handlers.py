@@ -128,7 +128,12 @@ class RealmHandlers:
                 gone = realm_sync.vanished(draft.users, realm.name, found, options)
                 for name in gone:
                     delete_user(draft, self.sessions, name)
-                return [f"remove {name}" for name in gone] + realm_sync.apply(draft.users, realm.name, found, options)
+                # Revoking the tickets of every new user would fill the file in a large directory's first sync.
+                signed_in = {each["user"] for each in draft.sessions.of.values()} - draft.users.users.keys()
+                lines = realm_sync.apply(draft.users, realm.name, found, options)
+                for name in signed_in & draft.users.users.keys():
+                    self.sessions.end_in(draft, name)
+                return [f"remove {name}" for name in gone] + lines
 
             changes = edit(directory.draft()) if request.trial else await directory.change(edit, user=request.user)
             for line in changes or ["No changes."]:

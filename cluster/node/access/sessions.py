@@ -114,10 +114,14 @@ class SessionRegistry:
         await self._directory.change(lambda draft: self.end_in(draft, user), user=by)
 
     def end_in(self, draft: Draft, user: str) -> None:
-        """Ends a user's sessions as part of a larger change, including tickets whose issue time is slightly ahead."""
+        """Ends a user's sessions as part of a larger change."""
         name = split_token(user)[0]
-        given = [at_s for each, at_s in self._given if each == name]
-        draft.sessions.end_all(name, max([int(self._now_s()) + MARGIN_S, *given]))
+        draft.sessions.end_all(name, self.issued_until_s(name))
+
+    def issued_until_s(self, user: str | None = None) -> int:
+        """A bound for the issue times of this user's tickets, or of anyone's. They may be slightly ahead."""
+        given = [at_s for each, at_s in self._given if user in (None, each)]
+        return max([int(self._now_s()) + MARGIN_S, *given])
 
     def _later(self, edit: Edit) -> None:
         if len(self._waiting) < WAITING_MAX:

@@ -13,7 +13,7 @@ from cluster.control.realm_requests import OpenIdAddress, OpenIdLogin
 from cluster.control.session_requests import Login, RenewAfterJoin, TicketRow
 from cluster.errors import Unauthenticated
 from cluster.node.access import require, tickets
-from cluster.node.access.directory import Directory
+from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.keys import Keys
 from cluster.node.access.openid import OpenId
 from cluster.node.access.rights import Rights
@@ -73,8 +73,13 @@ class SignInHandlers:
     async def openid_login(self, request: OpenIdLogin) -> TicketRow:
         directory = self.directory
         user, claims = await self.openid.claims(request.state, request.code, request.redirect_url)
+
+        def create(draft: Draft) -> None:
+            edits.add_user(draft.users, user, _new_user(claims), ())
+            self.sessions.end_in(draft, user)  # of an earlier user with this ID
+
         if user not in directory.users().users and self.openid.creates_users(user):
-            await directory.change(lambda draft: edits.add_user(draft.users, user, _new_user(claims), ()), user=user)
+            await directory.change(create, user=user)
         self.rights.demand_active(user)
         realm = directory.realms()[realm_of(user)]
         if "groups-claim" in realm.properties:

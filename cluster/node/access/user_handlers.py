@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Final
 
-from cluster.access import edits
+from cluster.access import credentials, edits
 from cluster.access.names import ROOT, realm_of, split_token
 from cluster.access.user_cfg import User
 from cluster.control import access_requests as requests
@@ -94,7 +94,8 @@ class UserHandlers:
 
         def edit(draft: Draft) -> None:
             edits.add_user(draft.users, request.userid, user, request.groups)
-            _delete_hash(draft, request.userid)  # left behind if an earlier user was deleted in an editor
+            # An earlier user with this ID may have been deleted in an editor.
+            credentials.revoke(draft, request.userid, self.sessions.issued_until_s(request.userid))
             if stored is not None:
                 put_hash(draft, request.userid, stored)
 
@@ -156,17 +157,8 @@ class UserHandlers:
 
 def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
     """Also deletes the user's password, tokens, second factors and sessions. Raises NotFound, Conflict for root@pam."""
-    for token in edits.user(draft.users, userid).tokens:
-        draft.tokens.of.pop(f"{userid}!{token}", None)
     edits.remove_user(draft.users, userid)
-    _delete_hash(draft, userid)
-    draft.factors.forget(userid)
-    sessions.end_in(draft, userid)
-
-
-def _delete_hash(draft: Draft, userid: str) -> None:
-    if realm_of(userid) == "pve":
-        draft.shadow.of.pop(userid.rpartition("@")[0], None)
+    credentials.revoke(draft, userid, sessions.issued_until_s(userid))
 
 
 def _text(request: requests.UserAdd | requests.UserChange, name: str) -> str:

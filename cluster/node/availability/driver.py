@@ -10,6 +10,7 @@ from collections import Counter
 from collections.abc import Callable
 
 from cluster.access.names import ROOT
+from cluster.availability import fence_options
 from cluster.availability.agent import shutdown_mode
 from cluster.availability.effects import (
     Completed,
@@ -150,7 +151,7 @@ class Driver:
         )
 
     def devices(self) -> dict[str, Section]:
-        return fence_devices.devices(self._files.read(fence_devices.PATH))
+        return fence_devices.devices(self._files.read(fence_options.PATH))
 
     def fenceable(self) -> frozenset[str]:
         return frozenset(self.devices())

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterable, Mapping
 
-from cluster.availability import groups, master, resources, rules
+from cluster.availability import fence_options, groups, master, resources, rules
 from cluster.availability.affinities import affinities
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.inputs import Inputs
@@ -202,7 +202,7 @@ class Editor:
         return self._files.replace(COMMANDS, "".join(f"{each}\n" for each in commands).encode())
 
     async def change_fence_device(self, node: str, agent: str, options: Mapping[str, str], user: str) -> None:
-        path = fence_devices.PATH
+        path = fence_options.PATH
         await self._change(
             lambda: self._files.replace(path, fence_devices.changed(self._files.read(path), node, agent, options)), user
         )

@@ -12,17 +12,17 @@ import shutil
 from collections.abc import Mapping
 from functools import lru_cache
 
+from cluster.availability.fence_options import is_secret
 from cluster.errors import NotFound, TaskFailed, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.process.pool import ProcessPool
 
-PATH, KIND = "priv/fence.cfg", "fence"
+KIND = "fence"
 TIMEOUT_S, PROCESSES_MAX = 60.0, 8
 _AGENT = re.compile(r"fence_[a-z0-9_]{1,40}")
 _OPTION = re.compile(r"[a-z][a-z0-9_-]{0,63}")
-_SECRET = re.compile(r"passw|secret|token|community|key", re.IGNORECASE)
 _RESERVED = ("agent", "action", "option", "operation")
 
 
@@ -49,10 +49,6 @@ def changed(data: bytes, node: str, agent: str, options: Mapping[str, str]) -> b
     return sections.replaced(
         data, KIND, node, Section(KIND, node, {**secrets, **options, "agent": agent}), {KIND: ("agent",)}
     )
-
-
-def is_secret(option: str) -> bool:
-    return _SECRET.search(option) is not None
 
 
 def _program(agent: str) -> str | None:

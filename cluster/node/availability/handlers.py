@@ -8,7 +8,7 @@ from typing import Literal
 
 from cluster import codec
 from cluster.access.names import ROOT
-from cluster.availability import decisions
+from cluster.availability import decisions, fence_options
 from cluster.availability.resources import guest_of
 from cluster.control import availability_requests as requests
 from cluster.errors import Conflict, NotFound, wrong_field
@@ -16,7 +16,6 @@ from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
-from cluster.node.availability import fence_devices
 from cluster.node.availability.service import Availability
 from cluster.node.dispatch import handles
 from cluster.node.events.cluster_log import ClusterLog
@@ -157,7 +156,7 @@ class AvailabilityHandlers:
 
 def _public_options(device: Section) -> str:
     options = device.properties.items()
-    return "\n".join(f"{key}={value}" for key, value in options if key != "agent" and not fence_devices.is_secret(key))
+    return "\n".join(f"{key}={value}" for key, value in options if key != "agent" and not fence_options.is_secret(key))
 
 
 def _values(

@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
+from collections.abc import Iterator
 from functools import cache
 
+from cluster.errors import NotFound
 from cluster.membership.rename import changes as renames
 from cluster.replica.entry import clean
 from cluster.replica.operations import Command, Mkdir, Write
@@ -22,15 +25,22 @@ def at_revision(history: History, index: int) -> Past:
         state = history.at(path, index)
         return FOLDER if state.kind == "dir" else state.data
 
+    def versions(path: str) -> Iterator[bytes]:
+        for change in changes:
+            if any(each == path for each, _ in change.paths):
+                with contextlib.suppress(NotFound):  # expired
+                    yield history.at(path, change.point.index).data or b""
+
+    changes = list(history.changes_since(index))
     edits, renamed = [], []
-    for change in history.changes_since(index):
+    for change in changes:
         edits.append(Edit(change.paths, by_hand=change.door in _EDITORS))
         for path, _ in change.paths:
             folder, _, name = path.rpartition("/")
             if folder == renames.ROOT and (former := history.at(path, change.point.index).data):
                 renamed.append((former.decode(errors="replace").strip(), name))
     changed = frozenset(path for each in edits for path, _ in each.paths)
-    return Past(content, changed, tuple(edits), tuple(renamed))
+    return Past(content, changed, tuple(edits), tuple(renamed), versions)
 
 
 def after_command(tree: Tree, command: Command) -> Past:

@@ -9,6 +9,7 @@ from functools import partial
 from cluster.control.store_requests import Restored, StoreConflictRestore, StoreRestore
 from cluster.errors import Changed, Conflict
 from cluster.message import Message
+from cluster.node.access.sessions import SessionRegistry
 from cluster.node.guests.status.watch import GuestWatch
 from cluster.node.status.publisher import Publisher
 from cluster.node.store.editor import Editor
@@ -25,6 +26,7 @@ class Restorer:
     editor: Editor
     publisher: Publisher
     watcher: GuestWatch
+    sessions: SessionRegistry
 
     def planner(self, path: str | None) -> Callable[[Past], Plan]:
         """For a thread: it plans against a copy of the current state."""
@@ -32,7 +34,7 @@ class Restorer:
         # The published state may lag behind this node's own guests.
         machines = (*self.watcher.states(), *(each for node in nodes for each in node.machines))
         running = frozenset(each.guest_id for each in machines)
-        return partial(plan_restore, self.store.tree.copy(), path, running)
+        return partial(plan_restore, self.store.tree.copy(), path, running, self.sessions.issued_until_s())
 
     async def carry_out(
         self, plan: Plan, request: StoreRestore | StoreConflictRestore, conditions: Sequence[Expect] = ()

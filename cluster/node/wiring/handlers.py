@@ -54,7 +54,7 @@ def build_handlers(node: Services) -> list[object]:
 def _status(node: Services) -> list[object]:
     options, store = node.options, node.local_store
     editor = Editor(store, node.check, node.host.activate_configuration)
-    restorer = Restorer(store, editor, node.publisher, node.guests.watcher)
+    restorer = Restorer(store, editor, node.publisher, node.guests.watcher, node.access.sessions)
     return [
         StoreHandlers(store, editor, node.health, node.access.rights),
         HistoryHandlers(store, restorer, node.access.rights),

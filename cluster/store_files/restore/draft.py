@@ -2,9 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Collection
 from dataclasses import dataclass, field
 
 from cluster.control.store_requests import Returning, Skipped
+from cluster.message import Message
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
@@ -18,6 +20,8 @@ class Draft:
     tree: Tree
     past: Past
     scope: str
+    running: Collection[int]
+    later_guests: set[int] = field(default_factory=set)  # they stay, but the earlier files do not know them
     contents: dict[str, Content] = field(default_factory=dict)
     relied_on: set[str] = field(default_factory=set)  # files that a decision depends on
     skipped: list[Skipped] = field(default_factory=list)
@@ -32,9 +36,16 @@ class Draft:
         self.relied_on.add(path)
         return self.tree.read(path)
 
+    def result(self, path: str) -> bytes | None:
+        """The content after the restore, as far as it is planned."""
+        content = self.contents[path] if path in self.contents else self.read(path)
+        return content if isinstance(content, bytes) else None
+
     def put(self, path: str, content: Content) -> None:
         if content != content_in(self.tree, path):
             self.contents[path] = content
+        else:
+            self.contents.pop(path, None)
 
     def skip(self, path: str, reason: str) -> None:
         self.skipped.append({"path": path, "reason": reason})
@@ -65,6 +76,10 @@ class Draft:
             *(Mkdir(path, parents=True) for path in sorted(folders) if content_in(self.tree, path) is not FOLDER),
             *(Write(path, data) for path, data in sorted(files.items())),
         ]
+
+
+def changed_secret(name: str) -> str:
+    return Message("{name} stays as it is, because its password or key has changed.", name=name)
 
 
 def _parents(path: str) -> list[str]:

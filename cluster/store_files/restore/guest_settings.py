@@ -13,25 +13,33 @@ from cluster.guests.properties import parse_properties
 from cluster.guests.schema.setting import Support
 from cluster.guests.volume_ids import is_iso
 from cluster.message import Message, listed
+from cluster.store_files.masks import Secrets
+from cluster.store_files.restore.draft import changed_secret
 
 # Operations set these, together with changes to the guest's disks.
 _SET_BY_OPERATIONS = ("lock", "template", "unprivileged", "vmgenid")
 
 
-def restored(earlier: GuestConfig, current: GuestConfig, *, is_running: bool) -> tuple[GuestConfig, list[str]]:
+def restored(
+    earlier: GuestConfig, current: GuestConfig, secrets: Secrets, *, is_running: bool
+) -> tuple[GuestConfig, list[str]]:
     """The new config, and a sentence for each part that stays as it is."""
     is_converted = (adoption.SECTION in earlier.special) != (adoption.SECTION in current.special)
     if is_converted or earlier.main.get("lock") == "create":
         return current, [Message("The guest was created or converted after this config was written.")]
     wanted, have = changes.next_start(earlier).main, changes.next_start(current).main
     kept = []
+    reasons: list[str] = []
     for key in sorted(wanted.keys() | have.keys()):
         old, new = wanted.get(key, ""), have.get(key, "")
         is_internal = _is_internal(current, key)
-        if is_internal or key in _SET_BY_OPERATIONS or not _may_return(key, old, new):
+        has_other_secret = secrets.differ(f"{key}: {old}".encode(), f"{key}: {new}".encode())
+        if is_internal or has_other_secret or key in _SET_BY_OPERATIONS or not _may_return(key, old, new):
             wanted.pop(key, None)
             wanted |= {key: new} if key in have else {}
-            if old != new and not is_internal and key != "lock":
+            if has_other_secret:
+                reasons.append(changed_secret(key))
+            elif old != new and not is_internal and key != "lock":
                 kept.append(key)
         elif volume_in(key, old):
             wanted[key] = _with_size(old, new)
@@ -46,7 +54,6 @@ def restored(earlier: GuestConfig, current: GuestConfig, *, is_running: bool) ->
     if earlier.raw.get("", []) != current.raw.get("", []):
         result.raw[""] = earlier.raw.get("", [])
 
-    reasons: list[str] = []
     if kept:
         reasons.append(
             Message("These settings depend on the guest's volumes and stay as they are: {keys}.", keys=listed(kept))

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Collection
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from cluster.guests import config, ownership
 from cluster.guests.config import GuestConfig
@@ -11,8 +11,8 @@ from cluster.guests.keys import Kind, series_name
 from cluster.guests.properties import parse_properties
 from cluster.message import Message, listed
 from cluster.network.sdn import files as sdn
-from cluster.store_files.catalog import declaration_of, guest_of, node_of
-from cluster.store_files.declaration import Restore
+from cluster.store_files.catalog import declaration_of, guest_of, node_of, secrets_in
+from cluster.store_files.declaration import Restore, WithoutGuest
 from cluster.store_files.restore import guest_settings
 from cluster.store_files.restore.draft import Draft
 from cluster.store_files.restore.nodes import Nodes
@@ -63,18 +63,20 @@ def find_guests(draft: Draft) -> dict[int, Guest]:
     return {guest_id: _guest(draft, guest_id, tuple(paths[guest_id]), guest_id in interrupted) for guest_id in paths}
 
 
-def restore_guest(draft: Draft, nodes: Nodes, guest: Guest, *, is_running: bool) -> None:
+def restore_guest(draft: Draft, nodes: Nodes, guest: Guest) -> Guest:
+    """Returns the guest as the other files' rules must see it."""
     then, now = guest.then, guest.now
     places = [each.path for each in (now, then) if each]
     if not any(map(draft.covers, places)) or (then and now and then.data == now.data):
-        return
+        return guest
     if now and (lock := now.parse().main.get("lock")) and guest.is_same:
         draft.skip(now.path, Message("Guest {id} is locked ({lock}).", id=guest.guest_id, lock=lock))
-    elif then and draft.scope in places and _undo_manual_edits(draft, nodes, guest, then):
-        return
+    elif then and (now is None or draft.scope in places) and _undo_manual_edits(draft, nodes, guest, then):
+        return replace(guest, now=now or then, is_same=True)
     elif then and now and guest.is_same:
         before = now.parse()
-        after, reasons = guest_settings.restored(then.parse(), before, is_running=is_running)
+        is_running = guest.guest_id in draft.running
+        after, reasons = guest_settings.restored(then.parse(), before, secrets_in(now.path), is_running=is_running)
         for reason in reasons:
             draft.skip(now.path, reason)
         if after != before:
@@ -86,12 +88,12 @@ def restore_guest(draft: Draft, nodes: Nodes, guest: Guest, *, is_running: bool)
             draft.warnings.append(warning)
     else:
         draft.skip(places[0], guest.skip_reason())
+    return guest
 
 
 def without_former_guests(draft: Draft, guests: Collection[Guest], path: str, data: bytes) -> bytes:
     """Repeats in an earlier file what the deletions of guests have done to it: their IDs may be used again."""
-    without = _without_forwards if path == sdn.PATHS["port-forwards"] else declaration_of(path).without_guest
-    if without is None:
+    if (without := _without_guest(path)) is None:
         return data
     dropped, current = [], draft.read(path) or b""
     for guest in (each for each in guests if each.then and not each.is_same):
@@ -104,6 +106,24 @@ def without_former_guests(draft: Draft, guests: Collection[Guest], path: str, da
         ids = listed([str(each) for each in sorted(dropped)], IDS_SHOWN)
         draft.skip(path, Message("The references to deleted guests are left out: {ids}.", ids=ids))
     return data
+
+
+def name_lost_references(draft: Draft) -> None:
+    """Warns about the files that will no longer refer to a guest that stays."""
+    for path in sorted(draft.contents):
+        edits = [each for each in (_without_guest(path), declaration_of(path).without_purged_guest) if each]
+        if not edits:
+            continue
+        current, result = draft.read(path) or b"", draft.result(path) or b""
+        lost = [
+            str(guest_id)
+            for guest_id in sorted(draft.later_guests)
+            if any(edit(current, guest_id) != current and edit(result, guest_id) == result for edit in edits)
+        ]
+        if lost:
+            ids = listed(lost, IDS_SHOWN)
+            warning = Message("These guests stay, but lose their entries in {path}: {ids}.", path=path, ids=ids)
+            draft.warnings.append(warning)
 
 
 def guests_using(draft: Draft, text: str, is_meant: Callable[[str], bool]) -> list[int]:
@@ -135,6 +155,9 @@ def _undo_manual_edits(draft: Draft, nodes: Nodes, guest: Guest, then: Version) 
     """Writes the whole earlier config, if no operation can have deleted a volume or snapshot that it names."""
     earlier, now = then.parse(), guest.now
     if "lock" in earlier.main or not draft.past.is_only_edited_by_hand(guest.paths) or (now and not guest.is_same):
+        return False
+    secrets = secrets_in(then.path)
+    if now and secrets.values(now.data) - secrets.values(then.data):
         return False
     path = now.path if now else nodes.path_now(guest.paths[-1])
     returning = sorted(ownership.named_images(earlier) - (ownership.named_images(now.parse()) if now else set()))
@@ -168,6 +191,10 @@ def _current(draft: Draft, guest_id: int) -> Version | None:
 def _config_id(path: str) -> int | None:
     guest_id = guest_of(path) if declaration_of(path).restore is Restore.GUEST else None
     return guest_id if path.endswith(f"/{guest_id}.conf") else None  # 0100.conf is not a guest
+
+
+def _without_guest(path: str) -> WithoutGuest | None:
+    return _without_forwards if path == sdn.PATHS["port-forwards"] else declaration_of(path).without_guest
 
 
 def _without_forwards(data: bytes, guest_id: int) -> bytes:

@@ -10,7 +10,8 @@ from cluster.formats import ceph_conf
 from cluster.formats.text import read_text
 from cluster.message import Message
 from cluster.replica.machine import CONFIGURATION
-from cluster.store_files.restore.draft import Draft
+from cluster.store_files.catalog import secrets_in
+from cluster.store_files.restore.draft import Draft, changed_secret
 
 _ON_ITS_OWN = Message("This file is restored only on its own, and without its list of members.")
 _TOTEM_KEYS = ("cluster_name", "config_version", "ip_version", "key", "keyfile")
@@ -39,6 +40,9 @@ def corosync(draft: Draft, data: bytes) -> bytes:
 def ceph_settings(draft: Draft, data: bytes) -> bytes:
     """The file of a Ceph cluster that Quire did not deploy is ordinary configuration."""
     current = draft.read(ceph.CONF) or b""
+    if current and secrets_in(ceph.CONF).differ(data, current):
+        draft.skip(ceph.CONF, changed_secret(ceph.CONF))
+        return current
     if not (draft.read(ceph.DEPLOYMENT) or draft.past.read(ceph.DEPLOYMENT)):
         return data
     if draft.scope != ceph.CONF:

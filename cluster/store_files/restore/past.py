@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
+from collections.abc import Callable, Collection, Iterable
 from dataclasses import dataclass
 from enum import Enum, auto
 from typing import Final
@@ -32,6 +32,7 @@ class Past:
     changed: frozenset[str]  # every path that may differ now
     edits: tuple[Edit, ...] | None = None  # oldest first; None if they are unknown, as for a discarded change
     renames: tuple[tuple[str, str], ...] = ()  # of nodes, oldest first: the former and the new name
+    versions: Callable[[str], Iterable[bytes]] = lambda _path: ()  # a file's known contents since; empty if absent
 
     def read(self, path: str) -> bytes | None:
         content = self.content(path)

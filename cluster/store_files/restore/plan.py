@@ -11,10 +11,16 @@ from cluster.message import Message
 from cluster.replica.operations import AnyOperation, Mkdir, Remove, Write, digest_of
 from cluster.replica.tree import Tree
 from cluster.store_files.catalog import FILES, declaration_of, guest_of
-from cluster.store_files.declaration import Restore
-from cluster.store_files.restore import entries, members, users
+from cluster.store_files.declaration import Restore, StoreFile
+from cluster.store_files.restore import accounts, entries, members, users
 from cluster.store_files.restore.draft import Draft
-from cluster.store_files.restore.guests import Guest, find_guests, restore_guest, without_former_guests
+from cluster.store_files.restore.guests import (
+    Guest,
+    find_guests,
+    name_lost_references,
+    restore_guest,
+    without_former_guests,
+)
 from cluster.store_files.restore.nodes import Nodes, find_nodes, with_current_nodes
 from cluster.store_files.restore.past import FOLDER, Past, content_in
 
@@ -24,12 +30,19 @@ NEVER: Mapping[Restore, str] = {
     Restore.CREDENTIALS: Message("Keys, certificates, passwords, tokens and sessions are never restored."),
     Restore.STATE: Message("Quire's records of the cluster's state are never restored."),
 }
+_UNKNOWN_PRIVATE = Message(
+    "Quire does not restore unknown private files, because they may hold a revoked key. "
+    "To print the earlier content, run: pvecm store show PATH@REVISION"
+)
 # Each rule gets the earlier content and returns the content to write. A missing file is empty.
 _RULES: Mapping[Restore, Callable[[Draft, bytes], bytes]] = {
     Restore.USERS: users.restored,
     Restore.STORAGES: entries.storages,
     Restore.REALMS: entries.realms,
     Restore.ALERTS: entries.alert_settings,
+    Restore.FENCE_DEVICES: entries.fence_devices,
+    Restore.OPTIONS: entries.options,
+    Restore.HA_RESOURCES: entries.ha_resources,
     Restore.REPLICATION: entries.replication_jobs,
     Restore.COROSYNC: members.corosync,
     Restore.CEPH: members.ceph_settings,
@@ -59,18 +72,21 @@ class Plan:
         return digest_of(repr((self.paths, self.deleted, self.returning)).encode())
 
 
-def plan_restore(tree: Tree, scope: str | None, running: Collection[int], past: Past) -> Plan:
+def plan_restore(tree: Tree, scope: str | None, running: Collection[int], issued_until_s: int, past: Past) -> Plan:
     """`scope` is a normalized path, or None for all files of a discarded change. `running` are guest IDs.
+    `issued_until_s` bounds the issue times of the existing tickets.
 
     Raises NotFound for expired content, Conflict for an invalid corosync.conf, and InvalidInput beyond the size limit.
     """
-    draft = Draft(tree, past, scope or "")
+    draft = Draft(tree, past, scope or "", running)
     nodes, guests = find_nodes(draft), find_guests(draft)
-    for guest_id, guest in sorted(guests.items()):
-        restore_guest(draft, nodes, guest, is_running=guest_id in running)
+    guests = {guest_id: restore_guest(draft, nodes, guest) for guest_id, guest in sorted(guests.items())}
+    draft.later_guests = {guest_id for guest_id, guest in guests.items() if guest.now and not guest.is_same}
     paths = {each for path in past.changed for each in (path, nodes.path_now(path)) if draft.covers(each)}
     for path in sorted(paths | set(map(nodes.path_now, paths))):
         _restore_path(draft, nodes, guests, path)
+    name_lost_references(draft)
+    accounts.settle(draft, issued_until_s)
 
     operations = draft.operations()
     if sum(len(each.data) for each in operations if isinstance(each, Write)) > BYTES_MAX:
@@ -81,7 +97,9 @@ def plan_restore(tree: Tree, scope: str | None, running: Collection[int], past: 
         )
     # A rule may write a file that is not restored by itself, such as the password of a storage that returns.
     reported = (
-        each for each in draft.skipped if each["path"] not in draft.contents or each["reason"] not in NEVER.values()
+        each
+        for each in draft.skipped
+        if each["path"] not in draft.contents or each["reason"] not in (*NEVER.values(), _UNKNOWN_PRIVATE)
     )
     skipped, refusal = sorted(reported, key=lambda each: each["path"]), ""
     if skipped and not operations and (scope is None or FOLDER not in (past.content(scope), content_in(tree, scope))):
@@ -89,12 +107,17 @@ def plan_restore(tree: Tree, scope: str | None, running: Collection[int], past: 
     return Plan(operations, skipped, draft.returning, draft.warnings, refusal)
 
 
+def _never(declared: StoreFile) -> str:
+    is_unknown = declared.restore is Restore.CREDENTIALS and declared not in FILES
+    return _UNKNOWN_PRIVATE if is_unknown else NEVER.get(declared.restore, "")
+
+
 def _restore_path(draft: Draft, nodes: Nodes, guests: Mapping[int, Guest], path: str) -> None:
     declared, source, now = declaration_of(path), nodes.path_then(path), content_in(draft.tree, path)
     is_former_name = source is None and nodes.path_now(path) != path
     if declared.restore is Restore.GUEST or is_former_name:
         return
-    reason = NEVER.get(declared.restore, "") or ("" if source else nodes.skip_reason(path))
+    reason = _never(declared) or ("" if source else nodes.skip_reason(path))
     if declared.restore is Restore.WITH_GUEST and (guest := guests.get(guest_of(path) or 0)):
         reason = guest.skip_reason()
     try:
@@ -118,6 +141,8 @@ def _restore_path(draft: Draft, nodes: Nodes, guests: Mapping[int, Guest], path:
             data = without_former_guests(draft, guests.values(), path, with_current_nodes(draft, nodes, path, data))
         if rule := _RULES.get(declared.restore):
             data = rule(draft, data)
+        elif declared.restore is Restore.ENTRIES:
+            data = entries.with_own_secrets(draft, path, data)
         # The result is no file if it is empty, unless an empty file is what there was, or is.
         if data or then == b"":
             draft.put(path, data)

@@ -1,20 +1,18 @@
-"""Lists the users, API tokens and permissions that one `user.cfg` has beyond another."""
+"""Lists the users, API tokens and permissions that one `user.cfg` or `domains.cfg` has beyond another."""
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Mapping
 
+from cluster.access import domains
 from cluster.access.permissions import Permissions
 from cluster.access.user_cfg import User, UserConfig
 from cluster.control.store_requests import Returning
+from cluster.formats.sections import Section
 from cluster.message import Message, listed
+from cluster.store_files.user_records import auth_ids
 
 PRIVILEGES_SHOWN = 5
-
-
-def accounts(config: UserConfig) -> set[str]:
-    """The users and API tokens."""
-    return {*config.users, *(f"{name}!{token}" for name, user in config.users.items() for token in user.tokens)}
 
 
 def returning_access(current: UserConfig, restored: UserConfig, without_secret: Collection[str]) -> list[Returning]:
@@ -28,6 +26,26 @@ def returning_access(current: UserConfig, restored: UserConfig, without_secret: 
     for name, text in grants:
         found.append({"kind": "permission", "name": name, "description": text})
     return found
+
+
+def returning_realms(current: Mapping[str, Section], restored: Mapping[str, Section]) -> list[Returning]:
+    return [{"kind": "permission", "name": name, "description": text} for name, text in _realms(current, restored)]
+
+
+def _realms(current: Mapping[str, Section], restored: Mapping[str, Section]) -> Iterator[tuple[str, str]]:
+    """Nearly every setting of a realm, such as its server or filter, decides who can sign in."""
+    for name, realm in sorted(restored.items()):
+        now = current.get(name)
+        if now is None or now.kind != realm.kind:
+            yield name, Message("Sign-in through realm {realm}", realm=name)
+            continue
+        changed = {key for key, _ in now.properties.items() ^ realm.properties.items()} - {"comment", "default"}
+        if domains.demand(now) and not domains.demand(realm):
+            changed.remove("tfa")
+            yield name, Message("Sign-in through realm {realm} without a second factor", realm=name)
+        if changed:
+            keys = listed(sorted(changed))
+            yield name, Message("Sign-in through realm {realm} with other settings: {keys}", realm=name, keys=keys)
 
 
 def _is_reactivated(now: User, then: User) -> bool:
@@ -84,7 +102,7 @@ def _memberships(current: UserConfig, restored: UserConfig) -> Iterator[tuple[st
 
 def _unblocked(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
     """An entry replaces the roles from above, so the loss of one, such as NoAccess, can grant privileges too."""
-    before, after, remaining = Permissions(current), Permissions(restored), accounts(restored)
+    before, after, remaining = Permissions(current), Permissions(restored), auth_ids(restored)
     for path, entries in sorted(current.lists.items()):
         affected: set[str] = set()
         for subject, roles in entries.items():

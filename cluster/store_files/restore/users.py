@@ -9,15 +9,14 @@ from __future__ import annotations
 from collections.abc import Callable
 
 from cluster.access import hashes, tfa, user_cfg
-from cluster.access.names import realm_of
 from cluster.access.user_cfg import User, UserConfig
 from cluster.errors import InvalidInput
-from cluster.message import Message, listed
+from cluster.message import Message
+from cluster.store_files import guest_rights
+from cluster.store_files.guest_rights import GuestRights
 from cluster.store_files.restore.draft import Draft
-from cluster.store_files.restore.returning_access import accounts, returning_access
 
 PATH = user_cfg.PATH
-NAMES_SHOWN = 10
 
 
 def restored(draft: Draft, data: bytes) -> bytes:
@@ -34,18 +33,13 @@ def restored(draft: Draft, data: bytes) -> bytes:
         if name in current.users:
             user.keys = current.users[name].keys
         _limit_tokens(draft, name, user, current, secrets)
-    if users != user_cfg.parse(data):
-        users = user_cfg.parse(user_cfg.render(users))  # drops the permissions of the tokens that were left out
-        data = user_cfg.render(users)
-
-    without_password = {name for name in users.users if realm_of(name) == "pve"} - passwords
-    without_secret = accounts(users) - users.users.keys() - secrets
-    draft.returning += returning_access(current, users, without_password | without_secret)
-    if removed := sorted(accounts(current) - accounts(users)):
-        draft.warnings.append(
-            Message("These users and API tokens are removed: {names}.", names=listed(removed, NAMES_SHOWN))
-        )
-    return data
+    pools = {each: guest_rights.of(current, each).pool for each in draft.later_guests}
+    kept = {each: GuestRights(guest_rights.acl_of(users, each), pool) for each, pool in pools.items()}
+    users = guest_rights.applied_to_all(users, kept)
+    if users == user_cfg.parse(data):
+        return data
+    # Parsing drops the permissions of the tokens that were left out.
+    return user_cfg.render(user_cfg.parse(user_cfg.render(users)))
 
 
 def _admit_user(draft: Draft, name: str, user: User, *, is_weaker: bool, has_password: bool) -> None:

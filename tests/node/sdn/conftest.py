@@ -22,7 +22,7 @@ class Client:
 
     def __init__(self, office, user="root@pam"):
         self.office, self.api, keys = office, Api(), office.daemon.keys
-        ticket = keys.tickets().issue(user, time.time() - 5)
+        ticket = office.daemon.access.sessions.issue(user, int(time.time()) - 5)
         token = issue_csrf_token(keys.csrf(), user, time.time())
         self.api.headers = {"Authorization": f"PVEAuthCookie={quote(ticket, safe='')}", "CSRFPreventionToken": token}
 

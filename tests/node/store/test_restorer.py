@@ -123,13 +123,12 @@ async def test_a_running_guest_gets_its_hardware_settings_as_pending_changes(nod
     assert (config.main["name"], config.main["cores"], config.pending) == ("old", "1", {"cores": "2"})
 
 
-async def test_a_config_that_was_deleted_by_hand_returns_only_by_name(node: Alone) -> None:
+@pytest.mark.parametrize("path", ["", "nodes/alpha/qemu-server", ON_ALPHA])
+async def test_a_config_that_was_deleted_by_hand_returns(node: Alone, path: str) -> None:
     text = "scsi0: local:100/vm-100-disk-0.raw\nname: web\n"
     then = await operate(node, *writes({ON_ALPHA: text}))
     await node.change(Remove(ON_ALPHA))
-    await node.ask(StoreRestore("", then))
-    assert read(node, ON_ALPHA) is None
-    result = await node.ask(StoreRestore(ON_ALPHA, then))
+    result = await node.ask(StoreRestore(path, then))
     assert read(node, ON_ALPHA) == text.encode() and "vm-100-disk-0.raw" in result["warnings"][0]
 
 
@@ -167,6 +166,52 @@ async def test_the_preview_names_who_returns_and_revoked_credentials_stay_revoke
         ("token", "bob@pve!ci", "API token bob@pve!ci, without its secret"),
         ("permission", "bob@pve", "Role PVEVMAdmin on /vms for bob@pve"),
     ]
+
+
+SCHEDULES = "snapshot-schedules.cfg"
+SCHEDULE = b"schedule: nightly\n\tall 1\n\towner bob@pve\n"
+
+
+def ticket_of(node: Alone, user: str) -> str:
+    sessions = node.daemon.access.sessions
+    return sessions.issue(user, sessions.issue_at_s(user))
+
+
+async def test_a_user_whom_a_restore_removes_loses_what_a_deleted_user_loses(node: Alone) -> None:
+    await node.ask(UserAdd(ROOT, "ann@pve", Secret("correct horse")))
+    then = now(node)
+    await node.ask(UserAdd(ROOT, "bob@pve", Secret("correct horse")))
+    for user in ("ann@pve", "bob@pve"):
+        await node.ask(TokenAdd(ROOT, user, "ci"))
+    factors = b'{"users": {"bob@pve": {"totp": [{"id": "1", "entry": "otpauth://totp/x?secret=AAAA"}]}}}'
+    await operate(node, Write("priv/tfa.cfg", factors), Write(SCHEDULES, SCHEDULE))
+    ticket = ticket_of(node, "bob@pve")
+    preview = await node.ask(StoreRestore("user.cfg", then, dry_run=True))
+    await node.ask(StoreRestore("user.cfg", then, plan=preview["plan"]))
+    assert [path for path in ("priv/shadow.cfg", "priv/tfa.cfg", SCHEDULES) if b"bob" in read(node, path)] == []
+    assert read(node, "priv/token.cfg") == b"" and b"ann:" in read(node, "priv/shadow.cfg")
+    with pytest.raises(Unauthenticated):
+        node.daemon.access.sessions.verify(ticket)
+
+
+async def test_a_new_user_accepts_no_earlier_ticket(node: Alone) -> None:
+    await node.ask(UserAdd(ROOT, "bob@pve"))
+    ticket = ticket_of(node, "bob@pve")
+    await node.write("user.cfg", "")
+    await node.ask(UserAdd(ROOT, "bob@pve"))
+    assert node.daemon.access.verify(ticket_of(node, "bob@pve"))
+    with pytest.raises(Unauthenticated):
+        node.daemon.access.verify(ticket)
+
+
+async def test_a_schedule_returns_with_its_owner_but_not_to_a_namesake(node: Alone) -> None:
+    await node.ask(UserAdd(ROOT, "bob@pve"))
+    then = await operate(node, Write(SCHEDULES, SCHEDULE))
+    await node.ask(UserRemove(ROOT, "bob@pve"))
+    assert SCHEDULES in (await node.ask(StoreRestore("", then, dry_run=True)))["paths"]
+    await node.ask(UserAdd(ROOT, "bob@pve"))
+    with pytest.raises(Conflict, match="its owner bob@pve was deleted"):
+        await node.ask(StoreRestore(SCHEDULES, then))
 
 
 async def test_a_restore_is_refused_if_more_would_return_than_its_preview_named(node: Alone) -> None:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Set
+from collections.abc import Callable, Set
 from dataclasses import replace
 
 from cluster.access import saved_keys
@@ -16,8 +16,10 @@ def auth_ids(users: UserConfig) -> set[str]:
     return {*users.users, *(f"{name}!{token}" for name, user in users.users.items() for token in user.tokens)}
 
 
-def pruned(tree: Tree, former_ids: Set[str], users: UserConfig) -> dict[str, bytes | None]:
-    """The files to write (None: delete) together with `users`.
+def pruned(
+    tree: Tree, former_ids: Set[str], users: UserConfig, read: Callable[[str], bytes | None]
+) -> dict[str, bytes | None]:
+    """The files to write (None: delete) together with `users`. `read` includes the other changes of the same commit.
 
     A new ID is treated like a deleted one, because an editor or an earlier release may have left records behind."""
     current_ids = auth_ids(users)
@@ -25,7 +27,7 @@ def pruned(tree: Tree, former_ids: Set[str], users: UserConfig) -> dict[str, byt
     files: dict[str, bytes | None] = dict(guest_lifecycle.pruned_trash(tree, remaining))
     if stored := {f"{saved_keys.FOLDER}/{each.name}" for each in tree.listing(saved_keys.FOLDER) or ()}:
         files |= dict.fromkeys(sorted(stored.difference(map(saved_keys.path_of, remaining.users))))
-    before = tree.read(schedules.PATH) or b""
+    before = read(schedules.PATH) or b""
     if (after := schedules.without_owners(before, current_ids ^ former_ids)) != before:
         files[schedules.PATH] = after
     return files
