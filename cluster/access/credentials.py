@@ -28,9 +28,13 @@ class Credentials(Protocol):
 
 def revoke(files: Credentials, user: str, until_s: int) -> None:
     """The password, token secrets and second factors, and the tickets that were issued up to `until_s`."""
-    if realm_of(user) == "pve":
-        files.shadow.of.pop(user.rpartition("@")[0], None)
+    delete_password(files, user)
     for token in [each for each in files.tokens.of if split_token(each)[0] == user]:
         del files.tokens.of[token]
     files.factors.forget(user)
     files.sessions.end_all(user, until_s)
+
+
+def delete_password(files: Credentials, user: str) -> None:
+    if realm_of(user) == "pve":
+        files.shadow.of.pop(user.rpartition("@")[0], None)

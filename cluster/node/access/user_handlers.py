@@ -95,7 +95,8 @@ class UserHandlers:
         def edit(draft: Draft) -> None:
             edits.add_user(draft.users, request.userid, user, request.groups)
             # An earlier user with this ID may have been deleted in an editor.
-            credentials.revoke(draft, request.userid, self.sessions.issued_until_s(request.userid))
+            credentials.delete_password(draft, request.userid)
+            self.sessions.end_in(draft, request.userid)
             if stored is not None:
                 put_hash(draft, request.userid, stored)
 

@@ -108,7 +108,7 @@ def _check_schedule_owners(draft: Draft) -> None:
     if not owners:
         return
     present, remaining = (auth_ids(user_cfg.parse(read(user_cfg.PATH) or b"")) for read in (draft.read, draft.result))
-    for version in draft.past.versions(user_cfg.PATH):
+    for version in draft.past.versions(user_cfg.PATH) if draft.past.versions else ():
         remaining -= present - auth_ids(user_cfg.parse(version))
     for name, owner in sorted(owners.items()):
         if owner not in remaining:

@@ -32,7 +32,7 @@ class Past:
     changed: frozenset[str]  # every path that may differ now
     edits: tuple[Edit, ...] | None = None  # oldest first; None if they are unknown, as for a discarded change
     renames: tuple[tuple[str, str], ...] = ()  # of nodes, oldest first: the former and the new name
-    versions: Callable[[str], Iterable[bytes]] = lambda _path: ()  # a file's known contents since; empty if absent
+    versions: Callable[[str], Iterable[bytes]] | None = None  # a file's contents since; None if they are unknown
 
     def read(self, path: str) -> bytes | None:
         content = self.content(path)
