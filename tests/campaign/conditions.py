@@ -508,7 +508,7 @@ def second_administrator(world, host):
 def repaired_by_mistake(world, host):
     """A node that is cut off gets two repairs with typos, so its version overtakes the cluster's."""
     name = world.name_of(world.pick(set(world.members) - {host} if len(world.members) > 2 else ()))
-    if not world.is_majority(set(world.members) - {host}):
+    if not world.is_majority(set(world.healthy) - {host}):
         raise NotApplicable
     with impairing(world, host):
         with web_port_cut(world, host):
@@ -523,7 +523,7 @@ def repaired_by_mistake(world, host):
 @condition("invalid-edit", exclusive=True)
 def invalid_edit(world, host):
     """One host's own corosync.conf gets a higher version and a setting that corosync rejects. Then all lose power."""
-    if not world.is_majority(set(world.members) - {host}):
+    if not world.is_majority(set(world.healthy) - {host}):
         raise NotApplicable
     text = host.path(advice.CONF).read_text().replace("totem {", "totem {\n  crypto_cipher: aes265")
     with impairing(world, host):
