@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import dataclass, field, replace
-from typing import Any, Literal, NotRequired, TypedDict
+from typing import Any, NotRequired, TypedDict
 
 from cluster.message import with_guest_name
 
@@ -345,9 +345,6 @@ class PartialPartition:
     withdrawn: tuple[str, ...]
 
 
-Exclusion = Literal["", "removed", "not-listed", "keys-refused"]
-
-
 @dataclass(frozen=True, slots=True)
 class ClusterState:
     """Everything a page needs about the cluster, seen from one node. `name` is empty on a stand-alone node.
@@ -373,7 +370,7 @@ class ClusterState:
     encrypted: bool | None = None
     availability: AvailabilityState | None = None  # while guests are protected
     partition: PartialPartition | None = None
-    exclusion: Exclusion = ""  # why the members do not accept this node; `problem` explains it
+    exclusion: str = ""  # "removed", "not-listed" or "keys-refused"; `problem` explains it
 
     @property
     def in_cluster(self) -> bool:

@@ -58,6 +58,7 @@ def test_an_edit_on_one_node_is_seen_on_anothers_open_page_and_so_is_restoring_t
         expect(rows.first).to_contain_text("alpha")
 
         rows.nth(1).get_by_role("button", name=re.compile("^Restore")).click()
+        pages.dialog(beta).get_by_role("button", name="Restore").click()
         expect(watched).to_have_text(FIRST)
         expect(rows).to_have_count(3)
         expect(alpha.get_by_label("Content of datacenter.cfg")).to_have_text(FIRST)

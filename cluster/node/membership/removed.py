@@ -14,7 +14,6 @@ from cluster.corosync.conf import Document
 from cluster.engine.base import EngineLost
 from cluster.membership.removal import tombstone
 from cluster.message import Message
-from cluster.model import Exclusion
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
@@ -71,7 +70,8 @@ class Removed(NodeService):
         )
 
     @property
-    def exclusion(self) -> Exclusion:
+    def exclusion(self) -> str:
+        """The value of `ClusterState.exclusion`."""
         if not self.sentence:
             return "keys-refused" if self.readmission.refusal else ""
         document = self._local_store.document()
