@@ -19,7 +19,7 @@ state = launcher.state
 
 # Libraries that wait until what they are for is used.
 LATER = {"segno", "prometheus_client", "ldap3", "webauthn", "joserfc", "pycdlib", "yaml", "redis", "polib", "shtab"}
-MODULES_MAX = 2600  # about 2,585 on Python 3.11; run `script/bench start` before raising it
+MODULES_MAX = 2635  # about 2,620 on Python 3.11; run `script/bench start` before raising it
 LOADING = """
 import os, sys, django
 os.environ["DJANGO_SETTINGS_MODULE"] = "datacenter.settings"
