@@ -248,7 +248,7 @@ def test_a_lock_ends_on_request_after_120_seconds_and_not_before(mount: Mounted)
 
 
 def test_the_manual_s_lock_example_takes_over_an_expired_lock(mount: Mounted) -> None:
-    (example,) = re.findall("```sh\n(lock=.*?)```", (ROOT / "docs/reference/files.md").read_text(), re.DOTALL)
+    (example,) = re.findall("```text\n(lock=.*?)```", (ROOT / "docs/reference/files.md").read_text(), re.DOTALL)
     (mount.path / "counter").write_text("1\n")
     (mount.path / "priv/lock/counter").mkdir()
     mount.command("later", 121)
