@@ -57,7 +57,8 @@ class Turn(msgspec.Struct, frozen=True):
 
 class RollingUpdate(msgspec.Struct, frozen=True):
     """A rolling update. `start` and `changed` are Unix times. `message` is the reason for a failure or a wait.
-    `release` is the version of an uploaded release, once any node is known to have one."""
+    `release` is the version of an uploaded release, once any node is known to have one. With `at_once`, the update
+    was not scheduled."""
 
     id: str
     user: str
@@ -70,6 +71,11 @@ class RollingUpdate(msgspec.Struct, frozen=True):
     restart: bool = False
     shutdown: bool = False
     release: str = ""
+    at_once: bool = False
+
+    def is_due(self, now_s: float) -> bool:
+        """Only a scheduled start depends on the clock, which may differ between the nodes."""
+        return self.at_once or self.start <= now_s or any(each.step != "waiting" for each in self.nodes)
 
     @property
     def current(self) -> Turn | None:

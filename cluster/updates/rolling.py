@@ -46,11 +46,12 @@ def failed(run: RollingUpdate, reason: str) -> RollingUpdate:
 
 def is_under_way(run: RollingUpdate | None, now_s: float) -> bool:
     """Unlike `is_working`, also between two nodes."""
-    return run is not None and (run.is_working or (run.state == "running" and run.start <= now_s))
+    return run is not None and (run.is_working or (run.state == "running" and run.is_due(now_s)))
 
 
-def is_late(run: RollingUpdate, now_s: float) -> bool:
-    return now_s > max(run.start, run.changed) + LATE_S
+def is_late(run: RollingUpdate, now_s: float, unchanged_s: float) -> bool:
+    """`unchanged_s` is how long ago this node saw the record change. Its dates are from other nodes' clocks."""
+    return unchanged_s > LATE_S and now_s > max(run.start, run.changed) + LATE_S
 
 
 def offline_limit_s(turn: Turn) -> float:

@@ -41,7 +41,7 @@ STEPS = {
 
 async def context(request: Any) -> dict[str, Any]:
     run: RollingUpdate | None = await internal_call.ask(request, "GET", ROLLING)
-    is_scheduled = run is not None and run.state == "running" and not run.is_working and run.start > time.time()
+    is_scheduled = run is not None and run.state == "running" and not run.is_due(time.time())
     level, label, actions = STATES["scheduled" if is_scheduled else run.state if run else "done"]
     privs = await Privileges.of(request)
     return {

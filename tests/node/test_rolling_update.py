@@ -33,10 +33,21 @@ async def run(node, *turns, user="root@pam", age_s=0, **fields):
     return await ended(node)
 
 
-async def test_an_update_that_missed_its_time_waits_to_be_resumed(node):
-    assert "more than an hour late" in (await run(node, Turn("alpha"), age_s=7200)).message
-    await node.ask(ControlUpdate("resume"))
-    assert (await ended(node)).state == "done"
+async def test_an_update_that_missed_its_time_waits_to_be_resumed(tmp_path, time_machine):
+    now_s = int(time.time())
+    async with alone(tmp_path) as node:
+        record = RollingUpdate("1", "root@pam", now_s + 3600, now_s, (Turn("alpha"),))
+        await node.write(rolling.PATH, codec.pack_json(record).decode())
+    time_machine.move_to(now_s + 3 * 3600)
+    async with alone(tmp_path) as node:
+        assert "more than an hour late" in (await ended(node)).message
+        await node.ask(ControlUpdate("resume"))
+        assert (await ended(node)).state == "done"
+
+
+@pytest.mark.parametrize("age_s", [7200, -7200])
+async def test_an_update_runs_although_the_node_that_started_it_has_another_clock(node, age_s):
+    assert (await run(node, Turn("alpha"), age_s=age_s, at_once=True)).state == "done"
 
 
 @pytest.mark.parametrize(("release", "warns"), [("99.0", True), ("0.1", False), ("", False)])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import math
 import time
 from collections.abc import Callable
 from functools import partial
@@ -13,7 +14,7 @@ from msgspec.structs import replace
 from cluster.alerts.condition import Condition
 from cluster.control.update_requests import RollingUpdate, Turn
 from cluster.deadline import wait_for_event
-from cluster.errors import NoQuorum, OutcomeUnknown, QuireError
+from cluster.errors import NoQuorum, OutcomeUnknown, QuireError, TaskFailed
 from cluster.message import Message, clipped
 from cluster.node.access.rights import Rights
 from cluster.node.lifecycle import NodeService
@@ -21,6 +22,7 @@ from cluster.node.polling import until
 from cluster.node.store.local_store import LocalStore
 from cluster.node.updates.record import may_update
 from cluster.node.updates.steps import READ_ONLY, WAIT_S, Interrupted, Steps
+from cluster.replica.effects import Committed
 from cluster.updates import rolling
 
 ACTIVE_S, IDLE_S = 1.0, 60.0
@@ -36,7 +38,8 @@ class UpdateDriver(NodeService):
         self._record, self._is_shutting_down = steps.record, is_shutting_down
         self._due, self._online_s = asyncio.Event(), time.monotonic()
         self._seen: RollingUpdate | None = None
-        store.committed.connect(lambda _changes, _whole: self._committed())
+        self._changed_s = -math.inf  # when this daemon saw the record being written
+        store.committed.connect(self._committed)
         store.phase_changed.connect(self._due.set)
 
     def conditions(self) -> tuple[Condition, ...]:
@@ -45,7 +48,9 @@ class UpdateDriver(NodeService):
             return ()
         return (Condition(f"update-failed/{run.id}", "update-failed", run.current.node, clipped(run.message, 400)),)
 
-    def _committed(self) -> None:
+    def _committed(self, changes: tuple[Committed, ...], _whole: bool) -> None:
+        if any(each.path == rolling.PATH for one in changes if one.applied is not None for each in one.applied.paths):
+            self._changed_s = time.monotonic()
         if self._record.read() != self._seen:
             self._online_s = time.monotonic()
             self._due.set()
@@ -55,7 +60,7 @@ class UpdateDriver(NodeService):
             self._due.clear()
             run = self._seen = self._record.read() if self._store.is_open else None
             turn = run.current if run and run.state in ("running", "pausing") else None
-            if run and turn and self._is_writable() and (run.is_working or time.time() >= run.start):
+            if run and turn and self._is_writable() and run.is_due(time.time()):
                 try:
                     await (self._take_turn if turn.node == self._node else self._supervise)(run, turn)
                 except QuireError as error:
@@ -74,6 +79,8 @@ class UpdateDriver(NodeService):
         try:
             may_update(self._rights, run)  # it may have been scheduled long ago
             self._rights.demand(run.user, f"/nodes/{self._node}", "Sys.Modify", "Sys.PowerMgmt")
+            if turn.step == "waiting" and rolling.is_late(run, time.time(), time.monotonic() - self._changed_s):
+                raise TaskFailed(Message("The update is more than an hour late. Resume it if now is a good time."))
             outcome = partial(rolling.with_turn, turn=await self._steps.carry_out(run, turn))
         except (Interrupted, NoQuorum, OutcomeUnknown):
             return

@@ -88,6 +88,7 @@ class UpdateHandlers:
             user=request.user,
             start=request.start or now_s,
             changed=now_s,
+            at_once=not request.start,
             nodes=tuple(turns),
             reboot=request.reboot,
             restart=request.restart,

@@ -69,8 +69,6 @@ class Steps:
         return after
 
     async def _begin(self, run: RollingUpdate, turn: Turn) -> Turn:
-        if rolling.is_late(run, time.time()):
-            raise TaskFailed(Message("The update is more than an hour late. Resume it if now is a good time."))
         return replace(turn, step="refresh")
 
     async def _refresh(self, run: RollingUpdate, turn: Turn) -> Turn:
