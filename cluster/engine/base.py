@@ -106,6 +106,7 @@ class LoadedConfig:
 
     config_version: int = 0  # 0 if unknown
     encrypted: bool | None = None  # None if unknown or not applicable
+    cluster_name: str = ""  # corosync keeps it until it restarts
 
 
 @dataclass(frozen=True, slots=True)

@@ -63,7 +63,7 @@ def _loaded_config(cmap: Cmap) -> LoadedConfig:
         value = cmap.get(f"totem.{key}")
         return default if value is None else str(value)
 
-    return LoadedConfig(cmap.number("totem.config_version") or 0, encrypts(totem))
+    return LoadedConfig(cmap.number("totem.config_version") or 0, encrypts(totem), totem("cluster_name", ""))
 
 
 def read_links(cfg: Cfg, statistics: Cmap, peers: Iterable[int]) -> tuple[LinkStatus, ...]:

@@ -42,7 +42,7 @@ from cluster.node.status.messages import Witnessed, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
-POLL_S = 1.0
+POLL_S, STOP_S = 1.0, 2.0
 PUBLISH_EVERY_POLLS = 60
 START_AGAIN_S = (1.0, 2.0, 5.0, 10.0)
 BUSY = Message("The witness is being set up or removed right now. Wait for that task to end.")
@@ -147,7 +147,16 @@ class Witness(NodeService):
         elif not service.is_running() and time.monotonic() >= self._start_again_s:
             self._start_again_s = time.monotonic() + START_AGAIN_S[min(self._starts, len(START_AGAIN_S) - 1)]
             self._starts += 1
-            await service.start()
+            await self._start(document)
+
+    async def _start(self, document: conf.Document) -> None:
+        """The QDevice sends corosync's cluster name, which must be the one in its certificate."""
+        loaded = await self._local_store.connection.engine.configuration()
+        if loaded.cluster_name == document.cluster_name:
+            await self._service.start()
+        elif loaded.config_version == document.config_version and self._local_store.own_copy() == document:
+            log.warning("Restarting corosync, which still has the cluster's former name.")
+            await self._local_store.restart_engine(STOP_S)
 
     async def _read_status(self, trouble: str) -> WitnessSeen:
         before = self._seen
