@@ -7,6 +7,8 @@ import os
 import tempfile
 from pathlib import Path
 
+from cluster.message import Message
+
 INODES_MIN = 8
 
 
@@ -17,6 +19,13 @@ def lacks_inodes(folder: Path | str) -> bool:
     except OSError:
         return False
     return stats.f_files > 0 and stats.f_favail < INODES_MIN
+
+
+def disk_fault(error: BaseException) -> str:
+    """The cause of an otherwise unexpected error, if the disk has refused a write. Any write may meet that."""
+    if isinstance(error, OSError) and error.errno in (errno.ENOSPC, errno.EDQUOT, errno.EROFS):
+        return Message("The disk cannot be written: {reason}.", reason=os.strerror(error.errno))
+    return ""
 
 
 def is_full(folder: Path | str, needed_bytes: int) -> bool:

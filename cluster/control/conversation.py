@@ -21,6 +21,7 @@ from cluster.control.framing import Deframer
 from cluster.control.line import Line
 from cluster.control.request import Request
 from cluster.deadline import time_limit, time_limit_at
+from cluster.disk_space import disk_fault
 from cluster.errors import Busy, InvalidInput, OutcomeUnknown, QuireError, Unavailable
 from cluster.message import Message
 from cluster.secret import Secret
@@ -161,8 +162,8 @@ class Conversation:
             frame = protocol.result_frame(number, await self._answer(request, method))
         except QuireError as error:
             frame = protocol.error_frame(number, error)
-        except Exception:
-            frame = protocol.error_frame(number, _fault(method))
+        except Exception as error:
+            frame = protocol.error_frame(number, _fault(method, error))
         await self._send(frame)
 
     async def _open_line(self, number: int, request: Request, method: str) -> None:
@@ -227,8 +228,8 @@ class Conversation:
             return protocol.end_frame(number)
         except QuireError as error:
             return protocol.error_frame(number, error)
-        except Exception:
-            return protocol.error_frame(number, _fault("a stream"))
+        except Exception as error:
+            return protocol.error_frame(number, _fault("a stream", error))
         finally:
             if isinstance(items, AsyncGenerator):
                 await items.aclose()
@@ -283,8 +284,10 @@ class Outbox:
         return few and (not self._frames or self._bytes + size <= STREAM_BYTES_MAX)
 
 
-def _fault(method: str) -> QuireError:
+def _fault(method: str, error: Exception) -> QuireError:
     """Logs the current exception under a reference number, and returns the error for the client."""
     number = secrets.token_hex(4)
     log.exception("%s failed with a fault of the daemon's own, number %s", method, number)
-    return QuireError(f"The daemon failed at {method}. Its log tells more under the number {number}.")
+    return QuireError(
+        disk_fault(error) or f"The daemon failed at {method}. Its log tells more under the number {number}."
+    )

@@ -12,6 +12,7 @@ from dataclasses import dataclass, field
 from typing import Any, Protocol, TypeVar
 
 from cluster.deadline import time_limit
+from cluster.disk_space import disk_fault
 from cluster.errors import QuireError, TaskFailed, Unavailable
 from cluster.membership.workflow.journal import Journal, Record
 from cluster.message import Message, joined
@@ -238,7 +239,7 @@ def _reason(error: Exception, deadline_s: float) -> str:
         return Message("timed out after {seconds} s.", seconds=f"{deadline_s:g}")
     # The text of an unexpected error could contain secrets, so only the daemon's log gets it.
     _log.error("a step failed unexpectedly", exc_info=error)
-    return f"an internal error ({type(error).__name__}), see the daemon's log."
+    return disk_fault(error) or f"an internal error ({type(error).__name__}), see the daemon's log."
 
 
 def _sentence(text: str) -> str:

@@ -15,6 +15,7 @@ from collections.abc import Awaitable, Callable, Iterable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
 
+from cluster.disk_space import disk_fault
 from cluster.errors import Busy, NotFound, QuireError, Unavailable
 from cluster.events import task_text
 from cluster.message import Message
@@ -202,7 +203,7 @@ class TaskRunner(NodeService):
         except Exception as error:
             # The text of a surprise may hold anything; it goes to the daemon's own log, not to the task's readers.
             _log.exception("task %s failed unexpectedly", upid)
-            status = f"internal error ({type(error).__name__}), see the daemon's log"
+            status = disk_fault(error) or f"internal error ({type(error).__name__}), see the daemon's log"
         else:
             status = f"WARNINGS: {context.warnings}" if context.warnings else "OK"
         context._last(_last_line(status))

@@ -13,6 +13,7 @@ from cluster.ceph.operations import record
 from cluster.ceph.operations.record import LOCK_OWNER, Operation, Step
 from cluster.ceph.operations.titles import title
 from cluster.deadline import wait_for_event
+from cluster.disk_space import disk_fault
 from cluster.errors import NoQuorum, OutcomeUnknown, QuireError, TaskFailed
 from cluster.message import Message, clipped
 from cluster.node.ceph.operations import progress
@@ -133,7 +134,7 @@ class Worker:
             outcome = partial(Operation.failed, node=self._node, reason=clipped(error.message, MESSAGE_MAX))
         except Exception as error:  # otherwise the step would be repeated forever
             log.exception("A step of the Ceph operation failed unexpectedly")
-            reason = f"internal error ({type(error).__name__}), see the daemon's log"
+            reason = disk_fault(error) or f"internal error ({type(error).__name__}), see the daemon's log"
             outcome = partial(Operation.failed, node=self._node, reason=reason)
         with contextlib.suppress(NoQuorum, OutcomeUnknown):
             await self._journal.change(operation, outcome)
