@@ -22,6 +22,8 @@ from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
 from cluster.engine import wire
 from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, Unauthenticated, Unavailable
+from cluster.membership import roles
+from cluster.membership.removal import tombstone
 from cluster.node.access.passwords import prepare_hash
 from tests.membership.test_killed_daemon import PASSWORD, READY_S, Node, wait_until
 from tests.node.trio import finish, join
@@ -209,10 +211,18 @@ def test_a_dead_node_is_removed_and_leaving_without_quorum_needs_force(trio):
     wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, 20, "gamma is gone")
     alpha.client.call(RemoveNode("gamma"), timeout_s=30)
     wait_until(lambda: len(state(beta)["nodes"]) == 2, 20, "beta knows")
+    # A later node named beta would inherit the role, or be refused as an unfinished replacement.
+    past = {
+        roles.witness_path("beta"): b"",
+        tombstone.stone_path("beta"): tombstone.write(tombstone.Tombstone("beta", 9, 1, {}, 0, "", replaced=True)),
+    }
+    for path, data in past.items():
+        alpha.client.call(StoreWrite(path, data))
     beta.stop()
     wait_until(lambda: not state(alpha)["store"]["writable"], 20, "alpha has lost its quorum")
     assert "Use force" in leave(alpha)
     assert leave(alpha, force=True).startswith("WARNINGS")
+    assert past.keys().isdisjoint(alpha.files())
     assert state(alpha)["name"] == "" and state(alpha)["store"]["writable"]
     beta.is_ready = lambda: has_a_problem(beta)  # it comes back to a cluster whose other node is none of it any more
     beta.start()

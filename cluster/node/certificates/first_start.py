@@ -77,4 +77,4 @@ def is_pristine(paths: Iterable[str], node: str) -> bool:
 
 def is_the_clusters(path: str, node: str, *, others: bool) -> bool:
     """Whether `node` deletes this path when it leaves the cluster. `others` includes the other nodes' directories."""
-    return declaration_of(path).stays_with_cluster if node_of(path) in ("", node) else others
+    return declaration_of(path).stays_with_cluster or (others and node_of(path) not in ("", node))

@@ -25,6 +25,7 @@ from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
 from cluster.membership.removal import tombstone
+from cluster.membership.removal.retired import tombstones
 from cluster.membership.tree_change import NOTHING, TreeChange
 from cluster.model import Node, StoreState
 from cluster.node.access.tickets import FormerKeys, TicketKeys
@@ -234,8 +235,11 @@ class NodeHost:
         archived = () if self.name in members else await self.store_paths()
         await self.store_clean(restored := tombstone.own_again(archived, self.name))
         paths = (path for _, path in restored.moved if path not in files)
-        if stale := tuple(path for path in paths if first_start.is_the_clusters(path, self.name, others=False)):
-            await self.store_clean(TreeChange(removed=stale))
+        stale = [path for path in paths if first_start.is_the_clusters(path, self.name, others=False)]
+        # In a new cluster, a replacement would count as unfinished, because the successor is not listed.
+        stale += [tombstone.stone_path(each.name) for each in await tombstones(self) if each.is_retired]
+        if stale:
+            await self.store_clean(TreeChange(removed=tuple(stale)))
         await self.store_write_all(files)
         self._renew_certificate()
 
