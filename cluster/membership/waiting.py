@@ -5,11 +5,12 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 
 from cluster.engine.base import EngineStatus
-from cluster.errors import Unavailable
+from cluster.errors import Conflict, Unavailable
 from cluster.membership.host import Host
 from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_NEXT
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.steps import Run
+from cluster.message import Message
 from cluster.model import Node, StoreState
 from cluster.replica.operations import digest_of
 
@@ -17,17 +18,28 @@ POLL_S = 0.1
 FAST_POLL_S, FAST_POLL_FOR_S = 0.02, 5.0  # a healthy node is ready within this time
 ENGINE_STATUS_EVERY_S = 0.5  # each read opens five connections to corosync
 LOG_EVERY_S = 2.0  # limits the log lines of a flapping reason
+REMEDY_EVERY_S = 4.0
 LINKS_NAMED_MAX = 3
 SETTLED_S = 3.0
-KEY_S = 5.0
+KEY_S = DAEMONS_S = 5.0
 
 
-async def until_quorate(host: Host, nodes: Sequence[Node], run: Run, clock: Clock, timeout_s: float) -> None:
-    """Raises Unavailable with the reason after `timeout_s`."""
-    reason, next_read_s = "", clock.monotonic_s()
+async def until_quorate(
+    host: Host,
+    nodes: Sequence[Node],
+    run: Run,
+    clock: Clock,
+    timeout_s: float,
+    remedy: Callable[[], Awaitable[None]] | None = None,
+) -> None:
+    """`remedy` is called every few seconds. Raises Unavailable with the reason after `timeout_s`."""
+    reason, next_read_s, next_remedy_s = "", clock.monotonic_s(), clock.monotonic_s() + REMEDY_EVERY_S
 
     async def missing() -> str:
-        nonlocal reason, next_read_s
+        nonlocal reason, next_read_s, next_remedy_s
+        if remedy is not None and clock.monotonic_s() >= next_remedy_s:
+            await remedy()
+            next_remedy_s = clock.monotonic_s() + REMEDY_EVERY_S
         # A writable store suggests that quorum has just arrived, and is cheap to check.
         if clock.monotonic_s() >= next_read_s or (await host.store_state()).writable:
             reason = why_not_quorate(await host.engine_status(), nodes, host.name)
@@ -53,6 +65,21 @@ async def settled(host: Host, clock: Clock, timeout_s: float = SETTLED_S) -> Sto
     while not (state := await host.store_state()).writable and clock.monotonic_s() < end_s:
         await clock.sleep(POLL_S)
     return state
+
+
+async def until_daemons_respond(host: Host, nodes: Sequence[Node], clock: Clock) -> None:
+    """Before a node is added: a corosync that does not learn of it keeps the ring from settling. Raises Conflict."""
+    end_s = clock.monotonic_s() + DAEMONS_S
+    while True:
+        ring, online = (await host.engine_status()).nodes, await host.online_nodes()
+        silent = [node.name for node in nodes if node.node_id in ring and node.name not in online]
+        if not silent:
+            return
+        if clock.monotonic_s() >= end_s:
+            raise Conflict(
+                Message("corosync runs on {name}, but quire-node does not. Start it there first.", name=silent[0])
+            )
+        await clock.sleep(ENGINE_STATUS_EVERY_S)
 
 
 async def until_key_rotated(host: Host, nodes: Sequence[Node], clock: Clock, timeout_s: float = KEY_S) -> None:

@@ -257,6 +257,16 @@ async def test_a_node_that_was_online_is_not_withdrawn_by_the_clock(world, alpha
     assert world.new_additions(world.alpha).pending == ("beta",)
 
 
+async def test_an_addition_is_not_forgotten_while_a_store_without_quorum_does_not_show_it(world, alpha):
+    store = world.alpha.disk.store
+    before = store.files["corosync.conf"]
+    await alpha.add("beta", {0: "10.0.0.2"})
+    store.files["corosync.conf"], store.voters = before, {"beta"}
+    world.clock.now_s += 1000
+    await alpha.check()
+    assert alpha.pending == ("beta",)
+
+
 async def test_a_withdrawal_that_fails_is_tried_again(world, alpha):
     await alpha.add("beta", {0: "10.0.0.2"})
     world.clock.now_s += 241

@@ -88,6 +88,8 @@ class Additions:
             await self._check_quorum()
             document, digest = await self._document()
             await self._check_free(name, document)
+            members = [each for each in document.nodes() if each.name != name and each.name not in self.pending]
+            await waiting.until_daemons_respond(self._host, members, self._clock)
             old = await predecessor(self._host, name) if name in self.pending or not document.node(name) else None
             if token and token.node:
                 await self._check_bound_token(token, old.node_id if old else None, force)
@@ -261,7 +263,9 @@ class Additions:
 
     async def _withdraw(self, member: PendingMember, reason: str) -> None:
         document, digest = await self._document()
-        if document.node(member.node) is not None:
+        if document.node(member.node) is None:
+            await self._check_quorum()  # after a power cut, the addition may be in the log but not in the tree yet
+        else:
             without = await witness_rule.fit(self._host, _without(document, member))
             withdrawn = member.node if member.former is None else ""
             await self._host.write_configuration(conf.render(without).encode(), digest, withdrawn)

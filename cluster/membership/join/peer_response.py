@@ -26,6 +26,7 @@ class PeerCluster:
     name: str
     nodes: frozenset[str]
     links: Mapping[int, str]
+    config_version: int = 0
 
 
 @dataclass(frozen=True, slots=True)
@@ -57,7 +58,10 @@ def read_join_information(data: Any, fingerprint: str) -> PeerCluster:
         raise PeerError("The peer's join information is invalid.") from error
     if not isinstance(reported, str) or fingerprint.upper() not in (reported.upper(), previous):
         raise PeerError(f"The peer reports the certificate {str(reported)[:100]!r}, but presents a different one.")
-    return PeerCluster(name, frozenset(entries), links)
+    version = str(totem.get("config_version"))
+    return PeerCluster(
+        name, frozenset(entries), links, int(version) if version.isdecimal() and len(version) < 19 else 0
+    )
 
 
 def read_api_version(data: Any) -> int:

@@ -5,6 +5,7 @@ The join is complete once the store is synchronized. An earlier failure is rolle
 from __future__ import annotations
 
 import asyncio
+import contextlib
 from collections import Counter
 from collections.abc import Awaitable, Callable, Mapping
 from functools import partial
@@ -13,7 +14,9 @@ from typing import Any
 from msgspec.structs import replace
 
 from cluster.control.membership_requests import Preview
-from cluster.errors import Conflict, PeerError, PeerRefused
+from cluster.corosync import conf
+from cluster.deadline import time_limit
+from cluster.errors import Conflict, PeerError, PeerRefused, QuireError
 from cluster.health import preflight as checks
 from cluster.membership import ceph, create, roles, waiting
 from cluster.membership.create import engine_word
@@ -128,6 +131,7 @@ class _Joining:
         self._running: frozenset[int] = frozenset()
         self._imported: Mapping[str, bytes] = {}
         self._reported: set[str] = set()
+        self._raised_version = 0
         self._joined: Joined
 
     def workflow(self) -> Workflow:
@@ -370,7 +374,18 @@ class _Joining:
         await self._host.start_engine()
 
     async def _quorate(self, run: Run) -> None:
-        await waiting.until_quorate(self._host, self._addition.nodes, run, self._clock, QUORATE_S)
+        await waiting.until_quorate(self._host, self._addition.nodes, run, self._clock, QUORATE_S, self._follow_version)
+
+    async def _follow_version(self) -> None:
+        """corosync exits when it meets a higher version, which another change may have made since the addition."""
+        with contextlib.suppress(QuireError, TimeoutError):
+            async with time_limit(waiting.REMEDY_EVERY_S):
+                cluster = peer_response.read_join_information(await self._join_information(), self._plan.fingerprint)
+            document = conf.parse(self._addition.conf)
+            if cluster.config_version > max(document.config_version, self._raised_version):
+                text = conf.render(conf.with_version(document, cluster.config_version))
+                await self._host.install_configuration(text.encode(), self._addition.key)
+                self._raised_version = cluster.config_version
 
     async def _sync(self, run: Run) -> None:
         await waiting.until_synchronised(self._host, run, self._clock, SYNCHRONISED_S)
@@ -395,6 +410,8 @@ class _Joining:
 
     async def _settle(self, run: Run) -> None:
         await self._host.settle()
+        if self._raised_version:  # the store has the content of that version
+            await self._host.activate_configuration()
         await self._host.cluster_log(f"{self._host.name} joined the cluster {self._addition.cluster_name}")
 
 

@@ -76,6 +76,7 @@ async def _prepared(
     state = await waiting.settled(host, clock)
     if not state.writable:
         raise NoQuorum(Message("The removal of {name} cannot be undone now: {reason}", name=name, reason=state.reason))
+    await waiting.until_daemons_respond(host, document.nodes(), clock)
     changed = conf.render(await witness_rule.fit(host, conf.add_node(document, stone.node))).encode()
     await host.check_configuration(changed)
     change, warnings = await restoration(host, stone)

@@ -328,7 +328,7 @@ class Workflows(NodeService):
             log.error("Could not roll back an interrupted workflow: %s", error.message)
             return
         if resumed is not None:
-            log.warning("An interrupted workflow: %s", resumed.status)
+            log.warning("An interrupted workflow: %s", " ".join((*resumed.lines, resumed.status)))
             self._tasks.conclude(resumed.upid, resumed.lines, resumed.status)
 
     def _begin(self, type_: str, id_: str, user: str, work: Work) -> str:
