@@ -12,6 +12,7 @@ from collections.abc import Callable
 
 from cluster.corosync.conf import Document
 from cluster.engine.base import EngineLost
+from cluster.membership import versions
 from cluster.membership.removal import tombstone
 from cluster.message import Message
 from cluster.node.lifecycle import NodeService
@@ -19,6 +20,7 @@ from cluster.node.membership.readmission import Readmission
 from cluster.node.membership.tombstones import was_removed
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.machine import CONFIGURATION
 
 POLL_S = 0.2
 GRACE_S = 10.0  # the others may need this node's vote to commit its removal
@@ -44,6 +46,8 @@ class Removed(NodeService):
     def sentence(self) -> str:
         document = self._local_store.document() if self._local_store.is_open else None
         if document is None or self._busy() or self._renamed() or self.readmission.admitted:
+            return ""
+        if not self._local_store.is_listed and self.readmission.notice is None and self._is_about_to_be_listed():
             return ""
         if original := self._copied_from(document):
             return Message(
@@ -76,6 +80,12 @@ class Removed(NodeService):
             return "keys-refused" if self.readmission.refusal else ""
         document = self._local_store.document()
         return "not-listed" if self._is_only_omitted() and document and not self._copied_from(document) else "removed"
+
+    def _is_about_to_be_listed(self) -> bool:
+        """After a power cut, this node's rename may be in the log, but not in the tree until there is quorum."""
+        pending = self._local_store.replica.machine.uncommitted_writes(CONFIGURATION)
+        document = versions.parse_or_none(next(iter(pending), None))
+        return document is not None and document.node(self._name) is not None
 
     def _is_only_omitted(self) -> bool:
         return self.readmission.notice is None and not was_removed(self._local_store.tree, self._name)

@@ -63,13 +63,15 @@ class MembershipStatusHandlers:
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))  # final, so no quorum is needed
         if not self.store.replica.writable:
             return unknown
-        if stone is None or not (stone.reinstated or was_removed(tree, query.node)):
+        is_about_sender = stone is not None and hmac.compare_digest(stone.fingerprint, query.fingerprint)
+        # The record of an undone removal stays after the node's return, and after it has renewed its certificate.
+        if stone is None or not (is_about_sender if stone.reinstated else was_removed(tree, query.node)):
             if listed is None or listed.node_id != request.node_id or not known:
                 return unknown
             key = self.keys.corosync()
             check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
             return _admission(document, key)
-        if not hmac.compare_digest(stone.fingerprint, query.fingerprint) or stone.node_id != request.node_id:
+        if not is_about_sender or stone.node_id != request.node_id:
             return unknown
         if listed is None:
             return MembershipStatus(removed=Removal(stone.time_s, stone.user))

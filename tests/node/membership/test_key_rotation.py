@@ -283,12 +283,19 @@ def test_a_node_let_in_again_keeps_its_newer_key_until_it_has_the_cluster_s_stor
     assert alpha.disk.read_bytes() == b"n" * 256
 
 
-async def ask(office: Office, shown: bytes) -> str:
+async def test_a_node_that_has_renewed_its_certificate_since_its_return_is_admitted_with_the_current_key(office):
+    current = office.here[0].disk.read_bytes()
+    assert await ask(office, current, removed_with="another certificate") == current.decode("latin-1")
+    with pytest.raises(Unauthenticated):
+        await ask(office, b"x" * 256, removed_with="another certificate")
+
+
+async def ask(office: Office, shown: bytes, removed_with: str = "") -> str:
     """The key that gamma is given when it comes up and shows that it holds `shown`."""
     now_s = time.time()
     certificate = certificate_of_gamma()
     seen = certificate_authority.fingerprint(certificate)
-    stone = tombstone.Tombstone("gamma", 3, 1, {}, int(now_s), "root@pam", seen, reinstated=True)
+    stone = tombstone.Tombstone("gamma", 3, 1, {}, int(now_s), "root@pam", removed_with or seen, reinstated=True)
     written = {tombstone.stone_path("gamma"): tombstone.write(stone), "nodes/gamma/pve-ssl.pem": certificate}
     do(office.tree, *(Mkdir(path.rpartition("/")[0], parents=True) for path in written))
     do(office.tree, *(Write(path, data) for path, data in written.items()))
