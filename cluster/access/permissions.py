@@ -96,7 +96,11 @@ class Permissions:
 
     def paths(self) -> list[str]:
         """Those that have entries, and all above them."""
-        return sorted({level for path in self._config.lists for level in _levels(path)})
+        return sorted({level for path in self._config.lists for level in levels(path)})
+
+    def pool_members(self) -> list[str]:
+        """The paths of the guests and storages that are in a pool."""
+        return list(self._pools)
 
     def alike(self) -> list[list[str]]:
         """Every path on which somebody may hold something else than above it, members of pools among them; those
@@ -111,15 +115,15 @@ class Permissions:
     def sources(self, path: str) -> set[str]:
         """The paths whose entries can apply to this one."""
         starts = (path, *(f"/pool/{name}" for name in self.place(path).pools))
-        return {level for start in starts for level in _levels(start)}
+        return {level for start in starts for level in levels(start)}
 
     def place(self, path: str) -> Place:
         if path not in self._places:
             if len(self._places) >= KEPT_MAX:
                 self._places.clear()
-            levels = list(_levels(path))
-            nearest = next((level for level in reversed(levels) if level in self._config.lists), "/")
-            self._places[path] = Place(nearest, nearest != levels[-1], self._pools.get(levels[-1], ()))
+            chain = list(levels(path))
+            nearest = next((level for level in reversed(chain) if level in self._config.lists), "/")
+            self._places[path] = Place(nearest, nearest != chain[-1], self._pools.get(chain[-1], ()))
         return self._places[path]
 
     def _held(self, auth_id: str, place: Place) -> Held:
@@ -170,7 +174,7 @@ class Permissions:
         if token is not None and not token.privsep:
             subject = split_token(auth_id)[0]
         found: list[Grant] = []
-        for level in _levels(place.nearest):
+        for level in levels(place.nearest):
             entries = self._config.lists.get(level)
             if entries is None:
                 continue
@@ -190,7 +194,7 @@ def _added_up(grants: list[Grant]) -> Held:
     return held
 
 
-def _levels(path: str) -> Iterator[str]:
+def levels(path: str) -> Iterator[str]:
     yield "/"
     parts = [part for part in path.split("/") if part]
     for depth in range(1, len(parts) + 1):

@@ -5,19 +5,17 @@ from __future__ import annotations
 from collections.abc import Collection, Iterator, Mapping
 
 from cluster.access import domains
-from cluster.access.permissions import Permissions
+from cluster.access.permissions import Grant
 from cluster.access.user_cfg import User, UserConfig
 from cluster.control.store_requests import Returning
 from cluster.formats.sections import Section
 from cluster.message import Message, listed
-from cluster.store_files.user_records import auth_ids
-
-PRIVILEGES_SHOWN = 5
+from cluster.store_files.restore.gained_privileges import is_new, other_gains
 
 
 def returning_access(current: UserConfig, restored: UserConfig, without_secret: Collection[str]) -> list[Returning]:
     """`without_secret` are the users and tokens that have no password or secret to sign in with."""
-    grants = (*_roles(current, restored), *_memberships(current, restored), *_unblocked(current, restored))
+    grants = (*_roles(current, restored), *_memberships(current, restored), *other_gains(current, restored))
     found: list[Returning] = []
     for name, text in _users(current, restored, without_secret):
         found.append({"kind": "user", "name": name, "description": text})
@@ -81,9 +79,8 @@ def _tokens(current: UserConfig, restored: UserConfig, without_secret: Collectio
 def _roles(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
     for path, entries in sorted(restored.lists.items()):
         for subject, roles in sorted(entries.items()):
-            held = current.lists.get(path, {}).get(subject, {})
             for role, propagates in sorted(roles.items()):
-                if role not in held or (propagates and not held[role]):
+                if is_new(current, Grant(role, path, subject, propagates)):
                     yield subject, Message("Role {role} on {path} for {name}", role=role, path=path, name=subject)
     for role, privileges in sorted(restored.roles.items()):
         if added := sorted(privileges - current.roles.get(role, frozenset())):
@@ -98,24 +95,3 @@ def _memberships(current: UserConfig, restored: UserConfig) -> Iterator[tuple[st
         now = current.pools.get(name)
         if added := sorted({*pool.guests, *pool.storages}.difference((*now.guests, *now.storages) if now else ())):
             yield name, Message("Membership of {members} in pool {pool}", members=listed(added), pool=name)
-
-
-def _unblocked(current: UserConfig, restored: UserConfig) -> Iterator[tuple[str, str]]:
-    """An entry replaces the roles from above, so the loss of one, such as NoAccess, can grant privileges too."""
-    before, after, remaining = Permissions(current), Permissions(restored), auth_ids(restored)
-    for path, entries in sorted(current.lists.items()):
-        affected: set[str] = set()
-        for subject, roles in entries.items():
-            unchanged = restored.lists.get(path, {}).get(subject) == roles
-            affected |= _members(current, subject) - (_members(restored, subject) if unchanged else set())
-        for name in sorted(affected & remaining):
-            if gained := sorted(after.held(name, path).keys() - before.held(name, path).keys()):
-                privileges = listed(gained, PRIVILEGES_SHOWN)
-                yield name, Message("{privileges} on {path} for {name}", privileges=privileges, path=path, name=name)
-
-
-def _members(config: UserConfig, subject: str) -> set[str]:
-    if not subject.startswith("@"):
-        return {subject}
-    group = config.groups.get(subject[1:])
-    return group.users if group else set()
