@@ -7,7 +7,7 @@ from typing import TypedDict
 
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
-from cluster.model import LinkTrialState
+from cluster.model import LinkTrialState, Node
 
 
 class LinkRow(TypedDict):
@@ -77,6 +77,11 @@ class ChangeLinks(Request[TaskStarted], tag="cluster.change-links"):
     confirm_s: int = 60
     at_once: bool = False
     user: str = "root@pam"
+
+
+class HostNodeList(Request[list[Node]], tag="cluster.host-node-list"):
+    """The nodes and addresses that a repair starts from: those of this host's corosync.conf if it is newer than the
+    committed file."""
 
 
 class RepairLinks(Request[LinkChangePreview], tag="cluster.repair-links"):

@@ -5,6 +5,7 @@ What may be is the daemon's to say, and its refusals name the fields `link0` …
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass
 from typing import Any
 
@@ -13,13 +14,12 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_http_methods, require_POST
 
-from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RepairLinks, RevertLinks
+from cluster.control.link_requests import ChangeLinks, ConfirmLinks, HostNodeList, RepairLinks, RevertLinks
 from cluster.errors import QuireError
-from cluster.model import LINKS_MAX, ClusterState
+from cluster.model import LINKS_MAX, Node, NodeState
 from datacenter import gateway
 from datacenter.api.permission import ROOT
 from datacenter.membership import dialogs
-from datacenter.membership.words import link_numbers
 from datacenter.pages import fragment, load_snapshot, needs
 from datacenter.session.page import page
 from datacenter.tasks.views import task_window
@@ -38,11 +38,11 @@ class LinkForm:
     new: bool = False
 
 
-def link_forms(cluster: ClusterState) -> list[LinkForm]:
-    """The links there are, and one to add while there is a number free."""
-    used = link_numbers(cluster)
+def link_forms(members: Iterable[Node | NodeState]) -> list[LinkForm]:
+    """The existing links, and one to add if a number is free."""
+    nodes = sorted(members, key=lambda node: node.node_id)
+    used = sorted({link.number for node in nodes for link in node.links})
     free = [number for number in range(LINKS_MAX) if number not in used][:1]
-    nodes = sorted(cluster.nodes, key=lambda node: node.node_id)
     forms = []
     for number in [*used, *free]:
         links = {node.name: link for node in nodes for link in node.links if link.number == number}
@@ -83,7 +83,7 @@ def read_confirm_s(form: QueryDict) -> int:
 @needs(ROOT)
 async def change(request: Any) -> HttpResponse:
     """The dialog, and what it sends. Errors go back to the fields; success is the task's window in its place."""
-    forms = link_forms((await load_snapshot()).cluster)
+    forms = link_forms((await load_snapshot()).cluster.nodes)
     if request.method == "GET":
         template = "membership/_change_links.html"
         return dialogs.custom_form(request, template, _("Edit links"), _("Apply"), links=forms, confirm_s=CONFIRM_S)
@@ -100,8 +100,8 @@ async def change(request: Any) -> HttpResponse:
 @page
 @needs(ROOT)
 async def repair(request: Any) -> HttpResponse:
-    """The dialog shows the committed addresses, and this host's may differ already, so all of them are sent."""
-    forms = [each for each in link_forms((await load_snapshot()).cluster) if not each.new]
+    """Shows this host's addresses, which differ from the committed ones after an earlier repair."""
+    forms = [each for each in link_forms(await gateway.call(HostNodeList())) if not each.new]
     if request.method == "GET":
         template = "membership/_repair_links.html"
         return dialogs.custom_form(request, template, _("Repair links"), _("Repair"), links=forms)

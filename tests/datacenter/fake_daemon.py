@@ -54,6 +54,7 @@ from cluster.model import (
     ClusterState,
     Link,
     MachineState,
+    Node,
     NodeState,
     Quorum,
     Revision,
@@ -147,6 +148,7 @@ class FakeDaemon:
     def __init__(self, socket: Path, listener: Callable[[Change], None] | None = None) -> None:
         self.listener = listener or (lambda change: None)
         self.source, self.number = "first life", 0
+        self.host_nodes: list[Node] = []  # of a corosync.conf that is newer than the committed one
         self.cluster = ClusterState("alpha", engine="loopback", nodes=(node_state("alpha", 1, time.time(), 0),))
         self.tasks: dict[str, TaskState] = {}
         self.timeline = FakeTimeline()
@@ -249,6 +251,10 @@ class FakeDaemon:
             session_requests.RenewAfterJoin: self._renew,
             session_requests.SignOut: lambda request: None,
             paths_ask.LinkHistory: lambda request: link_past(time.time()),
+            paths_ask.HostNodeList: lambda request: (
+                self.host_nodes
+                or [Node(each.name, each.node_id, each.votes, each.links) for each in self.cluster.nodes]
+            ),
             paths_ask.RepairLinks: lambda request: {"steps": [], "warnings": []},
             paths_ask.ChangeLinks: lambda request: {"upid": self.begin("clusterlinks", ("Add link 2",), lambda: None)},
             witnessing.SetUpWitness: lambda request: {"upid": self.begin("clusterwitness", ("Enrol",), lambda: None)},

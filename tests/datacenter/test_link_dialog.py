@@ -7,7 +7,7 @@ from typing import Any
 
 from cluster.control.link_requests import ChangeLinks, ConfirmLinks, RepairLinks, RevertLinks, SetExpected
 from cluster.errors import Conflict
-from cluster.model import LinkTrialState, LoweredVotes
+from cluster.model import Link, LinkTrialState, LoweredVotes, Node
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
 
@@ -63,6 +63,14 @@ async def test_a_node_without_quorum_offers_a_repair_of_all_addresses(visitor: V
         0: "alpha=10.0.0.1,beta= 10.9.0.2,gamma=10.0.0.3",
         1: "alpha=10.1.0.1,beta=10.1.0.2,gamma=10.1.0.3",
     }
+
+
+async def test_a_second_repair_starts_from_this_hosts_addresses(visitor: Visitor, daemon: FakeDaemon) -> None:
+    daemon.form(3)
+    daemon.host_nodes = [Node("alpha", 1, 1, (Link(0, "10.9.0.1"),)), Node("beta", 2, 1, (Link(0, "10.9.0.222"),))]
+    assert 'name="link0-beta" value="10.9.0.222"' in text(await visitor.get(REPAIR))
+    assert (await visitor.post(REPAIR, {"link0-alpha": "10.9.0.1", "link0-beta": "10.9.0.2"})).status_code == 204
+    assert daemon.last(RepairLinks).links == {0: "alpha=10.9.0.1,beta=10.9.0.2"}
 
 
 async def test_what_is_on_trial_is_shown_and_kept_or_taken_back(visitor: Visitor, daemon: FakeDaemon) -> None:

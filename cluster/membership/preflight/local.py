@@ -11,7 +11,7 @@ from typing import Literal
 from cluster.corosync import conf
 from cluster.errors import Conflict
 from cluster.health.findings import Finding, Fix
-from cluster.membership import ceph
+from cluster.membership import ceph, versions
 from cluster.membership.host import Host
 from cluster.membership.preflight.own_addresses import lost_addresses
 from cluster.membership.references import guests_in
@@ -75,7 +75,9 @@ async def _member(host: Host) -> list[Finding]:
     stored, local = await host.store_read("corosync.conf"), await host.read_local_configuration()
     quorate = engine.quorum is not None and engine.quorum.quorate
     document = conf.parse(stored.data) if stored is not None else None
-    lost = lost_addresses(document, host.name, await host.local_addresses())
+    lost = lost_addresses(
+        versions.newest(document, versions.parse_or_none(local)), host.name, await host.local_addresses()
+    )
     silent = ", ".join(f"node {link.peer_node_id} on link {link.link}" for link in engine.links if not link.connected)
     no_status = (
         "The engine is not running." if engine.stopped else f"The engine is not responding: {engine.unanswered}."

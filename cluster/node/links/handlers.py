@@ -13,7 +13,7 @@ from cluster.corosync.conf import Document
 from cluster.errors import InvalidInput, NotFound
 from cluster.membership.links.move_node import Move
 from cluster.message import Message
-from cluster.model import LinkState, LinkTrialState
+from cluster.model import LinkState, LinkTrialState, Node
 from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.links.changes import LinkChanges
@@ -67,6 +67,10 @@ class LinkHandlers:
     @handles(requests.ChangeLinks, require.root)
     async def change(self, request: requests.ChangeLinks) -> TaskStarted:
         return {"upid": self.changes.begin(request)}
+
+    @handles(requests.HostNodeList, require.no_user)
+    async def host_node_list(self, request: requests.HostNodeList) -> list[Node]:
+        return list(self.link_repair.current().nodes())
 
     @handles(requests.RepairLinks, require.root)
     async def repair(self, request: requests.RepairLinks) -> requests.LinkChangePreview:
