@@ -1,7 +1,8 @@
 """Keeps libvirt from changing the owner of a VM's disks on NFS. Reasons: docs/decisions/storage.md.
 
 libvirt returns a disk to root when its VM ends. A node that was cut off does so only once it is back, while the VM
-already runs elsewhere, and NFS then refuses that VM's writes.
+already runs elsewhere, and NFS then refuses that VM's writes. Disks on a full file system are exempt too,
+because libvirt could not record their owner in an extended attribute.
 """
 
 from __future__ import annotations
@@ -13,8 +14,10 @@ import os
 from collections.abc import Callable, Collection
 from xml.etree import ElementTree as ET
 
+from cluster.disk_space import is_full
 from cluster.storage import fstab
 from cluster.storage.headers import HEAD_BYTES, read_head
+from cluster.storage.memory_folder import FULL_BYTES
 
 CHAIN_MAX = 200  # as in libvirt
 EXEMPTION = "seclabel[@model='dac'][@relabel='no']"
@@ -23,12 +26,9 @@ log = logging.getLogger(__name__)
 
 
 def take_ownership(xml: str, qemu_uid: Callable[[], int]) -> str:
-    """Give the writable NFS disks of a domain or device to QEMU's user, and return XML that exempts them from libvirt's
+    """Give these disks of a domain or device to QEMU's user, and return XML that exempts them from libvirt's
     relabelling. Blocks while the file server does not answer."""
-    devices = fstab.nfs_devices()
-    if not devices:
-        return xml
-    root, is_changed = ET.fromstring(xml), False
+    devices, root, is_changed = fstab.nfs_devices(), ET.fromstring(xml), False
     if root.find("seclabel") is not None:  # an adopted VM may run as another user
         return xml
     for disk in root.iter("disk"):
@@ -37,7 +37,8 @@ def take_ownership(xml: str, qemu_uid: Callable[[], int]) -> str:
             continue
         path, driver = source.attrib["file"], disk.find("driver")
         try:
-            if os.stat(path).st_dev not in devices or source.find("seclabel") is not None:
+            is_affected = os.stat(path).st_dev in devices or is_full(os.path.dirname(path), FULL_BYTES)
+            if not is_affected or source.find("seclabel") is not None:
                 continue
             chain = _backing_chain(path, "raw" if driver is None else driver.get("type", "raw"))
             for each in chain:
