@@ -86,31 +86,36 @@ def addresses_in(document: conf.Document) -> dict[tuple[int, int], str]:
     return {(node.node_id, link.number): link.address for node in document.nodes() for link in node.links}
 
 
-def has_other_addresses(one: conf.Document, other: conf.Document) -> bool:
-    """corosync cannot reload such a change."""
-    theirs = addresses_in(other)
-    return any(theirs.get(key, address) != address for key, address in addresses_in(one).items())
+def needs_restart(running: conf.Document, wanted: conf.Document) -> bool:
+    """corosync cannot reload another address or port for a link that it has."""
+    addresses, links = addresses_in(wanted), set(running.link_numbers()) & set(wanted.link_numbers())
+    has_moved = any(addresses.get(key, address) != address for key, address in addresses_in(running).items())
+    return has_moved or any(running.link_port(each) != wanted.link_port(each) for each in links)
+
+
+def plausible(document: conf.Document, reported: Mapping[int, Collection[str]]) -> dict[tuple[int, int], str]:
+    """The file's addresses, except those that an online node lacks. `reported` has those of the online nodes."""
+    return {
+        key: address
+        for key, address in addresses_in(document).items()
+        if key[0] not in reported or address in reported[key[0]] or not is_literal(address)
+    }
 
 
 def to_commit(
     committed: conf.Document, local: conf.Document, reported: Mapping[int, Collection[str]], *, is_trusted: bool
 ) -> conf.Document:
-    """What becomes of a host's newer file. `reported` are the addresses that the online nodes have.
+    """What becomes of a host's newer file.
 
     A trusted file is committed whole if it has the same members. Of any other, only the addresses are."""
-    given = addresses_in(local)
-    plausible = {
-        key: address
-        for key, address in given.items()
-        if key[0] not in reported or address in reported[key[0]] or not is_literal(address)
-    }
-    if is_trusted and plausible == given and has_same_members(committed, local):
+    valid = plausible(local, reported)
+    if is_trusted and valid == addresses_in(local) and has_same_members(committed, local):
         return local
     merged = committed
     for number in committed.link_numbers():
-        nodes = [node for node in committed.nodes() if (node.node_id, number) in plausible]
+        nodes = [node for node in committed.nodes() if (node.node_id, number) in valid]
         try:
-            merged = set_link(merged, number, {node.name: plausible[node.node_id, number] for node in nodes})
+            merged = set_link(merged, number, {node.name: valid[node.node_id, number] for node in nodes})
         except QuireError:  # a node that the local file does not list has one of these addresses
             continue
     return conf.with_version(merged, local.config_version + 1)

@@ -62,4 +62,4 @@ def test_other_settings_are_committed_only_from_a_trusted_file(is_trusted, name)
 def test_an_address_that_its_online_node_lacks_is_not_committed():
     wanted = versions.to_commit(TWO, MOVED, {1: {"10.9.0.1"}, 2: {"10.0.0.2"}}, is_trusted=True)
     assert addresses(wanted) == {"alpha": "10.9.0.1", "beta": "10.0.0.2"}
-    assert versions.has_other_addresses(MOVED, wanted) and not versions.has_other_addresses(TWO, TWO)
+    assert versions.needs_restart(MOVED, wanted) and not versions.needs_restart(TWO, TWO)

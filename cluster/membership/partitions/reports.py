@@ -25,6 +25,7 @@ class Standing(msgspec.Struct, array_like=True, frozen=True):
     config_version: int = 0
     is_stable: bool = True
     is_writable: bool = True
+    host_version: int = 0  # of the host's corosync.conf
 
 
 class Report(msgspec.Struct, array_like=True, frozen=True):

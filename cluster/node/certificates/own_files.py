@@ -18,7 +18,7 @@ from cluster.membership.keys import KEY
 from cluster.node.certificates import custom, first_start
 from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.node.certificates.served import GRACE_S, ServedCertificate
-from cluster.node.engine.corosync_files import write_durably
+from cluster.node.engine.corosync_files import replace_configuration
 from cluster.node.engine.reloading import ConfigReloader
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.key_rotation import KeyRotation
@@ -51,10 +51,12 @@ class OwnFiles(NodeService):
         self._options, self._local_store, self._served, self._busy = options, local_store, served, busy
         self.corosync_key = KeyRotation(options.authkey, local_store, busy)
         self._refused: set[Callable[[], None]] = set()  # copies that the disk has refused
+        self._copied: bytes | None = None  # the committed corosync.conf that this host's file has, unless it was edited
         self._reloader = ConfigReloader(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
     async def startup(self) -> None:
+        self._copied = self._local_store.tree.read(CONFIGURATION)
         self._served.open_to_web()
         self._copy(self.serve_stored_certificate)
 
@@ -155,8 +157,9 @@ class OwnFiles(NodeService):
         if not self._local_store.is_listed and not self._renamed():
             return  # this node is being taken out; its engine would refuse a configuration without it
         on_disk = target.read_bytes()
-        if text != on_disk and version_of(text) >= version_of(on_disk) > 0:
-            write_durably(target, text, 0o644)
+        if text != on_disk and 0 < version_of(text) >= version_of(on_disk):
+            replace_configuration(target, text, self._copied)
+        self._copied = text
 
 
 def version_of(text: bytes) -> int:

@@ -55,6 +55,11 @@ class ConfigurationCheck:
             return Findings((Message("corosync rejects this configuration: {refusal}", refusal=refusal),))
         return Findings(verified.errors, (*verified.warnings, *_no_longer_listed(active, document)))
 
+    async def is_only_rejected(self, document: conf.Document, alternative: conf.Document) -> bool:
+        """Whether corosync rejects the first file for its own content, and not for a fault of the host."""
+        rejects = self._backend.check
+        return bool(await rejects(document.source)) and not await rejects(conf.render(alternative).encode())
+
     async def admit(self, operations: Sequence[AnyOperation]) -> list[AnyOperation]:
         """The operations, with corosync.conf normalized. Raises `InvalidInput`, or `Forbidden` for a deletion."""
         tree, admitted = self._local_store.tree, list(operations)

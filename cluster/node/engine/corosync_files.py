@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import errno
 import json
 import os
 import shutil
@@ -9,6 +10,7 @@ from dataclasses import dataclass
 from pathlib import Path
 
 CONFIGURATION_MODE, KEY_MODE = 0o644, 0o400
+REPLACED = "corosync.conf.replaced"
 
 
 @dataclass(frozen=True, slots=True)
@@ -66,6 +68,35 @@ class LocalFiles:
             if source.exists():
                 write_durably(self.backup / source.name, source.read_bytes(), 0o600)
         write_durably(manifest, json.dumps(modes).encode(), 0o600)
+
+
+def replace_configuration(path: Path, data: bytes, committed: bytes | None = None) -> None:
+    """Keeps a copy, unless the file has the `committed` content and therefore no edits."""
+    if path.exists() and path.read_bytes() != committed:
+        keep_copy(path)
+    _replace(path, data, CONFIGURATION_MODE)
+
+
+def keep_copy(path: Path) -> None:
+    _replace(path.with_name(REPLACED), path.read_bytes(), CONFIGURATION_MODE)
+
+
+def replace_key(path: Path, key: bytes) -> None:
+    _replace(path, key, KEY_MODE)
+
+
+def _replace(path: Path, data: bytes, mode: int) -> None:
+    """On a full disk, reuses the file's blocks: a member that kept the old content would disturb the others."""
+    try:
+        write_durably(path, data, mode)
+    except OSError as error:
+        if error.errno != errno.ENOSPC or not path.exists():
+            raise
+        with path.open("r+b") as file:
+            os.posix_fallocate(file.fileno(), 0, len(data))  # fails before anything is overwritten
+            file.write(data)
+            file.truncate()
+            os.fsync(file.fileno())
 
 
 def write_durably(path: Path, data: bytes, mode: int, group_id: int | None = None) -> None:

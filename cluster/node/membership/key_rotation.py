@@ -28,7 +28,7 @@ from cluster.membership.keys import (
     write_older_keys,
 )
 from cluster.membership.removal import tombstone
-from cluster.node.engine.corosync_files import write_durably
+from cluster.node.engine.corosync_files import replace_key
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
@@ -62,6 +62,7 @@ class KeyRotation:
         self._authkey, self._local_store, self._busy, self._clock_s = authkey, local_store, busy, clock_s
         self._try_at_s: float | None = None  # when this node, which cannot write, tries the other key
         self._tries_former = False
+        self._has_tried = False  # so corosync may still use the former key
 
     async def watch(self) -> None:
         while True:
@@ -83,7 +84,7 @@ class KeyRotation:
         if key is None or len(key) < KEY_BYTES_MIN or document is None or not self._local_store.is_listed:
             return
         if self._authkey.exists() and self._is_older(self._authkey.read_bytes(), key):
-            write_durably(self._authkey, key, 0o400)
+            replace_key(self._authkey, key)
             log.info("Installed the cluster's current corosync key.")
 
     def _is_older(self, present: bytes, key: bytes) -> bool:
@@ -146,6 +147,10 @@ class KeyRotation:
         present = self._authkey.read_bytes() if self._authkey.exists() else b""
         if former and present == staged and self._local_store.replica.writable:
             await self._reload_with(former)  # a majority has met on a key that an absent node may not know
+        if self._has_tried and self._local_store.replica.writable and not changing:
+            await asyncio.sleep(HEARD_S)  # the majority has met on the former key, and then learned of the end
+            await self._local_store.connection.engine.reload()
+            self._has_tried = False
         if not changing or self._local_store.replica.writable or present not in (key, former):
             self._try_at_s, self._tries_former = None, False
             return
@@ -153,7 +158,7 @@ class KeyRotation:
             self._try_at_s, self._tries_former = now_s + PATIENCE_S, present == former
         if now_s < self._try_at_s:
             return
-        self._tries_former = not self._tries_former
+        self._tries_former, self._has_tried = not self._tries_former, True
         self._try_at_s = now_s + (FORMER_S if self._tries_former else NEW_S)
         chosen = former if self._tries_former else key
         assert chosen is not None
@@ -167,7 +172,7 @@ class KeyRotation:
         return next(iter(pending), self._local_store.tree.read(path))
 
     async def _reload_with(self, key: bytes) -> None:
-        write_durably(self._authkey, key, 0o400)
+        replace_key(self._authkey, key)
         await self._local_store.connection.engine.reload()
 
     def _leads(self) -> bool:

@@ -9,7 +9,6 @@ import asyncio
 import logging
 from collections import deque
 from collections.abc import Callable, Collection
-from pathlib import Path
 
 import msgspec
 
@@ -21,10 +20,11 @@ from cluster.membership import versions
 from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message, joined, listed
 from cluster.node.access.keys import corosync_key
-from cluster.node.engine.corosync_files import CONFIGURATION_MODE, KEY_MODE, write_durably
+from cluster.node.engine.corosync_files import replace_configuration, replace_key
 from cluster.node.host.interfaces import local_addresses
 from cluster.node.membership.member_queries import MemberQueries, Responses
 from cluster.node.options import Options
+from cluster.node.signals import Signal
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 
@@ -33,7 +33,6 @@ POLL_S = 3.0
 OFFER_EVERY = 4  # polls between two offers to the missing nodes
 STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
 NAMED_MAX, OFFERS_MAX = 4, 64
-REPLACED = "corosync.conf.replaced"
 
 log = logging.getLogger(__name__)
 
@@ -60,6 +59,7 @@ class Readmission:
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
+        self.restarted: Signal[[]] = Signal()  # corosync is starting with the host's file
 
     @property
     def refusal(self) -> str:
@@ -111,6 +111,10 @@ class Readmission:
         """From a node that has the cluster's key. It is considered at the next poll."""
         if self._in_doubt:
             self._offers.append(offer)
+
+    def on_version(self, version: int) -> None:
+        """From a link report, which also arrives when this node knows no current address of any web server."""
+        self.on_offer(MembershipStatus(version=version))
 
     async def member_with_quorum(self) -> str:
         """The name of one that responds now, or ""."""
@@ -207,7 +211,7 @@ class Readmission:
         if not (has_other_key or wanted or self.notice is not None or (self._is_out() and not self.admitted)):
             return
         if has_other_key:
-            write_durably(self._options.authkey, key, KEY_MODE)
+            replace_key(self._options.authkey, key)
         self.forget()
         self.admitted = self._is_out()
         log.warning("This node was readmitted with the cluster's current configuration.")
@@ -217,18 +221,14 @@ class Readmission:
         """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
         async with self._installing:
             if document is not None:
-                self.keep_copy()
-                self._write(self._options.configuration, versions.text_of(document).encode())
+                self._write(document)
                 log.warning("Restarting corosync with version %d of corosync.conf.", document.config_version)
             await self._local_store.restart_engine(STOP_S)
+            self.restarted.emit()
 
-    def keep_copy(self) -> None:
-        """The host's file may have an administrator's edits. Raises Unavailable."""
-        if (path := self._options.configuration).exists():
-            self._write(path.with_name(REPLACED), path.read_bytes())
-
-    def _write(self, path: Path, data: bytes) -> None:
+    def _write(self, document: Document) -> None:
+        path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)
         try:
-            write_durably(path, data, CONFIGURATION_MODE)
+            replace_configuration(path, versions.text_of(document).encode(), committed)
         except OSError as error:
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

@@ -52,6 +52,7 @@ class PartitionHealing(NodeService):
     has_ha: Callable[[int], bool]
     write_log: Callable[[str], None]
     changed: Callable[[], None]
+    on_version: Callable[[int], None]  # another host has this higher version of corosync.conf
     shown: PartialPartition | None = field(default=None, init=False)
     _policy: Withdrawal | None = field(default=None, init=False)
     _was_connected: bool = field(default=False, init=False)
@@ -105,9 +106,11 @@ class PartitionHealing(NodeService):
         policy, links = self._policy, self._policy.links
         self.exchange.receive(links)
         self._track_corosync()
-        standing = self._standing(votes.get(me, 0), document.config_version if local == document else UNCOMMITTED)
+        standing = self._standing(votes.get(me, 0), document, local)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
+        if (highest := max(each.standing.host_version for each in links.fresh())) > local.config_version:
+            self.on_version(highest)
         policy.step(electorate.needed(votes))
         # An administrator or systemd may start corosync again.
         if policy.is_active and (not self.store.suspension or await self.backend.is_running()):
@@ -121,16 +124,17 @@ class PartitionHealing(NodeService):
         self._unstable_ticks = STABLE_TICKS if has_exited else max(self._unstable_ticks - is_connected, 0)
         self._was_connected = is_connected
 
-    def _standing(self, votes: int, version: int) -> Standing:
+    def _standing(self, votes: int, committed: Document, local: Document) -> Standing:
         guests, is_witness = self.running_guests(), roles.is_witness(self.store.tree, self.options.name)
         return Standing(
             votes=0 if self.health.trouble else votes,
             ha_guests=sum(map(self.has_ha, guests)),
             guests=len(guests),
             is_witness=is_witness,
-            config_version=version,
+            config_version=committed.config_version if local == committed else UNCOMMITTED,
             is_stable=bool(self.store.suspension) or (self._was_connected and not self._unstable_ticks),
             is_writable=self.store.replica.writable,
+            host_version=local.config_version,
         )
 
     async def _withdraw(self) -> None:

@@ -9,6 +9,7 @@ from dataclasses import dataclass
 from cluster.access import user_cfg
 from cluster.control.store_requests import StoreConflictRestore, StoreRestore, StoreWrite, SyntaxNote, SyntaxReport
 from cluster.errors import InvalidInput
+from cluster.membership import versions
 from cluster.message import Message
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.store.local_store import LocalStore
@@ -62,6 +63,7 @@ class Editor:
         """Returns the revision. A new corosync.conf is always validated, and then activated."""
         if request.door not in DOORS:
             raise InvalidInput(f"{request.door} is not an entry point of the store.")
+        before = self.store.document()
         revision = await self.store.driver.propose(
             await self.check.admit(operations),
             user=request.user,
@@ -70,7 +72,8 @@ class Editor:
             timeout_s=request.timeout_s,
         )
         written = {clean(each.path) for each in operations if isinstance(each, Write | Remove)}
-        if CONFIGURATION in written and self.store.document() is not None:
+        after = self.store.document() if CONFIGURATION in written else None
+        if before and after and not versions.needs_restart(before, after):  # otherwise each node restarts corosync
             await self.activate_configuration()
         return [revision.epoch, revision.index]
 

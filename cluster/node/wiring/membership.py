@@ -9,6 +9,7 @@ from cluster.node.links.watch import LinkWatch
 from cluster.node.membership.departures import Departures
 from cluster.node.membership.expected_votes import Expected
 from cluster.node.membership.host import NodeHost
+from cluster.node.membership.host_configuration import HostConfiguration
 from cluster.node.membership.witness import Witness
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
@@ -38,6 +39,7 @@ class MembershipServices(ProtectionServices):
         self.expected = Expected(options, store, board, self.backend, self.cluster_log.write)
         self.witness = Witness(options, store, board, host, self.tasks, self.sender.say, self.publisher.current)
         self.links = LinkWatch(options.name, store, store.document, self.sender.send)
+        readmission = self.removed.readmission
         self.partitions = PartitionHealing(
             options,
             store,
@@ -49,9 +51,13 @@ class MembershipServices(ProtectionServices):
             has_ha=self.ha_files.manages,
             write_log=self.cluster_log.write,
             changed=self.refresh.soon,
+            on_version=readmission.on_version,
         )
         busy = self.workflow_running.is_set
-        self.link_repair = LinkRepair(options, store, host, self.removed.readmission, self.check, board, busy)
-        store.committed.connect(self.link_repair.on_commit)
+        self.link_repair = LinkRepair(options, store, host, readmission, self.check)
+        self.host_configuration = HostConfiguration(options, store, host, readmission, self.check, board, busy)
+        store.committed.connect(self.host_configuration.on_commit)
+        store.engine_event.connect(self.host_configuration.on_engine_event)
+        readmission.restarted.connect(self.host_configuration.on_restart)
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

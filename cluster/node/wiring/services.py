@@ -50,7 +50,7 @@ class Services(InstallationServices):
             self.links,
             self.departures,
             self.link_changes,
-            self.link_repair,
+            self.host_configuration,
             self.expected,
             self.witness,
             self.renaming,

@@ -1,0 +1,135 @@
+"""Brings three versions of corosync.conf into agreement: the store's, this host's, and the one that corosync runs with.
+
+`cluster/membership/versions.py` has the rules, and `readmission.py` compares them with those of other nodes."""
+
+from __future__ import annotations
+
+import asyncio
+import logging
+from collections.abc import Callable, Collection
+from dataclasses import dataclass
+
+from cluster.corosync import conf
+from cluster.engine.base import EngineEvent, EngineLost
+from cluster.errors import QuireError
+from cluster.membership import versions
+from cluster.membership.links import trial
+from cluster.node.engine.configuration_check import ConfigurationCheck
+from cluster.node.engine.corosync_files import REPLACED, keep_copy, replace_configuration
+from cluster.node.lifecycle import NodeService
+from cluster.node.membership.host import NodeHost
+from cluster.node.membership.readmission import Readmission
+from cluster.node.options import Options
+from cluster.node.status.board import Board
+from cluster.node.store.local_store import LocalStore
+from cluster.replica.effects import Committed
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import Write
+from cluster.replication.records import unchanged
+
+POLL_S = 1.0
+
+log = logging.getLogger(__name__)
+
+
+@dataclass
+class HostConfiguration(NodeService):
+    options: Options
+    store: LocalStore
+    host: NodeHost
+    readmission: Readmission
+    check: ConfigurationCheck
+    board: Board
+    busy: Callable[[], bool]
+    _running: conf.Document | None = None  # what corosync runs with, or can reload; None if unknown
+    _outdated: bytes = b""  # a newer file that a committed change has not reached
+    _unloaded: bytes = b""  # a newer file that an administrator is still editing
+    _checked: bytes = b""
+
+    def on_engine_event(self, event: EngineEvent) -> None:
+        if isinstance(event, EngineLost):
+            self._running = None
+
+    def on_restart(self) -> None:
+        self._running = self.store.own_copy()
+
+    def on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
+        paths = (change.path for one in changes if one.applied is not None for change in one.applied.paths)
+        if not (whole or CONFIGURATION in paths) or (local := self.store.own_copy()) is None:
+            return
+        self._outdated = local.source
+        if local.source == self._unloaded and (committed := self.store.document()) and self.store.is_listed:
+            try:  # the reload that follows a commit must not load the unfinished edit
+                replace_configuration(self.options.configuration, versions.text_of(committed).encode())
+                local = committed
+            except OSError as error:
+                log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
+        if self._running is not None and not versions.needs_restart(self._running, local):
+            self._running = local
+
+    async def watch(self) -> None:
+        while True:
+            await asyncio.sleep(POLL_S)
+            try:
+                await self._reconcile()
+            except (QuireError, OSError) as error:
+                log.warning("This host's corosync.conf still differs from the cluster's: %s", error)
+
+    async def _reconcile(self) -> None:
+        store = self.store
+        if self._running is None and store.is_open and store.clustered and store.connection.connected:
+            loaded, local = await self._loaded_version(), store.own_copy()
+            if local is not None and local.config_version == loaded:
+                self._running = local
+        if not (store.is_open and store.clustered) or self.busy():
+            return
+        committed, local = store.document(), store.own_copy()
+        if committed is None or local is None or store.tree.find(trial.PATH):  # a link change has its own rollback
+            return
+        if not store.connection.connected:
+            await self._replace_rejected(committed, local)
+        elif local.config_version > committed.config_version:
+            if store.replica.writable:
+                await self._commit(committed, local)
+        elif self._running is not None and self._running is not local and local == committed:
+            await self._restart_if_needed(self._running, local)
+
+    async def _loaded_version(self) -> int:
+        return (await self.store.connection.engine.configuration()).config_version
+
+    def _reported(self) -> dict[int, Collection[str]]:
+        """The addresses that the online nodes have."""
+        if self.options.engine != "corosync":  # every loopback address exists
+            return {}
+        return {each: self.board.card(each).addresses for each in self.store.replica.members}
+
+    async def _replace_rejected(self, committed: conf.Document, local: conf.Document) -> None:
+        """Without quorum too, because the same typo may be on every host."""
+        if local.root == committed.root or local.source == self._checked or not self.store.is_listed:
+            return
+        self._checked = local.source
+        wanted = versions.following_quorum(committed, local)
+        if wanted is not None and await self.check.is_only_rejected(local, wanted) and self.store.own_copy() == local:
+            await self.readmission.install(wanted)
+
+    async def _restart_if_needed(self, running: conf.Document, local: conf.Document) -> None:
+        """Waits until the hosts have the new addresses, so that a typo does not stop the cluster."""
+        reported = {each: addresses for each, addresses in self._reported().items() if addresses}
+        if not versions.needs_restart(running, local):
+            self._running = local
+        elif self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local):
+            log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
+            await self.readmission.install(None)
+
+    async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
+        """Until it is committed, no later change of corosync.conf would reach this host."""
+        expected, loaded = unchanged(self.store.tree, CONFIGURATION), await self._loaded_version()
+        self._unloaded = local.source if loaded == committed.config_version else b""
+        if loaded != local.config_version or not all((reported := self._reported()).values()):
+            return
+        is_trusted = local.source != self._outdated and not (await self.check.validate(local.source)).errors
+        wanted = versions.to_commit(committed, local, reported, is_trusted=is_trusted)
+        keep_copy(self.options.configuration)
+        await self.host.commit([expected, Write(CONFIGURATION, versions.text_of(wanted).encode())])
+        what = "is committed" if wanted is local else f"is saved as {REPLACED}; only its valid addresses are committed"
+        await self.host.cluster_log(f"version {local.config_version} of this host's corosync.conf {what}")
