@@ -130,6 +130,7 @@ def edit_configuration(host, change):
 @action("disk-full")
 def free_space(world, host):
     host.path(FILLER).unlink(missing_ok=True)
+    host.command("sync", OWN_STATE)  # or a power cut brings the file back
 
 
 @action("store-error")

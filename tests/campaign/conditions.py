@@ -523,8 +523,6 @@ def repaired_by_mistake(world, host):
 @condition("invalid-edit", exclusive=True)
 def invalid_edit(world, host):
     """One host's own corosync.conf gets a higher version and a setting that corosync rejects. Then all lose power."""
-    if not world.is_majority(set(world.healthy) - {host}):
-        raise NotApplicable
     text = host.path(advice.CONF).read_text().replace("totem {", "totem {\n  crypto_cipher: aes265")
     with impairing(world, host):
         host.path(advice.CONF).write_text(with_higher_version(text))
@@ -534,6 +532,43 @@ def invalid_edit(world, host):
         for each in hosts:
             each.shut_down()
         world.boot(*hosts)
+
+
+def with_host_file(change):
+    """An administrator edits one host's own corosync.conf, and goes home."""
+
+    def run(world, host):
+        path = host.path(advice.CONF)
+        before = path.read_text()
+        path.write_text(edited := change(before))
+        world.until(lambda: False, 1.5)  # the node looks at the file once a second
+        yield
+        with contextlib.suppress(OSError):  # the host may have left
+            if host.path(advice.CONF).read_text() == edited and host.loaded_version() == facts.version_in(before):
+                host.path(advice.CONF).write_text(before)
+
+    return run
+
+
+condition("unfinished-edit", exclusive=True, harmless=True)(with_host_file(lambda text: f"{text}logging {{\n"))
+condition("unloaded-edit", exclusive=True, harmless=True)(with_host_file(with_higher_version))
+
+
+@condition("port-changed-by-hand", exclusive=True, harmless=True)
+def port_changed_by_hand(world, host):
+    """corosync reports a successful reload, but keeps its port. Then one node reboots."""
+
+    def change(text):
+        without = re.sub(r" *mcastport: \d+\n", "", text)
+        return without if without != text else text.replace("linknumber: 0\n", "linknumber: 0\n    mcastport: 5410\n")
+
+    yield
+    invariants.settle(world)
+    advice.edit_configuration(world.members[0], change)
+    if host in world.members:
+        with impairing(world, host):
+            world.power_off(host)
+            world.boot(host)
 
 
 @condition("restored-afterwards", exclusive=True, harmless=True)

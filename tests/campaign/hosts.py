@@ -73,6 +73,11 @@ class Host(Visited):
     def pids(self, pattern=""):
         return [pid for pid, command in self.lab.processes(self.name).items() if re.match(pattern, command)]
 
+    def loaded_version(self):
+        """The version of corosync.conf that corosync uses, or None if it does not run."""
+        found = re.search(r"= (\d+)", self.command("corosync-cmapctl", "-g", "totem.config_version").stdout)
+        return int(found[1]) if found else None
+
     # --- addresses and clock ------------------------------------------------------------------------------------------
 
     def address(self, interface):

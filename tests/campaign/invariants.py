@@ -12,7 +12,7 @@
 
 import re
 
-from demo.places import MOUNT
+from demo.places import MOUNT, OWN_STATE
 from tests.campaign import advice, facts
 from tests.campaign.advice import CONF, KEY
 from tests.campaign.hosts import FAILURES
@@ -94,8 +94,10 @@ def settle(world):
             5, "guests run where they belong", lambda: common_files(world) and are_guests_in_place(world), FAILOVER_S
         )
         files = world.require(4, "all stores are equal", lambda: common_files(world), RETURN_S)
+    if not unlocked(world, files):
+        files = world.require(8, "no guest stays locked", lambda: unlocked(world, common_files(world)), RETURN_S)
     no_guest_ran_twice(world)
-    promises_hold(world, files)
+    promises_hold(world)
     revocations_hold(world)
     nothing_disappeared(world, files)
     forget_lost_guests(world, files)
@@ -123,7 +125,9 @@ def members_return(world):
     advised = set()
 
     def are_back():
-        accepted, errors = writers(world, [host for host in world.site.hosts if host.is_on])
+        # Before the writes, because corosync may have to restart to load a version.
+        loaded = {host: host.loaded_version() for host in world.site.hosts if host.is_on}
+        accepted, errors = writers(world, loaded)
         if accepted:
             conf = accepted[-1].path(f"{MOUNT}/corosync.conf").read_bytes()
             others = {key: value for key, value in world.facts.items() if key[0] not in ("member", "votes", "links")}
@@ -136,7 +140,8 @@ def members_return(world):
         if any(":cluster" in upid for upid in tasks):  # the members may still change
             return Missing(f"{tasks} are still running")
         for host in world.site.hosts:
-            if host.is_on and host not in accepted and (due := advice.due(world, host)):
+            is_known = accepted or host in world.members  # without quorum, the undo of a removal may be pending
+            if is_known and host.is_on and host not in accepted and (due := advice.due(world, host)):
                 if (shown := advice.shown(host)) not in ("", *due):
                     return Missing(f"the page of {host} advises {shown}, and not {' or '.join(due)}")
                 if (host, due) not in advised:
@@ -147,12 +152,19 @@ def members_return(world):
             return Missing(errors or f"the hosts that are on are {accepted}, and the members are {world.members}")
         if tasks:
             return Missing(f"{tasks} are still running")
+        if any(host.path(f"{OWN_STATE}/witness.json").exists() for host in world.members):
+            return Missing("an interrupted QDevice setup is still being rolled back")
         if any(host.is_clustered for host in outsiders):
             return Missing(errors)
         for host in outsiders:
             host.put(STORE, path="standalone", content="")
             world.retire(host)
-        return common_files(world)
+        if not (files := common_files(world)):
+            return files
+        version = facts.version_in(files["corosync.conf"].decode())
+        if outdated := [host for host in world.members if loaded[host] != version]:
+            return Missing(f"corosync has not loaded version {version} on {outdated}")
+        return files
 
     count = None
     while count != (count := len(advised)):
@@ -190,7 +202,19 @@ def are_guests_in_place(world):
     return True
 
 
-def promises_hold(world, files):
+def unlocked(world, files):
+    """Returns the files, unless a guest is locked. Its recovery may still change the facts."""
+    if not files:
+        return files
+    owners = facts.hosts_by_node(world.site, files)
+    for path, data in files.items():
+        found = facts.CONFIG.fullmatch(path)
+        if found and found[1] in owners and re.search(rb"^lock: ", data, re.MULTILINE):
+            return Missing(f"{path} is locked")
+    return files
+
+
+def promises_hold(world):
     if world.was_disturbed:
         world.may_move(
             vmid for (kind, vmid), values in list(world.allowed.items()) if kind == "ha" and values != {None}
@@ -200,18 +224,6 @@ def promises_hold(world, files):
         if found not in allowed and ANY not in allowed:
             invariant = 4 if key[0] == "file" else 7 if allowed == {facts.TRASH} else 8
             raise Violation(invariant, f"{key[0]} {key[1]} is {found!r}, and not {' or '.join(map(repr, allowed))}")
-
-    def are_unlocked(current=None):
-        current = current or facts.files_of(world.members[0])
-        owners = facts.hosts_by_node(world.site, current)
-        for path, data in current.items():
-            found = facts.CONFIG.fullmatch(path)
-            if found and found[1] in owners and re.search(rb"^lock: ", data, re.MULTILINE):
-                return Missing(f"{path} is locked")
-        return True
-
-    if not are_unlocked(files):
-        world.require(8, "no guest stays locked", are_unlocked, RETURN_S)
 
 
 def revocations_hold(world):

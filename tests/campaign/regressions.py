@@ -16,6 +16,10 @@ REGRESSIONS = {
     "write+partition": "no-quorum",
     "write+disk-full-at-boot": "disk-full",  # the daemon exited
     "write+failing-disk": "store-error",
+    "edit-corosync-conf+disk-full": "",  # an internal error hid the cause
+    "join+unloaded-edit": "",  # one member did not know the new node, and the ring never settled
+    "join+daemon-stopped": "",  # the same with a member whose corosync ran without its daemon
+    "write+port-changed-by-hand": "",  # the rebooted node used another port than the others
     "delete-guest+clock-weeks-behind": "",  # the guest was purged from the trash
     "migrate-ha+restored-afterwards": "",  # the guest ran twice
     "write+partial-partition": "withdrawn",

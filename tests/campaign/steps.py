@@ -23,6 +23,7 @@ from tests.campaign.operations.membership import found_cluster
 from tests.campaign.world import NotApplicable, Unfinished, Violation, World
 
 STEP = re.compile(r"(?P<operation>\w[\w-]*)?(?:\+(?P<begins>[\w-]+)|-(?P<ends>[\w-]+))?(?:@(?P<seed>\d+))?")
+INTERNAL_ERROR = re.compile("internal error|The daemon failed at")  # no condition excuses these
 STRIKES_WITHIN_S = (0.05, 0.3, 1.5, 4.0)
 OK, REFUSED, SKIPPED = "ok", "refused", "skipped"
 
@@ -48,7 +49,7 @@ class Life:
         except NotApplicable:
             outcome = SKIPPED
         except (*FAILURES, Unfinished) as error:
-            if parts["ends"] or world.is_calm:
+            if parts["ends"] or world.is_calm or INTERNAL_ERROR.search(str(error)):
                 raise Violation(3 if parts["ends"] else 8, f"{step} has failed: {error}") from error
             outcome, reason, world.is_unsettled = REFUSED, f" ({error})", True
             if isinstance(error, Unfinished) or world.unfinished:
@@ -87,7 +88,8 @@ class Life:
         def strike():
             has_ended.wait(delay_s)
             try:
-                next(world.conditions[name])
+                with world.switching:
+                    next(world.conditions[name])
             except Exception as error:  # raised below, in the test's thread
                 errors.append(error)
 

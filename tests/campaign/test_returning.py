@@ -1,12 +1,16 @@
 """Ways to return that need a particular choice of nodes, which the grid leaves to chance."""
 
+import contextlib
+from concurrent.futures import ThreadPoolExecutor
+
 import pytest
 
-from demo.visitor import Refused
-from tests.campaign import advice, invariants
+from demo.visitor import Refused, eventually
+from lab.kernel import nft
+from tests.campaign import advice, conditions, invariants
 from tests.campaign.hosts import INTERFACES
 from tests.campaign.operations import membership
-from tests.campaign.steps import life_of
+from tests.campaign.steps import OK, life_of
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
 
@@ -40,6 +44,22 @@ def test_a_repair_with_a_typo_is_refused_or_can_be_repeated(life):
     assert not world.followed
 
 
+def test_a_join_survives_an_edit_of_corosync_conf(life):
+    world = life.world
+    world.contact, host = membership.contact(world), world.spare()
+    network = world.lab.netns(host.name)
+    nft(network, ["table ip late { chain in { type filter hook input priority 0; meta l4proto udp drop; }; }"])
+    with ThreadPoolExecutor(1) as threads:
+        joining = threads.submit(membership.join_with, world, host)
+        eventually("the node has its corosync.conf", lambda: host.is_clustered, 60)
+        advice.edit_configuration(world.contact, lambda text: text)
+        world.contact.command("corosync-cfgtool", "-R")
+        nft(network, ["delete table ip late"])
+        joining.result()
+    invariants.settle(world)
+    life.run("remove")
+
+
 def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):
     world = life.world
     absent, *former = world.members
@@ -59,3 +79,29 @@ def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):
     world.impaired[absent] -= 1
     invariants.settle(world)
     assert absent in world.members and not world.followed
+
+
+def test_a_repair_reaches_a_node_that_has_missed_an_edit(life):
+    world = life.world
+    absent, *others = world.members
+    with conditions.impairing(world, absent):
+        world.power_off(absent)
+        invariants.check_now(world)
+        assert len(list(membership.edit_by_hand(world))) == 1
+        world.power_off(*others)
+    for host in world.members:
+        host.renumber(INTERFACES)
+    world.boot(absent, others[0])
+    options = [f"--{link}={','.join(f'{each}={each.links[link]}' for each in world.members)}" for link in absent.links]
+    with world.promising({("links", host.name): tuple(host.links.values()) for host in world.members}):
+        for host in (absent, others[0]):
+            host.run_tool("pvecm", "links", "repair", *options)
+    world.require(1, "the two nodes accept a write", lambda: invariants.write(world, absent), 60)
+    world.boot(others[1])
+    with contextlib.suppress(Refused):  # the majority may have reached it already
+        others[1].run_tool("pvecm", "links", "repair", *options)
+    invariants.settle(world)
+
+
+def test_a_qdevice_can_be_set_up_after_the_cluster_was_renamed(life):
+    assert [life.run(step) for step in ("rename-cluster", "change-qdevice")] == [OK, OK]

@@ -3,6 +3,7 @@
 import contextlib
 import itertools
 import random
+import threading
 import time
 from collections import Counter
 
@@ -49,6 +50,7 @@ class World:
         self.unfinished = {}  # how to complete each operation that was interrupted
         self.is_unsettled = False  # an operation has failed or is still running, so the facts may be outdated
         self.followed = Counter()  # advice IDs
+        self.switching = threading.RLock()  # a condition strikes from another thread, and not during a reboot
 
     def number(self):
         return next(self._numbers)
@@ -122,10 +124,11 @@ class World:
         """The first true result, or the last error or false result. Meanwhile, hosts complete their reboots."""
         began_s = time.monotonic()
         while True:
-            for host in self.site.finish_reboots():
-                self.was_disturbed = True
-                if host not in self.held_off:
-                    host.power_on()
+            with self.switching:
+                for host in self.site.finish_reboots():
+                    self.was_disturbed = True
+                    if host not in self.held_off:
+                        host.power_on()
             try:
                 if result := true():
                     return result

@@ -2,6 +2,7 @@
 
 from demo.places import MOUNT
 from demo.visitor import Refused
+from tests.campaign import invariants
 from tests.campaign.operations.table import administrator, operation
 from tests.campaign.world import DISTURBED_TASK_S, TASK_S, NotApplicable, Unfinished
 
@@ -46,6 +47,7 @@ def rolling_update(world):
         return update if update and update["state"] in ("done", "failed", "paused", "canceled") else None
 
     def cancel():
+        invariants.write(world, world.members[0])  # until then, it may not know of the update
         if (update := world.members[0].get("/cluster/updates/rolling")) and update["state"] not in ("done", "canceled"):
             world.members[0].put("/cluster/updates/rolling", command="cancel")
         for host in world.members:

@@ -51,12 +51,11 @@ def contact(world):
 
 def join_with(world, host, changes=(), **parameters):
     """The part of a join after its `yield`."""
-    peer = next(
-        row for row in world.contact.get("/cluster/config/join")["nodelist"] if row["pve_addr"] in world.contact.url
-    )
-    address = {"hostname": peer["pve_addr"], "fingerprint": peer["pve_fp"], "password": PASSWORD}
+    address = world.contact.address("mgmt0")
+    peer = next(row for row in world.contact.get("/cluster/config/join")["nodelist"] if row["pve_addr"] == address)
+    login = {"hostname": address, "fingerprint": peer["pve_fp"], "password": PASSWORD}
     with world.promising(entry(world, host, host.node) | dict(changes)):
-        world.task(host, "/cluster/config/join", **address, **links(world, host), **parameters)
+        world.task(host, "/cluster/config/join", **login, **links(world, host), **parameters)
 
 
 @operation("create")
@@ -161,6 +160,8 @@ def replace(world):
     host = world.pick(each for each in others if world.name_of(each) == each.name and not world.guests(each))
     if not world.is_majority(set(world.healthy) - {host}) or world.is_afflicted(host):
         raise NotApplicable
+    for deleted in host.path(f"{MOUNT}/local").glob("deleted-guests/*.conf"):  # its disks are erased with the host
+        deleted.unlink()
     world.may_lose(host)
     host.erase()
     world.impaired[host] += 1
@@ -192,7 +193,7 @@ def rename_node(world):
 
 @operation("rename-cluster")
 def rename_cluster(world):
-    actor, name = administrator(world), f"office{world.number()}"
+    actor, name = world.pick(() if ("corosync", "model") in world.facts else world.healthy), f"office{world.number()}"
     yield actor
     with world.promising({("corosync", "cluster_name"): name}):
         actor.run_tool("pvecm", "rename", "cluster", name)
