@@ -11,6 +11,8 @@ from tests.campaign.operations.guests import GUESTS_MAX
 GRID_NODES, LIFE_STEPS, OVERLAP_MAX = 3, 30, 2
 SLOW = {"rolling-update", "half-lost", "majority-lost"}  # rare in lives, because each takes as long as ten others
 OUTSIDE = ("create", "export-and-import", "rescue")
+# These operations take a node out before their condition begins, and these conditions need three running members.
+LARGER, NEED_THREE = {"replace": 5, "remove-and-undo": 4}, ("not-listed", "repaired-by-mistake", "partial-partition")
 
 
 def exclusion(operation, condition):
@@ -30,20 +32,21 @@ def cells(operations=OPERATIONS, conditions=CONDITIONS):
 def run_cell(life, name):
     """`name` is `OPERATION+CONDITION`. Returns the outcome of the operation."""
     seed = zlib.crc32(name.encode()) % 1000
-    prepare_cell(life, seed)
+    operation, _, condition = name.partition("+")
+    prepare_cell(life, seed, LARGER.get(operation, GRID_NODES) if condition in NEED_THREE else GRID_NODES)
     outcome = life.run(f"{name}@{seed}")
-    life.run(f"-{name.partition('+')[2]}@{seed}")
+    life.run(f"-{condition}@{seed}")
     return outcome
 
 
-def prepare_cell(life, seed):
+def prepare_cell(life, seed, nodes):
     """Cells share a cluster, which earlier cells may have grown, shrunk or filled."""
     world = life.world
     if len(world.guests()) > GUESTS_MAX:
         life.run(f"purge-guests@{seed}")
-    for _ in range(GRID_NODES - len(world.members)):
+    for _ in range(nodes - len(world.members)):
         life.run(f"join@{seed}")
-    for _ in range(len(world.members) - GRID_NODES):
+    for _ in range(len(world.members) - nodes):
         life.run(f"purge-guests@{seed}")
         life.run(f"remove@{seed}")
 
