@@ -1,5 +1,7 @@
 """Removing another node: what it would mean, what is refused, and what is done in which order."""
 
+import ssl
+
 import pytest
 
 from cluster.corosync import conf
@@ -233,6 +235,15 @@ async def test_what_named_the_node_is_cleaned_and_archived_with_the_removal(thre
         assert not [path for path in files if path.startswith("nodes/gamma")]
     (stone,) = await removed_nodes(three.alpha)
     assert (stone.name, stone.node_id, stone.user, stone.left) == ("gamma", 3, "root@pam", False)
+
+
+async def test_an_earlier_removal_does_not_apply_to_a_later_node_that_is_missing_from_corosync_conf(three):
+    """Its directory, with its guests, would be archived or overwritten."""
+    await remove(three, "gamma")
+    await three.alpha.store_write_all({"nodes/gamma/pve-ssl.pem": ssl.DER_cert_to_PEM_cert(b"later").encode()})
+    assert await removed_nodes(three.alpha) == []
+    with pytest.raises(Conflict, match="old installation"):
+        await undo(three, "gamma")
 
 
 async def test_a_removal_is_taken_back_within_a_day_with_all_that_named_the_node(three):

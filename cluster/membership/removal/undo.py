@@ -16,6 +16,7 @@ from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
 from cluster.membership.references import guests_in, own_paths
 from cluster.membership.removal import archived_guests, tombstone
+from cluster.membership.removal.remove_node import certificate_fingerprint
 from cluster.membership.removal.retired import predecessor, tombstones
 from cluster.membership.tree_change import TreeChange
 from cluster.membership.votes import witness_rule
@@ -29,8 +30,15 @@ async def removed_nodes(host: Host) -> list[tombstone.Tombstone]:
     configuration = await host.store_read(CONFIGURATION)
     members = {node.name for node in conf.parse(configuration.data).nodes()} if configuration is not None else set()
     absent = [stone for stone in await tombstones(host) if stone.name not in members]
-    stones = [stone for stone in absent if not stone.is_retired or await predecessor(host, stone.name)]
+    stones = [stone for stone in absent if await _is_current(host, stone)]
     return sorted(stones, key=lambda stone: -stone.time_s)
+
+
+async def _is_current(host: Host, stone: tombstone.Tombstone) -> bool:
+    """A later installation with this name has another certificate, and may only be missing from corosync.conf."""
+    if stone.is_retired:
+        return await predecessor(host, stone.name) is not None
+    return await certificate_fingerprint(host, stone.name) in ("", stone.fingerprint)
 
 
 async def undo_removal(host: Host, additions: Additions, clock: Clock, node: str, user: str) -> tuple[str, ...]:
@@ -71,7 +79,7 @@ async def _prepared(
     document = conf.parse(configuration)
     stone = await _stone(host, name)
     _check_undoable(document, stone, clock.unix_s())
-    if stone.is_retired and not await predecessor(host, name):
+    if not await _is_current(host, stone):
         raise Conflict(f"{name} was replaced, so its old installation cannot return.")
     state = await waiting.settled(host, clock)
     if not state.writable:
