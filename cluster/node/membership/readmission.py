@@ -56,6 +56,7 @@ class Readmission:
         self.admitted = False  # readmitted, but the local store does not show that yet
         self._in_doubt = False  # read-only at the last poll
         self._polls = 0
+        self._admission: Admission | None = None  # the latest one
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
@@ -203,6 +204,9 @@ class Readmission:
     async def readmit(self, admission: Admission) -> None:
         """Adopts what a member with quorum has."""
         key, committed = admission.corosync_authkey.encode("latin-1"), versions.parse_or_none(admission.corosync_conf)
+        own, earlier, self._admission = self._local_store.document(), self._admission, admission
+        if own and committed and committed.config_version < own.config_version and admission != earlier:
+            return  # a member that has hung takes a moment to notice that it is outdated, so ask again
         has_other_key = key != corosync_key(self._options.authkey)
         local = self._local_store.own_copy()
         wanted = versions.following_quorum(committed, local) if committed is not None else None

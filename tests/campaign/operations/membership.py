@@ -160,6 +160,7 @@ def replace(world):
     host = world.pick(each for each in others if world.name_of(each) == each.name and not world.guests(each))
     if not world.is_majority(set(world.healthy) - {host}) or world.is_afflicted(host):
         raise NotApplicable
+    key = host.path(KEY).read_bytes()
     for deleted in host.path(f"{MOUNT}/local").glob("deleted-guests/*.conf"):  # its disks are erased with the host
         deleted.unlink()
     world.may_lose(host)
@@ -170,6 +171,7 @@ def replace(world):
         if not host.is_clustered:
             world.contact = contact(world)
             join_with(world, host, replace=1)
+        world.revoked_keys.add(key)
         world.impaired[host] -= 1
 
     with world.completed_by(f"the replacement of {host} is repeated", complete):

@@ -109,6 +109,15 @@ async def test_the_content_of_a_member_with_quorum_is_adopted_but_never_a_lower_
     assert alpha.options.configuration.with_name("corosync.conf.replaced").read_text() == text_of(5)
 
 
+async def test_a_member_that_is_behind_this_nodes_store_is_believed_only_the_second_time(alpha):
+    alpha._local_store.document = lambda: conf.parse(text_of(5))
+    alpha.responses = Responses({"beta": MembershipStatus(admission=Admission(text_of(4, OTHER), "former"))})
+    await alpha.looks(False, False)
+    assert (alpha.options.configuration.read_text(), alpha.options.authkey.read_bytes()) == (text_of(5), b"now")
+    await alpha.looks(False)
+    assert alpha.options.configuration.read_text() == text_of(5, OTHER)
+
+
 @pytest.mark.parametrize("is_response", [True, False])
 @pytest.mark.parametrize(
     ("committed", "version", "expected"),
