@@ -34,6 +34,7 @@ def test_a_node_that_boots_with_a_full_disk_stays_manageable(lab):
     for guest in (f"/qemu/{VM}", f"/lxc/{CONTAINER}"):
         alpha.task(f"{guest}/status/start")
         alpha.task(f"{guest}/status/stop")
+    alpha.shell('for disk in /var/lib/vz/images/*/*.raw; do fallocate -l "$(stat -c %s "$disk")" "$disk"; done')
     alpha.write(ISO, b"")
     alpha.write("/root/fill", FILL)
     alpha.write("/etc/systemd/system/fill.service", FILL_AT_BOOT)

@@ -1,4 +1,4 @@
-"""Gives corosync, libvirt and temporary files room in RAM while the disk is full.
+"""Gives corosync, libvirt, LXC and temporary files room in RAM while the disk is full.
 
 corosync exits if it cannot store a ring ID, and libvirt starts no VM without writing a few files. A reserve on the disk
 would go to whichever program is filling it.
@@ -10,6 +10,7 @@ import asyncio
 import logging
 import os
 import tempfile
+from itertools import chain
 from pathlib import Path
 
 from cluster.disk_space import is_full
@@ -29,6 +30,7 @@ LIBVIRT = (
     Path("/var/cache/libvirt/qemu/capabilities"),
     Path("/etc/apparmor.d/libvirt"),
 )
+LXC_PROFILES = Path("/var/cache/lxc/apparmor")  # has a directory for each kernel
 
 log = logging.getLogger(__name__)
 
@@ -68,7 +70,7 @@ class ScratchSpace(NodeService):
 
     def _move_to_memory(self) -> None:
         device = self._state.stat().st_dev
-        for folder in (*COROSYNC, *LIBVIRT):
+        for folder in chain(*_programs()):
             if folder.is_dir() and folder.stat().st_dev == device:
                 log.warning("The disk is full, so %s is kept in RAM.", folder)
                 memory_folder.move_to_memory(folder)
@@ -79,13 +81,17 @@ class ScratchSpace(NodeService):
     def _move_to_disk(self) -> None:
         _set_tmpdir(self._usual_tmpdir)
         in_memory = memory_folder.in_memory()
-        for program in (COROSYNC, LIBVIRT):
+        for program in _programs():
             folders = [each for each in program if each in in_memory]
             if not any(map(memory_folder.is_in_use, folders)):  # by a VM that was started meanwhile
                 for folder in reversed(folders):
                     memory_folder.move_to_disk(folder)
                     log.info("%s is on the disk again.", folder)
-        self._may_be_in_memory = not in_memory.isdisjoint((*COROSYNC, *LIBVIRT))
+        self._may_be_in_memory = not in_memory.isdisjoint(chain(*_programs()))
+
+
+def _programs() -> tuple[tuple[Path, ...], ...]:
+    return COROSYNC, LIBVIRT, tuple(LXC_PROFILES.glob("*"))
 
 
 def _set_tmpdir(folder: str | None) -> None:
