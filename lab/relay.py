@@ -67,7 +67,7 @@ def receive(line: Line, source: socket.socket, out: socket.socket) -> None:
     for _ in range(BURST):
         try:
             frame, address = source.recvfrom(FRAME_MAX)
-        except BlockingIOError:
+        except OSError:  # empty, or down while the node reboots
             return
         if address[2] != PACKET_OUTGOING:
             line.take(time.monotonic(), out, frame)

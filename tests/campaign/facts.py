@@ -64,13 +64,18 @@ def facts_in(site, files):
     for path, data in files.items():
         if path.startswith(NOTE):
             facts["file", path] = data.decode()
-        elif found := CONFIG.fullmatch(path) or DELETED.fullmatch(path):
+        elif found := guest_in(path, data):
             vmid, owner = int(found[2]), hosts[found[1]].name if found[1] in hosts else FORMER
             place = TRASH if found.re is DELETED and owner != FORMER else owner
             facts["guest", vmid] = f"{facts['guest', vmid]} and {place}" if ("guest", vmid) in facts else place
             for name in re.findall(rb"^\[(snap\w+)\]", data, re.MULTILINE):
                 facts["snapshot", (vmid, name.decode())] = True
     return facts
+
+
+def guest_in(path, data):
+    """A trash entry with this lock is deleted for good; its node frees the volumes within minutes."""
+    return CONFIG.fullmatch(path) or (b"lock: destroyed\n" not in data and DELETED.fullmatch(path))
 
 
 def of_kind(facts, kind):
@@ -81,7 +86,7 @@ def volumes_in(site, files):
     """The guest ID and the path of each volume that a guest or a trash entry of a member refers to."""
     hosts = hosts_by_node(site, files)
     for path, data in files.items():
-        if (found := CONFIG.fullmatch(path) or DELETED.fullmatch(path)) and found[1] in hosts:
+        if (found := guest_in(path, data)) and found[1] in hosts:
             for storage, name in VOLUME.findall(data):
                 folder = site.folder / "nas" if storage == b"nas" else hosts[found[1]].path("/var/lib/vz")
                 yield int(found[2]), folder / "images" / name.decode()
