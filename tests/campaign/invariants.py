@@ -140,6 +140,9 @@ def members_return(world):
         if any(":cluster" in upid for upid in tasks):  # the members may still change
             return Missing(f"{tasks} are still running")
         for host in world.site.hosts:
+            if host in accepted and (host, due := advice.due(world, host)) not in advised and "address-changed" in due:
+                advised.add((host, due))
+                advice.set_addresses(world, host)  # its own votes are a majority, so it has no banner
             is_known = accepted or host in world.members  # without quorum, the undo of a removal may be pending
             if is_known and host.is_on and host not in accepted and (due := advice.due(world, host)):
                 if (shown := advice.shown(host)) not in ("", *due):

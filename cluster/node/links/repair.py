@@ -36,7 +36,7 @@ class LinkRepair:
     async def plan(self, links: Mapping[int, str]) -> conf.Document:
         """Raises NotInCluster, Conflict, InvalidInput."""
         current = self.current()
-        if self.store.replica.writable:
+        if self.store.replica.writable and self.readmission.is_usable(current):  # or its own votes are a majority
             raise Conflict(Message("This node has quorum, so its links need no repair. Edit the links instead."))
         if self.readmission.notice is not None or not self.store.is_listed:
             raise Conflict(Message("This node is no longer a member, and is read-only."))

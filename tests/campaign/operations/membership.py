@@ -167,6 +167,10 @@ def replace(world):
     host.erase()
     world.impaired[host] += 1
 
+    def is_gone():
+        ring = world.contact.command("corosync-quorumtool", "-l").stdout
+        return "Nodeid" in ring and host.name not in ring and host.name not in world.contact.online()
+
     def complete():
         if not host.is_clustered:
             world.contact = contact(world)
@@ -176,7 +180,7 @@ def replace(world):
 
     with world.completed_by(f"the replacement of {host} is repeated", complete):
         world.boot(host)
-        world.until(lambda: host.name not in world.contact.online(), 30)
+        world.until(is_gone, 30)
         yield host
         complete()
 
