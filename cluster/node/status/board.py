@@ -98,6 +98,7 @@ class Board:
             card = self.card(node_id)
             if card.online != (node_id in members) or card.since_s is None:
                 card.online, card.since_s = node_id in members, self.now_s()
+                card.addresses = () if card.online else card.addresses  # they may have changed while it was away
                 card.link_states, card.totem, card.witness, card.storages = (), None, None, ()
                 card.machines, card.no_machines, card.waiting, card.guest_addresses = (), "", (), ()
         self.members_before, self.members = self.members, members

@@ -76,3 +76,12 @@ def test_a_node_that_restarts_before_it_is_missed_is_introduced_to_the_others_ag
     for sequence in (1, 1, 2):
         board.hear(GroupChanged("status", RingId(sequence, 1), (Member(1, 37), Member(2, 37))))
     assert introductions == [{1, 2}, {1, 2}]
+
+
+def test_the_addresses_of_a_returning_node_are_unknown_until_it_reports_them() -> None:
+    """The former ones made a member revert the repaired addresses in corosync.conf."""
+    shown = Shown()
+    shown.said(Linked((LINK,), None, ("10.0.0.2",)))
+    shown.board.lost()
+    shown.board.hear(GroupChanged(GROUP, RingId(1, 2), (BETA,)))
+    assert shown.board.card(BETA.node_id).addresses == ()
