@@ -44,6 +44,7 @@ class Connection:
         self._on_event, self._on_problem = on_event, on_problem
         self._retrying: asyncio.Task[None] | None = None
         self._is_wanted = False  # a loss that is reported during `disconnect` must not start another attempt
+        self._is_closed = False
 
     @property
     def idle(self) -> bool:
@@ -66,7 +67,7 @@ class Connection:
 
     def connect_in_background(self) -> None:
         """Retry with exponential backoff until connected."""
-        if self._retrying is None or self._retrying.done():
+        if not self._is_closed and (self._retrying is None or self._retrying.done()):
             self._retrying = asyncio.get_running_loop().create_task(self._retry())
 
     async def disconnect(self, *, stop_service: bool) -> None:
@@ -79,6 +80,11 @@ class Connection:
         self.connected, self.problem = False, ""
         if stop_service:
             await self.service.stop()
+
+    async def close(self) -> None:
+        """Final. Otherwise a restart that is under way could join the groups again, and lock out the successor."""
+        self._is_closed = True
+        await self.disconnect(stop_service=False)
 
     async def _retry(self) -> None:
         delay_s = RETRY_FIRST_S

@@ -165,7 +165,7 @@ class LocalStore(NodeService):
             return
         self.is_open = False
         await self.driver.close()
-        await self.connection.disconnect(stop_service=False)
+        await self.connection.close()
         self.engine_event.emit(EngineLost(Message("The store is being closed.")))
         await asyncio.to_thread(self.disk.close)  # waits for the disk
 
@@ -227,7 +227,7 @@ class LocalStore(NodeService):
         if durable.blank:  # serve the old, verified tree until the synchronization completes
             durable = replace(durable, snapshot=old.machine.snapshot(), suffix=tuple(old.machine.log.suffix))
         await self.driver.close()
-        await self.connection.disconnect(stop_service=False)
+        await self.connection.close()
         self.engine_event.emit(EngineLost(Message("The store is being reopened.")))
         self._attach(disk, durable)
         await self.begin()

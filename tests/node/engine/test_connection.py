@@ -54,3 +54,11 @@ async def test_a_loss_during_a_disconnect_leaves_no_attempt_behind():
         await disconnecting
         await turns(3)
         assert (service.starting, connection.idle) == (0, True), delay
+
+
+async def test_a_closed_connection_does_not_connect_again():
+    """A restart of corosync may end after the store was reopened with another connection."""
+    connection = Connection(StandaloneEngine(1), NoService(), lambda _event: None, lambda _problem: None)
+    await connection.close()
+    connection.connect_in_background()
+    assert connection.idle
