@@ -109,7 +109,8 @@ class PartitionHealing(NodeService):
         standing = self._standing(votes.get(me, 0), document, local)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
-        if (highest := max(each.standing.host_version for each in links.fresh())) > local.config_version:
+        highest = max(each.standing.host_version for each in links.fresh())
+        if local != document and highest > local.config_version:  # a file that is merely outdated needs the content
             self.on_version(highest)
         policy.step(electorate.needed(votes))
         # An administrator or systemd may start corosync again.
