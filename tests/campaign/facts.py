@@ -56,6 +56,8 @@ def facts_in(site, files):
     for key in ("cluster_name", "token", "model"):
         if found := re.search(rf"^\s*{key}: (\S+)", conf, re.MULTILINE):
             facts["corosync", key] = found[1]
+    if "priv/witness.json" in files:  # corosync.conf omits the device while the number of nodes does not suit it
+        facts["corosync", "model"] = "net"
     for kind, name in re.findall(r"^(user|token):([^:]+@pve[^:]*):", files.get("user.cfg", b"").decode(), re.MULTILINE):
         facts[kind, name] = True
     for kind, path, pattern in (("ha", "ha/resources.cfg", r"vm"), ("replication", "replication.cfg", r"local")):

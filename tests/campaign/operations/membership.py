@@ -194,7 +194,7 @@ def rename_node(world):
     old = world.name_of(host)
     name = f"node{world.number()}" if old == host.name else host.name
     with world.promising({("member", host.name): name}):
-        world.task(actor, f"/cluster/config/nodes/{old}/rename", name=name)
+        actor.run_tool("pvecm", "rename", "node", old, name)
 
 
 @operation("rename-cluster")
