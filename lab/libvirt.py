@@ -39,13 +39,19 @@ def start(lab: Lab, node: str, settings: str = "") -> None:
         missing = [f"{line}\n" for line in lines if f"\n{line.partition(':')[0]}:" not in known]
         if missing:
             lab.path(node, file).write_text(known + "".join(missing))
-    lab.path(node, "/etc/libvirt/qemu.conf").write_text(QEMU_CONF + settings)
+    _update(lab.path(node, "/etc/libvirt/qemu.conf"), QEMU_CONF + settings)
     host = uuid.uuid5(uuid.NAMESPACE_DNS, node)  # the nodes share one mainboard
-    lab.path(node, "/etc/libvirt/libvirtd.conf").write_text(f'auth_unix_rw = "none"\nhost_uuid = "{host}"\n')
+    _update(lab.path(node, "/etc/libvirt/libvirtd.conf"), f'auth_unix_rw = "none"\nhost_uuid = "{host}"\n')
     _hide_closed_kvm(lab, node)
     lab.path(node, SOCKET).unlink(missing_ok=True)
     lab.spawn(node, ["libvirtd"], log=f"{lab.folder(node)}/libvirtd.log")
     until(lab.path(node, SOCKET).exists, START_S, f"libvirtd does not start on {node}")
+
+
+def _update(file: Path, text: str) -> None:
+    """The node's disk may be full when libvirtd is started again."""
+    if not file.exists() or file.read_text() != text:
+        file.write_text(text)
 
 
 def _hide_closed_kvm(lab: Lab, node: str) -> None:
