@@ -57,7 +57,8 @@ def test_a_join_survives_an_edit_of_corosync_conf(life):
         nft(network, ["delete table ip late"])
         joining.result()
     invariants.settle(world)
-    life.run("remove")
+    life.run("remove")  # the next test then joins a node under the name of a removed one
+    world.followed.clear()
 
 
 def test_a_node_returns_although_every_member_that_it_knows_is_gone(life):

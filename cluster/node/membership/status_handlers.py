@@ -43,11 +43,18 @@ class MembershipStatusHandlers:
         status = self._standing(request, query)
         if status.is_final or query.configuration is None or not self.store.clustered:
             return status
-        if was_removed(self.store.tree, query.node) or not (key := self.keys.corosync()):
+        if self._is_removed(query) or not (key := self.keys.corosync()):
             return status
         check_proof(key, request.proof.reveal(), request.node_id, request.body, time.time(), self.seen)
         self.readmission.on_offer(MembershipStatus(configuration=query.configuration, version=query.version))
         return self.readmission.offer()
+
+    def _is_removed(self, query: MembershipQuery) -> bool:
+        """This node may have missed that another installation has joined under the name of a removed one."""
+        stored = self.store.tree.read(tombstone.stone_path(query.node))
+        if stored is None or not was_removed(self.store.tree, query.node):
+            return False
+        return tombstone.read(stored).fingerprint in ("", query.fingerprint)
 
     def _standing(self, request: PeerStanding, query: MembershipQuery) -> MembershipStatus:
         document, tree, unknown = self.store.document(), self.store.tree, MembershipStatus()
