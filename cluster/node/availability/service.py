@@ -24,6 +24,7 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.store.api_store import ApiStore
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.operations import changed_paths
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.effects import Committed
 from cluster.replica.views import View
@@ -71,7 +72,7 @@ class Availability(NodeService):
         return [each.name for each in self._store.nodes()] or [self._name]
 
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
-        paths = (path.path for each in changes if each.applied for path in each.applied.paths)
+        paths = changed_paths(changes)
         if whole or any(path.startswith(("ha/", "nodes/")) for path in paths):
             self.driver.wake()
 

@@ -27,7 +27,7 @@ from cluster.node.options import Options
 from cluster.node.signals import Signal
 from cluster.node.store.default_layout import missing_files, missing_folders
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import writes
+from cluster.node.store.operations import changed_paths, writes
 from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 
@@ -88,7 +88,7 @@ class OwnFiles(NodeService):
 
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         """Copies the changed files that concern this host."""
-        paths = {change.path for one in changes if one.applied is not None for change in one.applied.paths}
+        paths = set(changed_paths(changes))
         configuration = whole or CONFIGURATION in paths
         if configuration:
             self._copy(self._copy_configuration)

@@ -22,6 +22,7 @@ from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.operations import changed_paths
 from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
@@ -54,8 +55,7 @@ class HostConfiguration(NodeService):
         self._running = self.store.own_copy()
 
     def on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
-        paths = (change.path for one in changes if one.applied is not None for change in one.applied.paths)
-        if not (whole or CONFIGURATION in paths) or (local := self.store.own_copy()) is None:
+        if not (whole or CONFIGURATION in changed_paths(changes)) or (local := self.store.own_copy()) is None:
             return
         self._outdated = local.source
         if local.source == self._unloaded and (committed := self.store.document()) and self.store.is_listed:

@@ -31,7 +31,6 @@ from cluster.replica.machine import CONFIGURATION
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
 POLL_S = 3.0
 OFFER_EVERY = 4  # polls between two offers to the missing nodes
-STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
 NAMED_MAX, OFFERS_MAX = 4, 64
 
 log = logging.getLogger(__name__)
@@ -227,7 +226,7 @@ class Readmission:
             if document is not None:
                 self._write(document)
                 log.warning("Restarting corosync with version %d of corosync.conf.", document.config_version)
-            await self._local_store.restart_engine(STOP_S)
+            await self._local_store.restart_engine()
             self.restarted.emit()
 
     def _write(self, document: Document) -> None:

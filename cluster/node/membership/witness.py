@@ -42,7 +42,7 @@ from cluster.node.status.messages import Witnessed, encode
 from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
-POLL_S, STOP_S = 1.0, 2.0
+POLL_S = 1.0
 PUBLISH_EVERY_POLLS = 60
 START_AGAIN_S = (1.0, 2.0, 5.0, 10.0)
 BUSY = Message("The witness is being set up or removed right now. Wait for that task to end.")
@@ -156,7 +156,7 @@ class Witness(NodeService):
             await self._service.start()
         elif loaded.config_version == document.config_version and self._local_store.own_copy() == document:
             log.warning("Restarting corosync, which still has the cluster's former name.")
-            await self._local_store.restart_engine(STOP_S)
+            await self._local_store.restart_engine()
 
     async def _read_status(self, trouble: str) -> WitnessSeen:
         before = self._seen

@@ -39,6 +39,7 @@ from cluster.store.base import Disk
 from cluster.store.mark import Mark
 
 TRIM_EVERY_S = 600.0
+RESTART_STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
 WRITABLE_TIMEOUT_S = 10.0
 
 log = logging.getLogger(__name__)
@@ -184,13 +185,13 @@ class LocalStore(NodeService):
         await self.connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(reason))
 
-    async def restart_engine(self, stop_s: float) -> None:
+    async def restart_engine(self) -> None:
         """corosync reads new addresses only when it starts."""
         connection = self.connection
         await connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(Message("corosync is restarting.")))
         try:
-            await connection.service.stop(stop_s)
+            await connection.service.stop(RESTART_STOP_S)
         finally:
             connection.connect_in_background()
 

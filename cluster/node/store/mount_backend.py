@@ -15,6 +15,7 @@ from cluster.node.status.keys import StatusKeys
 from cluster.node.store import virtual_files
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.lock_ages import LockWatch
+from cluster.node.store.operations import changed_paths
 from cluster.replica.effects import Committed
 from cluster.replica.guests import guest_id_of, place_of
 from cluster.replica.locks import FOLDER, is_lock
@@ -105,7 +106,7 @@ class MountBackend:
         if whole:
             self._observed.update(virtual_files.OBSERVED)
             self._guest_version += 1
-        paths = [change.path for each in changes if each.applied is not None for change in each.applied.paths]
+        paths = list(changed_paths(changes))
         for path in paths:
             if path in self._observed:
                 self._observed[path] += 1

@@ -1,10 +1,11 @@
-"""Builds the operations of common changes to the tree. Pure."""
+"""Builds the operations of common changes to the tree, and lists the paths of committed ones. Pure."""
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Iterator, Mapping
 
 from cluster.membership.tree_change import TreeChange
+from cluster.replica.effects import Committed
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
 from cluster.replica.tree import Tree
 
@@ -36,3 +37,7 @@ def _below(path: str, folders: Iterable[str]) -> list[str]:
     return sorted(
         (folder for folder in folders if folder.startswith(f"{path}/")), key=lambda folder: -folder.count("/")
     )
+
+
+def changed_paths(changes: Iterable[Committed]) -> Iterator[str]:
+    return (change.path for one in changes if one.applied is not None for change in one.applied.paths)

@@ -20,6 +20,7 @@ from cluster.node.access.rights import Rights
 from cluster.node.lifecycle import NodeService
 from cluster.node.polling import until
 from cluster.node.store.local_store import LocalStore
+from cluster.node.store.operations import changed_paths
 from cluster.node.updates.record import may_update
 from cluster.node.updates.steps import READ_ONLY, WAIT_S, Interrupted, Steps
 from cluster.replica.effects import Committed
@@ -49,7 +50,7 @@ class UpdateDriver(NodeService):
         return (Condition(f"update-failed/{run.id}", "update-failed", run.current.node, clipped(run.message, 400)),)
 
     def _committed(self, changes: tuple[Committed, ...], _whole: bool) -> None:
-        if any(each.path == rolling.PATH for one in changes if one.applied is not None for each in one.applied.paths):
+        if rolling.PATH in changed_paths(changes):
             self._changed_s = time.monotonic()
         if self._record.read() != self._seen:
             self._online_s = time.monotonic()

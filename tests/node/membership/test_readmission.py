@@ -41,7 +41,7 @@ class Alpha(Readmission):
         self.skipped.append(skipped)
         return self.responses
 
-    async def restart(self, _stop_s):
+    async def restart(self):
         self.restarts += 1
 
     async def looks(self, *writable):
