@@ -33,6 +33,7 @@ from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
+from cluster.replica.phases import Phase
 from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
 
@@ -41,6 +42,7 @@ HEARD_S = 1.0  # a member that is finishing a workflow installs the key at a lat
 # How long to wait for quorum before trying the other key, and how long to keep each. The times differ so that two nodes
 # that alternate will meet.
 PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
+NOT_SEEKING = (Phase.ACTIVE, Phase.FAILED)  # no key helps a store that has failed
 
 log = logging.getLogger(__name__)
 
@@ -147,11 +149,11 @@ class KeyRotation:
         present = self._authkey.read_bytes() if self._authkey.exists() else b""
         if former and present == staged and self._local_store.replica.writable:
             await self._reload_with(former)  # a majority has met on a key that an absent node may not know
-        if self._has_tried and self._local_store.replica.writable and not changing:
-            await asyncio.sleep(HEARD_S)  # the majority has met on the former key, and then learned of the end
+        if self._has_tried and self._local_store.replica.writable and not staged:
+            await asyncio.sleep(HEARD_S)  # the majority may have met on the former key, which a readmitted node lacks
             await self._local_store.connection.engine.reload()
             self._has_tried = False
-        if not changing or self._local_store.replica.writable or present not in (key, former):
+        if not changing or self._local_store.replica.phase in NOT_SEEKING or present not in (key, former):
             self._try_at_s, self._tries_former = None, False
             return
         if self._try_at_s is None:

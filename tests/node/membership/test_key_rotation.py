@@ -89,7 +89,7 @@ class LocalStore:
         acked = dict.fromkeys(members, 1) | dict.fromkeys(self._office.behind, 0)
         return SimpleNamespace(
             writable=self._office.writable, members=members, node_id=self._member.number,
-            machine=machine, view=SimpleNamespace(acked=acked), phase=Phase.ACTIVE,
+            machine=machine, view=SimpleNamespace(acked=acked), phase=Phase.ACTIVE if self._office.writable else self._office.phase,
         )  # fmt: skip
 
     async def propose(self, operations: Any, user: str, door: str, timeout_s: float = 0) -> Any:
@@ -104,7 +104,7 @@ class Office:
     """alpha, beta and gamma; `here` are those in the ring."""
 
     def __init__(self, folder: Any) -> None:
-        self.tree, self.writable = Tree(), True
+        self.tree, self.writable, self.phase = Tree(), True, Phase.READ_ONLY
         self.behind: tuple[int, ...] = ()  # who is in the ring and has not got the store yet
         self.members = [Member(self, node, folder / node.name) for node in NODES]
         self.here = self.members[:2]
@@ -318,3 +318,33 @@ def certificate_of_gamma() -> bytes:
 
 
 MADE: list[bytes] = []
+
+
+async def test_a_majority_that_has_met_on_the_former_key_returns_to_the_new_one(office):
+    """The rotation waits for a readmitted node, which knows only the new key."""
+    office.remove_gamma()
+    await office.here[0].key._lead()
+    office.roll_back()
+    now_s, office.writable = [0.0], False
+    seekers = [KeyRotation(each.disk, each.local_store, lambda: False, lambda: now_s[0]) for each in office.here]
+    for now_s[0] in (0.0, key_rotation.PATIENCE_S):
+        for seeker in seekers:
+            await seeker._seek()
+    assert {each.engine_key for each in office.here} == {OLD}
+    office.writable = True
+    for seeker in seekers:
+        seeker.install()
+    await seekers[0]._seek()
+    assert {each.engine_key for each in office.here} == {office.tree.read(KEY)} != {OLD}
+
+
+async def test_a_node_whose_store_has_failed_stays_in_the_ring(office):
+    office.remove_gamma()
+    alpha = office.here[0]
+    await alpha.key._lead()
+    office.reload()
+    now_s, office.writable, office.phase = [0.0], False, Phase.FAILED
+    seeker = KeyRotation(alpha.disk, alpha.local_store, lambda: False, lambda: now_s[0])
+    for now_s[0] in (0.0, key_rotation.PATIENCE_S):
+        await seeker._seek()
+    assert alpha.engine_key == office.tree.read(KEY) != OLD
