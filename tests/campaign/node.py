@@ -7,6 +7,7 @@ This file imports nothing from `tests/`, which an earlier release does not have.
 """
 
 import contextlib
+import ctypes
 import fcntl
 import json
 import os
@@ -20,6 +21,7 @@ from pathlib import Path
 
 CLOCK_POLL_S, TRASH_POLL_S, PENDING_JOIN_S = 0.2, 0.3, 45.0
 IDLE = ("sh", "-c", "while :; do kill -STOP $$; done")
+PR_CAPBSET_DROP, CAP_SYS_NICE = 24, 23
 
 
 def live_records(folder, pattern="*.*"):
@@ -125,7 +127,14 @@ def give_guests_processes(folder, host):
     assembly.SimulatedHypervisor, driver.SimulatedWatchdog = Hypervisor, Watchdog
 
 
+def deny_realtime_priority():
+    """corosync spins while it waits for the QDevice. On shared processors, it would starve the QDevice for minutes."""
+    if ctypes.CDLL(None, use_errno=True).prctl(PR_CAPBSET_DROP, CAP_SYS_NICE, 0, 0, 0):
+        raise OSError(ctypes.get_errno(), "CAP_SYS_NICE cannot be dropped")
+
+
 def main():
+    deny_realtime_priority()
     checkout = sys.argv.pop(1)
     if "cluster" not in sys.modules:  # a forked node has its modules already
         sys.path[0] = checkout
