@@ -106,3 +106,18 @@ def test_a_repair_reaches_a_node_that_has_missed_an_edit(life):
 
 def test_a_qdevice_can_be_set_up_after_the_cluster_was_renamed(life):
     assert [life.run(step) for step in ("rename-cluster", "change-qdevice")] == [OK, OK]
+
+
+def test_a_node_with_a_full_disk_takes_its_new_name(life):
+    world = life.world
+    actor, host = world.members[:2]
+    conditions.fill_disk(host)
+    with world.promising({("member", host.name): "renamed"}):
+        actor.run_tool("pvecm", "rename", "node", world.name_of(host), "renamed")
+    world.require(2, "the node has its new name", lambda: host.node == "renamed", 60)
+    advice.free_space(world, host)
+    invariants.settle(world)
+    host.shut_down()
+    world.boot(host)
+    assert host.node == "renamed" and host.log.read_text().count("was renamed to") == 1
+    invariants.settle(world)

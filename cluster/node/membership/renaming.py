@@ -13,7 +13,7 @@ from pathlib import Path
 import msgspec
 
 from cluster import codec
-from cluster.errors import QuireError
+from cluster.errors import QuireError, Unavailable
 from cluster.membership.references import own_paths
 from cluster.membership.rename.changes import ROOT, is_leftover, new_name, note_path
 from cluster.membership.tree_change import TreeChange
@@ -37,11 +37,12 @@ class SavedName(msgspec.Struct, frozen=True):
 
     given: str
     name: str
+    former: str = ""
 
 
 def lasting(options: Options) -> Options:
     """The options with the node's current name. Raises Unavailable."""
-    saved = read_record(_path(options), SavedName, "this node's name")
+    saved = _read(_unsaved_path(options)) or _read(_path(options))
     return replace(options, name=saved.name) if saved is not None and saved.given == options.name else options
 
 
@@ -60,6 +61,7 @@ class Renaming(NodeService):
         self._options, self._given, self._local_store, self._archive = options, given, local_store, archive
         self._busy, self._end = busy, end
         self.changed = False
+        self._problem = ""
 
     def pending(self) -> str:
         """The new name if it has not been applied yet, or ""."""
@@ -78,14 +80,29 @@ class Renaming(NodeService):
                 await self._delete_leftovers()
                 is_tidy = True
             self._rename_metrics()
-            if (name := self.pending()) and not self._busy():
-                log.warning("This node was renamed to %s; restarting.", name)
-                TaskFiles(self._options.state_dir / "tasks").retitle(self._options.name, name)
-                replace_durably(_path(self._options), codec.to_json(SavedName(self._given, name)))
-                self.changed = True
+            try:
+                self._apply_name()
+            except Unavailable as error:
+                if error.message != self._problem:
+                    log.warning("This node's new name is not on the disk yet: %s", error.message)
+                self._problem = error.message
+            if self.changed:
                 self._end()
                 return
             await asyncio.sleep(POLL_S)
+
+    def _apply_name(self) -> None:
+        """The name is kept in RAM first, so that the daemon can restart with it while the disk is full."""
+        unsaved = _unsaved_path(self._options)
+        if (name := self.pending()) and not self._busy():
+            unsaved.parent.mkdir(exist_ok=True)
+            replace_durably(unsaved, codec.to_json(SavedName(self._given, name, self._options.name)))
+            log.warning("This node was renamed to %s; restarting.", name)
+            self.changed = True
+        if saved := _read(unsaved):
+            TaskFiles(self._options.state_dir / "tasks").retitle(saved.former, saved.name)
+            replace_durably(_path(self._options), codec.to_json(saved))
+            unsaved.unlink()
 
     async def _delete_leftovers(self) -> None:
         """Deletes the status files that this node wrote between its rename and its restart."""
@@ -115,3 +132,11 @@ class Renaming(NodeService):
 
 def _path(options: Options) -> Path:
     return options.state_dir / "name.json"
+
+
+def _unsaved_path(options: Options) -> Path:
+    return options.runtime_dir / "unsaved-name.json"
+
+
+def _read(path: Path) -> SavedName | None:
+    return read_record(path, SavedName, "this node's name")
