@@ -19,7 +19,7 @@ from lab.kernel import nft
 from tests.campaign import advice, facts, invariants
 from tests.campaign.hosts import FAILURES, INTERFACES
 from tests.campaign.operations import configuration, membership
-from tests.campaign.world import ANY, NotApplicable
+from tests.campaign.world import NotApplicable
 from tests.store import failing
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86400
@@ -497,11 +497,11 @@ def majority_lost(world, host):
 @condition("second-administrator", strikes=True)
 def second_administrator(world, host):
     token = str(1200 + world.number() % 200)
-    world.allow(("corosync", "token"), ANY)
     with contextlib.suppress(*FAILURES):
         advice.edit_configuration(host, lambda text: re.sub(r"\btoken: \d+", f"token: {token}", text))
         host.command("corosync-cfgtool", "-R")
     yield
+    world.allow(("corosync", "token"), token)  # not earlier, because an operation that was under way promises its own
 
 
 @condition("repaired-by-mistake", group="network", exclusive=True)
