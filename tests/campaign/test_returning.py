@@ -6,6 +6,7 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from demo.visitor import Refused, eventually
+from lab import faults
 from lab.kernel import nft
 from tests.campaign import advice, conditions, invariants
 from tests.campaign.hosts import INTERFACES
@@ -101,6 +102,25 @@ def test_a_repair_reaches_a_node_that_has_missed_an_edit(life):
     world.boot(others[1])
     with contextlib.suppress(Refused):  # the majority may have reached it already
         others[1].run_tool("pvecm", "links", "repair", *options)
+    invariants.settle(world)
+
+
+def test_a_node_stays_withdrawn_while_another_one_is_removed(life):
+    world = life.world
+    life.run("join")
+    one, other, actor, leaving = world.members
+    with conditions.impairing(world, one, other, only_some=True):
+        faults.cut(world.lab, [one.name], [other.name])
+        (withdrawn,) = world.require(
+            1, "a node withdraws", lambda: [x for x in (one, other) if advice.has_banner(x, "withdrawn")], 60
+        )
+        invariants.check_now(world)
+        with membership.departure(world, leaving):
+            actor.run_tool("pvecm", "delnode", leaving.name)
+        world.require(2, "it gets the change", lambda: leaving.name not in withdrawn.path(advice.CONF).read_text(), 60)
+        invariants.check_now(world)
+        assert advice.has_banner(withdrawn, "withdrawn") and withdrawn.loaded_version() is None
+        faults.heal(world.lab)
     invariants.settle(world)
 
 

@@ -11,7 +11,7 @@ from pathlib import Path
 
 from cluster.corosync.conf import Document
 from cluster.errors import QuireError
-from cluster.membership import roles
+from cluster.membership import roles, versions
 from cluster.membership.links import trial
 from cluster.membership.partitions import withdrawal
 from cluster.membership.partitions.connectivity import Connectivity
@@ -87,10 +87,14 @@ class PartitionHealing(NodeService):
         self.exchange.close()
 
     def _document(self) -> Document | None:
-        """None while this node takes no part. A link change on trial has its own rollback."""
+        """None while this node takes no part. A link change on trial has its own rollback.
+
+        The store of a withdrawn node is outdated, but its host's file follows the members'."""
         store = self.store
-        document = store.document() if store.is_open else None
-        if document is None or len(document.nodes()) < NODES_MIN or not store.is_listed or store.tree.find(trial.PATH):
+        if not store.is_open or store.document() is None or not store.is_listed or store.tree.find(trial.PATH):
+            return None
+        document = versions.newest(store.document(), store.own_copy())
+        if document is None or len(document.nodes()) < NODES_MIN:
             return None
         return document if withdrawal.is_enabled(store.tree.read(OPTIONS) or b"") else None
 
@@ -99,18 +103,18 @@ class PartitionHealing(NodeService):
 
     async def _tick(self, document: Document) -> None:
         me, votes = self.store.node_id(), {node.node_id: node.votes for node in document.nodes()}
-        local = self.store.own_copy() or document
+        committed, local = self.store.document() or document, self.store.own_copy() or document
         await self.exchange.configure(local, me)  # the probes go where corosync's packets go
         if self._policy is None or self._policy.links.node_id != me:
             self._policy = Withdrawal(Connectivity(me), is_active=bool(self.store.suspension))
         policy, links = self._policy, self._policy.links
         self.exchange.receive(links)
         self._track_corosync()
-        standing = self._standing(votes.get(me, 0), document, local)
+        standing = self._standing(votes.get(me, 0), committed, local)
         links.tick(votes.keys() - {me}, self.connected(), standing, now_ms(), policy.is_active)
         self.exchange.send(links)
         highest = max(each.standing.host_version for each in links.fresh())
-        if local != document and highest > local.config_version:  # a file that is merely outdated needs the content
+        if local != committed and highest > local.config_version:  # a file that is merely outdated needs the content
             self.on_version(highest)
         policy.step(electorate.needed(votes))
         # An administrator or systemd may start corosync again.

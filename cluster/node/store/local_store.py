@@ -186,7 +186,9 @@ class LocalStore(NodeService):
         self._on_engine_event(EngineLost(reason))
 
     async def restart_engine(self) -> None:
-        """corosync reads new addresses only when it starts."""
+        """corosync reads new addresses only when it starts. A suspended one starts with `resume`."""
+        if self.suspension:
+            return
         connection = self.connection
         await connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(Message("corosync is restarting.")))
