@@ -30,7 +30,8 @@ CONDITIONS = {}
 class Condition:
     """Conditions of one `group` do not overlap, and one that is `exclusive` overlaps with none.
 
-    One that is `harmless`, or happens only afterwards, is no reason for an operation to fail."""
+    One that is `harmless`, or happens only afterwards, is no reason for an operation to fail.
+    One with `skews_clock` does not overlap with the previous release, whose requests need matching clocks."""
 
     run: Callable
     on_actor: bool = False
@@ -38,6 +39,12 @@ class Condition:
     group: str = ""
     exclusive: bool = False
     harmless: bool = False
+    skews_clock: bool = False
+
+    def clashes_with(self, other):
+        if any(one.skews_clock and two.group == "release" for one, two in ((self, other), (other, self))):
+            return True
+        return self.exclusive or other.exclusive or self.group == other.group != ""
 
 
 def condition(name, **traits):
@@ -332,12 +339,12 @@ def wrong_clock(offset_s):
     return run
 
 
-condition("clock-minutes-ahead", on_actor=True, harmless=True)(wrong_clock(10 * MINUTE_S))
-condition("clock-weeks-behind", on_actor=True, harmless=True)(wrong_clock(-30 * DAY_S))
-condition("other-clock-hours-ahead", harmless=True)(wrong_clock(3 * HOUR_S))
+condition("clock-minutes-ahead", on_actor=True, harmless=True, skews_clock=True)(wrong_clock(10 * MINUTE_S))
+condition("clock-weeks-behind", on_actor=True, harmless=True, skews_clock=True)(wrong_clock(-30 * DAY_S))
+condition("other-clock-hours-ahead", harmless=True, skews_clock=True)(wrong_clock(3 * HOUR_S))
 
 
-@condition("clock-jumps-weeks", on_actor=True, harmless=True)
+@condition("clock-jumps-weeks", on_actor=True, harmless=True, skews_clock=True)
 def clock_jumps_weeks(world, host):
     yield
     set_clock(world, host, 30 * DAY_S)
@@ -345,7 +352,7 @@ def clock_jumps_weeks(world, host):
     set_clock(world, host, 0)
 
 
-@condition("boots-with-wrong-clock")
+@condition("boots-with-wrong-clock", skews_clock=True)
 def boots_with_wrong_clock(world, host):
     with impairing(world, host):
         world.power_off(host)

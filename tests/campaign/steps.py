@@ -105,11 +105,7 @@ class Life:
                 raise errors[0]
 
     def _check_compatible(self, name):
-        new, active = CONDITIONS[name], [CONDITIONS[each] for each in self.world.conditions]
-        clashes = [
-            each for each in active if new.exclusive or each.exclusive or (new.group and new.group == each.group)
-        ]
-        if name in self.world.conditions or clashes:
+        if any(each == name or CONDITIONS[each].clashes_with(CONDITIONS[name]) for each in self.world.conditions):
             raise NotApplicable
 
     def _victim(self, name):
