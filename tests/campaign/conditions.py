@@ -1,7 +1,7 @@
 """The table of conditions.
 
 A condition is a generator. It begins before its `yield` and ends after it. One that `strikes` begins while an operation
-is running. Its victim is the host that acts, or a bystander.
+is running. Its victim is the host that acts, or a bystander, unless it is `everywhere`.
 """
 
 import contextlib
@@ -35,6 +35,7 @@ class Condition:
 
     run: Callable
     on_actor: bool = False
+    everywhere: bool = False
     strikes: bool = False
     group: str = ""
     exclusive: bool = False
@@ -432,7 +433,7 @@ def failing_disk(world, host):
 # --- everything -------------------------------------------------------------------------------------------------------
 
 
-@condition("blackout", strikes=True, exclusive=True)
+@condition("blackout", everywhere=True, strikes=True, exclusive=True)
 def blackout(world, host):
     hosts = [each for each in world.site.hosts if each.is_on]
     with impairing(world, *hosts):

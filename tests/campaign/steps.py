@@ -117,7 +117,8 @@ class Life:
     def _register(self, name, victim):
         self.world.excuses[name] = not CONDITIONS[name].harmless
         self._report(f"{name} begins on {victim}; {self.world.actor} acts")
-        self.world.conditions[name], self.world.victims[name] = CONDITIONS[name].run(self.world, victim), [victim]
+        self.world.conditions[name] = CONDITIONS[name].run(self.world, victim)
+        self.world.victims[name] = self.world.site.hosts if CONDITIONS[name].everywhere else [victim]
 
     def _begin(self, name, victim):
         self._register(name, victim)
