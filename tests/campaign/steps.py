@@ -129,7 +129,9 @@ class Life:
             raise
 
     def _forget(self, name):
-        del self.world.conditions[name], self.world.victims[name], self.world.excuses[name]
+        del self.world.conditions[name], self.world.victims[name]
+        if not self.world.conditions:  # until then, `settle` does not wait for the recovery
+            self.world.excuses.clear()
 
     def _end(self, name):
         if name not in self.world.conditions:

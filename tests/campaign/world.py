@@ -36,7 +36,7 @@ class World:
         self.facts = {}  # as last observed
         self.allowed = {}  # the values that each fact may have; None stands for absence
         self.conditions = {}  # the active ones, by name
-        self.excuses = {}  # whether each active condition may make an operation fail
+        self.excuses = {}  # whether each condition since the last calm may make an operation fail
         self.victims = {}  # the hosts of each active condition
         self.impaired = Counter()  # hosts that need not accept writes
         self.doubtful = Counter()  # hosts of which some need not
