@@ -17,7 +17,7 @@ from cluster.corosync import conf as corosync_conf
 from cluster.corosync.names import is_literal
 from cluster.deadline import time_limit
 from cluster.engine.base import EngineStatus
-from cluster.errors import Conflict, InvalidInput, StoreRefusal
+from cluster.errors import Conflict, InvalidInput, NoQuorum, StoreRefusal
 from cluster.first_boot import custom, record
 from cluster.formats.addresses import resolved
 from cluster.health.releases import is_before
@@ -27,6 +27,7 @@ from cluster.membership.keys import KEY_BYTES
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.retired import tombstones
 from cluster.membership.tree_change import NOTHING, TreeChange
+from cluster.message import Message
 from cluster.model import Node, StoreState
 from cluster.node.access.tickets import FormerKeys, TicketKeys
 from cluster.node.certificates import first_start
@@ -44,9 +45,11 @@ from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.default_layout import missing_folders
 from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import operations_for, writes
+from cluster.replica.electorate import is_majority
 from cluster.replica.events import DeclaredLost
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Write, digest_of
+from cluster.replica.phases import UNAVAILABLE
 from cluster.storage import definition
 from cluster.storage.ceph import lockout
 from cluster.store.foreign_files import files_in
@@ -290,6 +293,7 @@ class NodeHost:
     ) -> None:
         changed = (Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf))
         await self._until_engine_is_current()
+        await self._check_rest_can_write(node_id)
         await self.commit([*changed, *operations_for(tree_change, self._local_store.tree)])
         timeout_message = "The removal is written, but the removed node's vote still counts in the store."
         await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
@@ -303,6 +307,16 @@ class NodeHost:
             if not 0 < running < document.config_version:
                 return
             await asyncio.sleep(0.1)
+
+    async def _check_rest_can_write(self, node_id: int) -> None:
+        """A node with a failing disk is online until it has to write. Without it, the vote could not be dropped."""
+        replica = self._local_store.replica
+        index = replica.machine.log.commit.index
+        await applied_everywhere(self._local_store.driver)
+        rest = {each: votes for each, votes in replica.machine.electorate.items() if each != node_id}
+        writing = [each for each, acked in replica.view.acked.items() if acked > index]
+        if rest and replica.phase not in UNAVAILABLE and not is_majority(rest, writing):
+            raise NoQuorum(Message("Too few of the remaining nodes can write. Bring more nodes online first."))
 
     def _vote_is_gone(self, node_id: int) -> bool:
         replica = self._local_store.replica
