@@ -160,7 +160,7 @@ def replace(world):
     host = world.pick(each for each in others if world.name_of(each) == each.name and not world.guests(each))
     if not world.is_majority(set(world.healthy) - {host}) or world.is_afflicted(host):
         raise NotApplicable
-    key = host.path(KEY).read_bytes()
+    key, votes = host.path(KEY).read_bytes(), world.facts["votes", host.name]
     for deleted in host.path(f"{MOUNT}/local").glob("deleted-guests/*.conf"):  # its disks are erased with the host
         deleted.unlink()
     world.may_lose(host)
@@ -174,7 +174,7 @@ def replace(world):
     def complete():
         if not host.is_clustered:
             world.contact = contact(world)
-            join_with(world, host, replace=1)
+            join_with(world, host, {("votes", host.name): votes}, replace=1)
         world.revoked_keys.add(key)
         world.impaired[host] -= 1
 
