@@ -89,7 +89,8 @@ class LocalStore:
         acked = dict.fromkeys(members, 1) | dict.fromkeys(self._office.behind, 0)
         return SimpleNamespace(
             writable=self._office.writable, members=members, node_id=self._member.number,
-            machine=machine, view=SimpleNamespace(acked=acked), phase=Phase.ACTIVE if self._office.writable else self._office.phase,
+            machine=machine, view=SimpleNamespace(acked=acked),
+            phase=Phase.ACTIVE if self._office.writable else self._office.phase,
         )  # fmt: skip
 
     async def propose(self, operations: Any, user: str, door: str, timeout_s: float = 0) -> Any:
