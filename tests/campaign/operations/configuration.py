@@ -18,6 +18,12 @@ def write(world):
 @operation("rotate-keys")
 def rotate_keys(world):
     actor, name = administrator(world), f"join{world.number()}"
+
+    def is_idle():
+        return "in progress" not in actor.get("/cluster/config/rotate-keys")["obstacle"]
+
+    if world.is_calm:  # a removal's rotation may have waited for a node that has only just returned
+        world.require(6, "the earlier key rotation ends", is_idle, 60)
     actor.post("/cluster/config/tokens", name=name)
     key, ticket = actor.path(KEY).read_bytes(), dict(actor.headers)
     yield actor
