@@ -1,7 +1,6 @@
 """Ways to return that need a particular choice of nodes, which the grid leaves to chance."""
 
 import contextlib
-import re
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -125,21 +124,15 @@ def test_a_node_stays_withdrawn_while_another_one_is_removed(life):
     invariants.settle(world)
 
 
-def test_the_removal_of_half_of_the_votes_does_not_stop_the_rest(life):
+def test_half_of_the_votes_stay_while_the_rest_cannot_write(life):
     world = life.world
     life.run("change-votes")
     heavy, failing, actor = sorted(world.members, key=lambda host: -world.facts["votes", host.name])
-    pattern = rf"  node {{\n    name: {heavy}\n[^}}]*}}\n"
-    world.entries[heavy] = re.search(pattern, heavy.path(advice.CONF).read_text())[0]
-    with conditions.impairing(world, failing, heavy), conditions.faulty_disk(world, failing) as disk:
+    with conditions.impairing(world, failing), conditions.faulty_disk(world, failing) as disk:
         eventually("all nodes accept a write", lambda: not invariants.writers(world, world.members)[1], 60)
         disk.fail()
-        with pytest.raises(Refused, match="remaining nodes|would have no quorum"):
+        with pytest.raises(Refused, match=r"remaining nodes|would have no quorum"):
             actor.run_tool("pvecm", "delnode", heavy.name)
-        advice.edit_configuration(actor, lambda text: re.sub(pattern, "", text))
-        eventually("the unlisted node stops corosync", lambda: heavy.loaded_version() is None, 60)
-    world.require(1, "the rest accepts a write", lambda: invariants.write(world, actor), 60)
-    advice.follow(world, heavy, ("not-listed",))
     invariants.settle(world)
     life.run("change-votes")
 

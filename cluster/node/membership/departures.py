@@ -12,15 +12,12 @@ from collections.abc import Callable
 
 from cluster.corosync.conf import Document
 from cluster.errors import QuireError
-from cluster.health.releases import DECLARES_GONE
 from cluster.membership.host import Host
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
-from cluster.membership.removal.unlisted_voter import unlisted_voter
 from cluster.node.lifecycle import NodeService
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
-from cluster.replica.events import DeclaredLost
 
 POLL_S = 0.2
 TRIES, TRY_AGAIN_S = 10, 0.5
@@ -37,7 +34,6 @@ class Departures(NodeService):
         before: frozenset[int] = frozenset()
         while True:
             await asyncio.sleep(POLL_S)
-            await self._drop_unlisted_vote()
             now = self._configured()
             gone, before = before - now, now
             if gone and now:
@@ -45,14 +41,6 @@ class Departures(NodeService):
                 await applied_everywhere(self._local_store.driver)  # a new key may be committed already
                 await self._reload(now)
                 await self._archive()
-
-    async def _drop_unlisted_vote(self) -> None:
-        store = self._local_store
-        if not store.is_open or (node_id := unlisted_voter(store.replica)) is None:
-            return
-        if not await self._host.members_before(DECLARES_GONE):
-            log.warning("Dropping the vote of node %d, which corosync.conf no longer lists.", node_id)
-            store.driver.feed(DeclaredLost(node_id))
 
     def _configured(self) -> frozenset[int]:
         """The node IDs in the nodelist, or none if this node is not listed."""
