@@ -93,7 +93,8 @@ class PartitionHealing(NodeService):
         store = self.store
         if not store.is_open or store.document() is None or not store.is_listed or store.tree.find(trial.PATH):
             return None
-        document = versions.newest(store.document(), store.own_copy())
+        files = filter(None, (store.document(), store.own_copy()))
+        document = versions.newest(*(each for each in files if versions.entry_of(each, store.node_id())))
         if document is None or len(document.nodes()) < NODES_MIN:
             return None
         return document if withdrawal.is_enabled(store.tree.read(OPTIONS) or b"") else None
