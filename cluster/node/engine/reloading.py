@@ -65,13 +65,3 @@ class ConfigReloader:
             await self._local_store.connection.engine.reload()
         except QuireError as error:
             log.warning("The engine has not read corosync.conf again: %s", error.message)
-            await self._restart_if_read_only()
-
-    async def _restart_if_read_only(self) -> None:
-        """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members."""
-        if self._local_store.replica.writable:
-            return
-        try:
-            await self._local_store.restart_engine()
-        except QuireError as error:
-            log.warning("The engine cannot be restarted: %s", error.message)

@@ -29,6 +29,7 @@ from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
 
 POLL_S = 1.0
+LAGGING_POLLS = 18  # `ConfigReloader` has tried a reload by then
 
 log = logging.getLogger(__name__)
 
@@ -46,6 +47,7 @@ class HostConfiguration(NodeService):
     _outdated: bytes = b""  # a newer file that a committed change has not reached
     _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
+    _lagging_polls: int = 0
 
     def on_engine_event(self, event: EngineEvent) -> None:
         if isinstance(event, EngineLost):
@@ -76,7 +78,7 @@ class HostConfiguration(NodeService):
                 log.warning("This host's corosync.conf still differs from the cluster's: %s", error)
 
     async def _reconcile(self) -> None:
-        store = self.store
+        store, lagging_polls, self._lagging_polls = self.store, self._lagging_polls, 0
         if self._running is None and store.is_open and store.clustered and store.connection.connected:
             loaded, local = await self._loaded_version(), store.own_copy()
             if local is not None and local.config_version == loaded:
@@ -93,6 +95,8 @@ class HostConfiguration(NodeService):
                 await self._commit(committed, local)
         elif self._running is not None and self._running is not local and local == committed:
             await self._restart_if_needed(self._running, local)
+        elif self._running == local == committed and not store.replica.writable:
+            await self._restart_if_lagging(local, lagging_polls + 1)
 
     async def _loaded_version(self) -> int:
         return (await self.store.connection.engine.configuration()).config_version
@@ -119,6 +123,16 @@ class HostConfiguration(NodeService):
             self._running = local
         elif self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local):
             log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
+            await self.readmission.install(None)
+
+    async def _restart_if_lagging(self, local: conf.Document, polls: int) -> None:
+        """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members."""
+        if not 0 < await self._loaded_version() < local.config_version:
+            return
+        if polls < LAGGING_POLLS:
+            self._lagging_polls = polls
+        else:
+            log.warning("Restarting corosync, which has missed version %d of corosync.conf.", local.config_version)
             await self.readmission.install(None)
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:

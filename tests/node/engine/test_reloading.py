@@ -30,16 +30,12 @@ class Engine:
             raise Unavailable("corosync is busy")
         self.version = 7
 
-    async def restart(self) -> None:
-        self.version = 7
 
-
-def alpha(engine: Engine, listed: bool = True, committed: int = 7, writable: bool = True) -> ConfigReloader:
+def alpha(engine: Engine, listed: bool = True, committed: int = 7) -> ConfigReloader:
     document = SimpleNamespace(config_version=committed)
     connection = SimpleNamespace(engine=engine, connected=True)
     local_store = SimpleNamespace(is_open=True, is_listed=listed, document=lambda: document, connection=connection)
     local_store.own_copy = lambda: SimpleNamespace(config_version=engine.on_disk or committed)
-    local_store.replica, local_store.restart_engine = SimpleNamespace(writable=writable), engine.restart
     return ConfigReloader(cast(LocalStore, local_store), lambda: engine.now_s)
 
 
@@ -74,12 +70,6 @@ async def test_a_failed_reload_is_retried_after_a_delay() -> None:
     engine = Engine(reads=False)
     at_s = [GRACE_S, GRACE_S + 5, GRACE_S + RETRY_S]
     assert await poll_at(alpha(engine), engine, 0, *at_s) == [at_s[0], at_s[2]]
-
-
-async def test_an_engine_that_cannot_reload_without_a_stable_ring_is_restarted() -> None:
-    engine = Engine(reads=False)
-    await poll_at(alpha(engine, writable=False), engine, 0, GRACE_S)
-    assert engine.version == 7
 
 
 async def test_an_unlisted_node_or_an_unknown_or_newer_version_is_not_reloaded() -> None:

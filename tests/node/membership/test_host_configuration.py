@@ -1,0 +1,35 @@
+"""Restarting a corosync that has missed a reload."""
+
+from types import SimpleNamespace as Fake
+from unittest.mock import AsyncMock
+
+import pytest
+
+from cluster.corosync import conf
+from cluster.corosync.conf.link_edits import set_link
+from cluster.engine.base import LoadedConfig
+from cluster.model import Link, Node
+from cluster.node.membership.host_configuration import LAGGING_POLLS, HostConfiguration
+from cluster.replica.tree import Tree
+
+ALPHA, BETA = (Node(name, number, 1, (Link(0, f"10.0.0.{number}"),)) for number, name in ((1, "alpha"), (2, "beta")))
+RUNNING = conf.new("office", ALPHA)
+JOINED, MISTYPED = conf.add_node(RUNNING, BETA), conf.with_version(set_link(RUNNING, 0, {"alpha": "10.9.9.9"}), 5)
+
+
+@pytest.mark.parametrize(
+    ("committed", "writable", "restarts"), [(JOINED, False, 1), (JOINED, True, 0), (MISTYPED, False, 0)]
+)
+async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(committed, writable, restarts):
+    engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
+    store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
+    store.replica, store.document, store.own_copy = (
+        Fake(writable=writable, members=()),
+        lambda: committed,
+        lambda: committed,
+    )
+    readmission = Fake(install=AsyncMock(), is_usable=lambda document: document is not MISTYPED)
+    service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, None, lambda: False, RUNNING)
+    for _ in range(LAGGING_POLLS + 2):
+        await service._reconcile()
+    assert readmission.install.await_count == restarts
