@@ -16,6 +16,7 @@ from cluster.membership import versions
 from cluster.membership.links import trial
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.engine.corosync_files import REPLACED, keep_copy, replace_configuration
+from cluster.node.engine.reloading import GRACE_S
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
@@ -29,7 +30,7 @@ from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
 
 POLL_S = 1.0
-LAGGING_POLLS = 18  # `ConfigReloader` has tried a reload by then
+LAGGING_POLLS = int(GRACE_S / POLL_S) + 3  # `ConfigReloader` has tried a reload by then
 
 log = logging.getLogger(__name__)
 
@@ -78,7 +79,8 @@ class HostConfiguration(NodeService):
                 log.warning("This host's corosync.conf still differs from the cluster's: %s", error)
 
     async def _reconcile(self) -> None:
-        store, lagging_polls, self._lagging_polls = self.store, self._lagging_polls, 0
+        store, lagging_polls = self.store, self._lagging_polls
+        self._lagging_polls = 0  # only consecutive polls count
         if self._running is None and store.is_open and store.clustered and store.connection.connected:
             loaded, local = await self._loaded_version(), store.own_copy()
             if local is not None and local.config_version == loaded:
