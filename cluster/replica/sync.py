@@ -72,13 +72,14 @@ def choose(states: Mapping[int, State], uuid: str, ring_sequence: int, lost_node
     )
     electorates = in_force(holders[source].electorates, committed.index)
     has_quorum = _can_begin_epoch(electorates, ours, holders)
-    if has_quorum or lost_node not in electorates[-1].votes or lost_node in states:
+    if has_quorum or lost_node in states or all(lost_node not in each.votes for each in electorates):
         lost_node = 0
     elif _can_begin_epoch(reduced := votes.without_lost_node(electorates, lost_node), ours, holders):
         electorates, has_quorum = reduced, True
     last = electorates[-1].votes
     if not has_quorum:
-        present, needed = votes.present(last, holders), votes.needed(last)
+        unmet = next((each.votes for each in electorates[::-1] if not votes.is_quorum((each,), holders)), last)
+        present, needed = votes.present(unmet, holders), votes.needed(unmet)
         return NoChoice(
             Message("{present} of the {needed} votes needed to write are present.", present=present, needed=needed),
             present,

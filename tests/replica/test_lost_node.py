@@ -6,7 +6,8 @@ import pytest
 
 from cluster.replica.effects import Done, NotSent
 from cluster.replica.events import DeclaredLost
-from cluster.replica.operations import ElectorateChange, encode_body, may_propose
+from cluster.replica.machine import CONFIGURATION
+from cluster.replica.operations import ElectorateChange, Write, encode_body, may_propose
 from cluster.replica.replica import Phase
 from tests.replica.harness import ALPHA, BETA, DELTA, EPSILON, GAMMA, Cluster
 
@@ -58,6 +59,22 @@ def test_the_declaration_survives_an_immediate_crash(two: Cluster) -> None:
     assert voters(two, ALPHA) == {ALPHA, BETA}
     two.form(ALPHA)
     assert two[ALPHA].phase is Phase.ACTIVE and voters(two, ALPHA) == {ALPHA}
+
+
+def test_a_node_can_be_declared_lost_while_the_removal_of_its_vote_is_pending() -> None:
+    cluster = Cluster(ALPHA, BETA)
+    cluster.form()
+    cluster.propose(ALPHA, Write(CONFIGURATION, str(ALPHA).encode()))
+    while len(cluster[ALPHA].replica.machine.electorates()) == 1:
+        for node_id in (ALPHA, BETA):
+            cluster.flush(node_id)
+        cluster.deliver_one(ALPHA if cluster[ALPHA].outbox else BETA)
+    cluster.flush(ALPHA)
+    cluster[ALPHA].restart()
+    cluster.form(ALPHA)
+    assert cluster[ALPHA].phase is Phase.READ_ONLY
+    declare(cluster, ALPHA, BETA)
+    assert isinstance(cluster.write(ALPHA, "new", b"1"), Done) and voters(cluster, ALPHA) == {ALPHA}
 
 
 def test_half_of_four_continue_and_the_other_absent_node_keeps_its_vote() -> None:
