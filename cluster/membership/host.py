@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
+from cluster.corosync.conf import Document
 from cluster.engine.base import EngineStatus
 from cluster.membership.tree_change import NOTHING, TreeChange
 from cluster.model import Node, StoreState
@@ -132,6 +133,9 @@ class Host(BaseHost, Protocol):
     ) -> None:
         """Commits a corosync.conf without `node_id`, together with `tree_change`, and waits until that node's vote no
         longer counts in the store. Does not reload corosync. Raises Unavailable if the vote still counts."""
+
+    async def departing(self, name: str) -> Document | None:
+        """If the rest still needs the vote of this node, which is no longer listed: the file that corosync keeps."""
 
     async def may_go_on_without(self, node_id: int) -> bool:
         """Whether the store is read-only, but would be writable if that node were declared permanently lost."""

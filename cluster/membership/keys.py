@@ -5,6 +5,9 @@ from __future__ import annotations
 import contextlib
 from collections.abc import Iterable
 
+from cluster.replica.operations import digest_of
+from cluster.replica.tree import Tree
+
 KEY, KEY_FORMER = "priv/corosync.key", "priv/corosync.key.former"
 KEY_ACTIVE = "priv/corosync.key.active"  # the digest of the key in use
 KEY_NEXT = "priv/corosync.key.next"  # the new key, until all nodes have it
@@ -13,6 +16,12 @@ KEY_OLDER = "priv/corosync.key.older"  # the keys before the former one, newest 
 KEY_REVOKED = "priv/corosync.key.revoked"  # exists if the former key must be deleted when the rotation ends
 OLDER_MAX = 8
 KEY_BYTES, KEY_BYTES_MIN, KEY_BYTES_MAX = 256, 128, 4096  # corosync accepts 1024 to 32768 bits
+
+
+def is_rotating(tree: Tree) -> bool:
+    """Whether a new key is stored that corosync does not use yet."""
+    key = tree.read(KEY)
+    return bool(tree.read(KEY_NEXT)) or (key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode())
 
 
 def older_keys(data: bytes | None) -> list[bytes]:

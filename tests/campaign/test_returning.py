@@ -1,6 +1,8 @@
 """Ways to return that need a particular choice of nodes, which the grid leaves to chance."""
 
 import contextlib
+import re
+import signal
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
@@ -134,7 +136,37 @@ def test_half_of_the_votes_stay_while_the_rest_cannot_write(life):
         with pytest.raises(Refused, match=r"remaining nodes|would have no quorum"):
             actor.run_tool("pvecm", "delnode", heavy.name)
     invariants.settle(world)
-    life.run("change-votes")
+
+
+@pytest.mark.parametrize("is_lost", [False, True])
+def test_an_unlisted_node_stays_until_the_rest_can_drop_its_vote(life, is_lost):
+    world = life.world
+    heavy, absent, actor = sorted(world.members, key=lambda host: -world.facts["votes", host.name])
+    pattern = rf"  node {{\n    name: {heavy}\n[^}}]*}}\n"
+    world.entries[heavy] = re.search(pattern, heavy.path(advice.CONF).read_text())[0]
+    with conditions.impairing(world, absent, heavy):
+        world.power_off(absent)
+        invariants.check_now(world)
+        advice.edit_configuration(actor, lambda text: re.sub(pattern, "", text))
+        for host in (heavy, actor):
+            host.stop_daemon(signal.SIGTERM)  # so that it has saved the commit
+        world.power_off(heavy, actor)
+        if is_lost:
+            world.boot(actor, absent)
+            advice.await_banner(world, actor, ("no-quorum",))
+            words = ("pvecm", "delnode", heavy.name, "--gone-for-good")
+            with membership.departure(world, heavy):
+                world.require(3, "the vote is dropped", lambda: [actor.run_tool(*words)], 60)
+            world.boot(heavy)
+        else:
+            world.boot(heavy, actor)
+            world.require(1, "the two nodes accept a write", lambda: invariants.write(world, actor), 60)
+            world.boot(absent)
+            world.require(2, "the unlisted node stops corosync", lambda: heavy.loaded_version() is None, 60)
+    world.require(1, "the rest accepts a write", lambda: invariants.write(world, absent), 60)
+    if not is_lost:
+        advice.ACTIONS["not-listed"](world, heavy)
+    invariants.settle(world)
 
 
 def test_a_qdevice_can_be_set_up_after_the_cluster_was_renamed(life):

@@ -297,6 +297,9 @@ class FakeHost:
         self._commit({CONFIGURATION: text, **self._cleaned(tree_change)}, frozenset({removed}))
         self._drop(tree_change)
 
+    async def departing(self, name: str) -> None:
+        return None
+
     async def may_go_on_without(self, node_id: int) -> bool:
         document = self._document()
         gone = next((node.name for node in document.nodes() if node.node_id == node_id), "") if document else ""

@@ -32,6 +32,7 @@ from cluster.replica.machine import CONFIGURATION
 
 REMOVAL_S = 40.0
 USE_FORCE = Message("Use force to leave without updating the cluster.")
+STILL_NEEDED = Message("The other nodes still need this node's vote. Bring all nodes online.")
 DISSOLVE = Message("Use force to dissolve the cluster and make the node standalone.")
 KEEPS_CEPH = Message("This node keeps its Ceph daemons. Keep the lost nodes off: only one cluster may manage Ceph.")
 LOSES_CEPH = Message(
@@ -121,6 +122,8 @@ class _Leaving:
         self._cluster_name = self._document.cluster_name
         if await ceph.is_deployed(self._host) and any(one.name != self._host.name for one in self._document.nodes()):
             run.warn(LOSES_CEPH)
+        if await self._host.departing(self._host.name) and not (self._force or await self._host.reported_removed()):
+            raise NoQuorum(joined([STILL_NEEDED, USE_FORCE]))
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             await self._warn_about_ha(run)

@@ -30,14 +30,14 @@ from cluster.model import Node
 from cluster.store_files.catalog import NODE_REFERENCES
 
 LEAVE_TIMEOUT_S = 2.0
+STILL_VOTES = Message("The other nodes still need its vote. Bring all nodes online.")
 Log = Callable[[str], None]
 
 
 async def read_plan(host: Host, node: str) -> RemovalPreview:
     """Raises InvalidInput, NotInCluster, NotFound."""
     name = names.node_name(node)
-    stored = await read_configuration(host)
-    document = conf.parse(stored.data)
+    document = await host.departing(name) or conf.parse((await read_configuration(host)).data)
     await check_still_there(host, document, name)
     writable = (await host.store_state()).writable
     plan = plan_removal(document.nodes(), await host.online_nodes(), name, writable)
@@ -69,7 +69,7 @@ async def remove_node(
         stored = await read_configuration(host)
         if name == host.name:
             raise Conflict(f"{name} is the local node. Remove it from another node, or use Leave cluster.")
-        document = conf.parse(stored.data)
+        document = await host.departing(name) or conf.parse(stored.data)
         if document.node(name) is None:
             await finish_earlier(host)
         await check_still_there(host, document, name)
@@ -83,8 +83,13 @@ async def remove_node(
             await declare_gone(host, document, entry, user)
             log(f"Drop the vote of {name}, which is permanently lost: OK")
             state = await host.store_state()
-        if not state.writable:
-            raise NoQuorum(await _read_only_message(host, entry, state.reason))
+        if not state.writable or await host.departing(name):
+            raise NoQuorum(await _read_only_message(host, entry, STILL_VOTES if state.writable else state.reason))
+        if conf.parse((await read_configuration(host)).data).node(name) is None:  # only its vote was left
+            if gone and await certificate_fingerprint(host, name):  # its entry was deleted by hand
+                await host.store_clean(await removal_cleanup(host, clock, entry, user))
+            await finish_earlier(host)
+            return ()
         plan = plan_removal(document.nodes(), await host.online_nodes(), name, writable=True)
         check_plan(plan)
         after = plan.after

@@ -21,7 +21,7 @@ from cluster.errors import Conflict, StoreRefusal
 from cluster.health.releases import ROTATES_KEYS
 from cluster.membership.host import Host
 from cluster.membership.join import tokens
-from cluster.membership.keys import KEY_OLDER, KEY_REVOKED
+from cluster.membership.keys import KEY_OLDER, KEY_REVOKED, is_rotating
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
 from cluster.message import Message, listed
@@ -31,7 +31,7 @@ from cluster.node.access.keys import CSRF_KEY, TICKET_FORMER_KEY, TICKET_KEY, TI
 from cluster.node.certificates import certificate_authority, custom, first_start, migration_authority
 from cluster.node.certificates.first_start import AUTHORITY, AUTHORITY_KEY
 from cluster.node.dispatch import handles
-from cluster.node.membership.key_rotation import KeyRotation, is_rotating
+from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.polling import until
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore

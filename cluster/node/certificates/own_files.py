@@ -52,11 +52,13 @@ class OwnFiles(NodeService):
         self.corosync_key = KeyRotation(options.authkey, local_store, busy)
         self._refused: set[Callable[[], None]] = set()  # copies that the disk has refused
         self._copied: bytes | None = None  # the committed corosync.conf that this host's file has, unless it was edited
+        self._is_postponed = False  # the host's file still lists a departing node
         self._reloader = ConfigReloader(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
     async def startup(self) -> None:
         self._copied = self._local_store.tree.read(CONFIGURATION)
+        self._is_postponed = bool(self._local_store.departing())
         self._served.open_to_web()
         self._copy(self.serve_stored_certificate)
 
@@ -90,7 +92,7 @@ class OwnFiles(NodeService):
         """Copies the changed files that concern this host."""
         paths = set(changed_paths(changes))
         configuration = whole or CONFIGURATION in paths
-        if configuration:
+        if configuration or self._is_postponed:
             self._copy(self._copy_configuration)
         if (configuration or KEY in paths) and not self._busy():
             self._copy(self.corosync_key.install)
@@ -152,7 +154,8 @@ class OwnFiles(NodeService):
     def _copy_configuration(self) -> None:
         """The committed corosync.conf, to where corosync reads it; never a lower version than lies there."""
         text, target = self._local_store.tree.read(CONFIGURATION), self._options.configuration
-        if text is None or not target.exists():
+        self._is_postponed = bool(self._local_store.departing())
+        if text is None or self._is_postponed or not target.exists():
             return
         if not self._local_store.is_listed and not self._renamed():
             return  # this node is being taken out; its engine would refuse a configuration without it

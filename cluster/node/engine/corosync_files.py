@@ -81,6 +81,11 @@ def keep_copy(path: Path) -> None:
     _replace(path.with_name(REPLACED), path.read_bytes(), CONFIGURATION_MODE)
 
 
+def kept_copy(path: Path) -> bytes:
+    copy = path.with_name(REPLACED)
+    return copy.read_bytes() if copy.exists() else b""
+
+
 def replace_key(path: Path, key: bytes) -> None:
     _replace(path, key, KEY_MODE)
 

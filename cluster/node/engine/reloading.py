@@ -1,6 +1,6 @@
-"""Reloads the engine when it lags behind the committed corosync.conf.
+"""Reloads corosync.conf on all members.
 
-That happens after an edit through the mount, or if a workflow dies between its commit and its reload.
+`ConfigReloader` does so after an edit through the mount, or if a workflow dies between its commit and its reload.
 """
 
 from __future__ import annotations
@@ -11,6 +11,8 @@ import time
 from collections.abc import Callable
 
 from cluster.errors import QuireError
+from cluster.membership.keys import is_rotating
+from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 
 POLL_S = 1.0
@@ -18,6 +20,23 @@ GRACE_S = 15.0  # lets a workflow reload first, when all nodes are ready
 RETRY_S = 60.0
 
 log = logging.getLogger(__name__)
+
+
+async def is_lagging(store: LocalStore) -> bool:
+    """Whether corosync runs an earlier version than the committed one."""
+    running, document = (await store.connection.engine.configuration()).config_version, store.document()
+    return document is not None and 0 < running < document.config_version
+
+
+async def reload_members(store: LocalStore) -> None:
+    """Each member reads its own corosync.conf and key. One that hangs does not block the reload. Raises Unavailable.
+
+    A reload splits the ring while only some members have installed a new key. So `KeyRotation` installs none while
+    corosync lags, and a reload that is not needed is left to the end of the rotation."""
+    if not await applied_everywhere(store.driver):
+        log.warning("Not every member has confirmed that it has the current corosync.conf.")
+    if await is_lagging(store) or not is_rotating(store.tree):
+        await store.connection.engine.reload()
 
 
 class ConfigReloader:

@@ -1,7 +1,6 @@
 """Reloads corosync and archives the node's directory after a node has left the committed nodelist.
 
-The remaining member with the lowest ID reloads, after the departing node has left the ring. An extra reload is
-harmless."""
+The remaining member with the lowest ID reloads, after the departing node has left the ring."""
 
 from __future__ import annotations
 
@@ -15,8 +14,8 @@ from cluster.errors import QuireError
 from cluster.membership.host import Host
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.undo import removed_nodes
+from cluster.node.engine.reloading import reload_members
 from cluster.node.lifecycle import NodeService
-from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 
 POLL_S = 0.2
@@ -38,7 +37,6 @@ class Departures(NodeService):
             gone, before = before - now, now
             if gone and now:
                 await self._until_left(gone)
-                await applied_everywhere(self._local_store.driver)  # a new key may be committed already
                 await self._reload(now)
                 await self._archive()
 
@@ -60,8 +58,7 @@ class Departures(NodeService):
     async def _reload(self, configured: frozenset[int]) -> None:
         """Retries, because corosync can refuse while it forms the new ring."""
         for _ in range(TRIES):
-            engine = self._local_store.connection.engine
-            status = await engine.status()
+            status = await self._local_store.connection.engine.status()
             if not configured <= self._configured():
                 return  # another node is leaving, and would be cut off while its vote is needed
             online = configured & frozenset(status.nodes)
@@ -69,7 +66,7 @@ class Departures(NodeService):
                 return
             try:
                 if online:
-                    await engine.reload()
+                    await reload_members(self._local_store)
                     log.info("Reloaded the configuration after a node left.")
                     return
             except QuireError as error:

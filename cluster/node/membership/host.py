@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import logging
 import secrets
 import socket
 import time
@@ -34,6 +33,7 @@ from cluster.node.certificates import first_start
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.connection import GROUPS
 from cluster.node.engine.corosync_files import LocalFiles
+from cluster.node.engine.reloading import is_lagging, reload_members
 from cluster.node.host.interfaces import local_networks, own_loopback
 from cluster.node.membership.reachability import answering, serving_certificate
 from cluster.node.membership.readmission import Readmission
@@ -59,8 +59,6 @@ BACKUPS_MAX = 10
 RESOLVE_TIMEOUT_S = 5.0
 VOTE_GONE_TIMEOUT_S = 10.0
 RELOAD_DUE_S = 10.0  # `departures.py` waits nine seconds at most
-
-log = logging.getLogger(__name__)
 
 
 class NodeHost:
@@ -118,13 +116,14 @@ class NodeHost:
         return self._readmission.notice is not None
 
     async def online_nodes(self) -> frozenset[str]:
-        return frozenset(
-            {self.name, *(one.name for one in self._local_store.nodes() if one.node_id in self._board.members)}
-        )
+        return frozenset({self.name, *(one.name for one in self._voters() if one.node_id in self._board.members)})
+
+    def _voters(self) -> tuple[Node, ...]:
+        return (*self._local_store.nodes(), *self._local_store.departing())
 
     async def answering_nodes(self) -> Mapping[str, tuple[str, ...]]:
         online = await self.online_nodes()
-        absent = [node for node in self._local_store.nodes() if node.name not in online]
+        absent = [node for node in self._voters() if node.name not in online]
         return await answering(absent, self._board, self._options, self._local_store.tree)
 
     async def addresses_with_certificate(self, node: Node) -> tuple[str, ...]:
@@ -297,15 +296,12 @@ class NodeHost:
         await self.commit([*changed, *operations_for(tree_change, self._local_store.tree)])
         timeout_message = "The removal is written, but the removed node's vote still counts in the store."
         await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)
-        await self._until_replicated()
+        await applied_everywhere(self._local_store.driver)
 
     async def _until_engine_is_current(self) -> None:
         """A reload that is due for an earlier removal would read this one's file, and cut the node off too soon."""
-        document, end_s = self._local_store.document(), time.monotonic() + RELOAD_DUE_S
-        while document is not None and time.monotonic() < end_s:
-            running = (await self._local_store.connection.engine.configuration()).config_version
-            if not 0 < running < document.config_version:
-                return
+        end_s = time.monotonic() + RELOAD_DUE_S
+        while await is_lagging(self._local_store) and time.monotonic() < end_s:  # noqa: ASYNC110
             await asyncio.sleep(0.1)
 
     async def _check_rest_can_write(self, node_id: int) -> None:
@@ -316,11 +312,15 @@ class NodeHost:
         rest = {each: votes for each, votes in replica.machine.electorate.items() if each != node_id}
         writing = [each for each, acked in replica.view.acked.items() if acked > index]
         if rest and replica.phase not in UNAVAILABLE and not is_majority(rest, writing):
-            raise NoQuorum(Message("Too few of the remaining nodes can write. Bring more nodes online first."))
+            raise NoQuorum(Message("Too few of the remaining nodes can write. Check their disks and links."))
 
     def _vote_is_gone(self, node_id: int) -> bool:
         replica = self._local_store.replica
         return replica.writable and all(node_id not in one.votes for one in replica.machine.electorates())
+
+    async def departing(self, name: str) -> corosync_conf.Document | None:
+        store = self._local_store
+        return store.own_copy() if any(node.name == name for node in store.departing()) else None
 
     async def may_go_on_without(self, node_id: int) -> bool:
         return self._local_store.replica.can_continue_without(node_id)
@@ -343,13 +343,7 @@ class NodeHost:
             await self._local_store.connection.engine.leave(group)
 
     async def activate_configuration(self) -> None:
-        await self._until_replicated()
-        await self._local_store.connection.engine.reload()
-
-    async def _until_replicated(self) -> None:
-        """corosync reloads on all members, and each reads its own file. A member that hangs does not block a change."""
-        if not await applied_everywhere(self._local_store.driver):
-            log.warning("Not every member has confirmed that it has the current corosync.conf.")
+        await reload_members(self._local_store)
 
     async def refresh_certificate(self) -> str:
         files = first_start.node_files(self._local_store.tree, self.name, self.address, time.time(), renew=True)

@@ -15,7 +15,7 @@ from cluster.errors import QuireError
 from cluster.membership import versions
 from cluster.membership.links import trial
 from cluster.node.engine.configuration_check import ConfigurationCheck
-from cluster.node.engine.corosync_files import REPLACED, keep_copy, replace_configuration
+from cluster.node.engine.corosync_files import REPLACED, keep_copy, kept_copy, replace_configuration
 from cluster.node.engine.reloading import GRACE_S
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
@@ -60,11 +60,13 @@ class HostConfiguration(NodeService):
     def on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
         if not (whole or CONFIGURATION in changed_paths(changes)) or (local := self.store.own_copy()) is None:
             return
-        self._outdated = local.source
-        if local.source == self._unloaded and (committed := self.store.document()) and self.store.is_listed:
-            try:  # the reload that follows a commit must not load the unfinished edit
-                replace_configuration(self.options.configuration, versions.text_of(committed).encode())
-                local = committed
+        self._outdated, committed = local.source, self.store.engine_document()
+        if committed is not None and local.config_version > committed.config_version and self.store.is_listed:
+            try:
+                keep_copy(self.options.configuration)  # marks it as outdated after a reboot too
+                if local.source == self._unloaded:  # the reload that follows a commit must not load the unfinished edit
+                    replace_configuration(self.options.configuration, versions.text_of(committed).encode())
+                    local = committed
             except OSError as error:
                 log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
         if self._running is not None and not versions.needs_restart(self._running, local):
@@ -87,7 +89,7 @@ class HostConfiguration(NodeService):
                 self._running = local
         if not (store.is_open and store.clustered) or self.busy():
             return
-        committed, local = store.document(), store.own_copy()
+        committed, local = store.engine_document(), store.own_copy()
         if committed is None or local is None or store.tree.find(trial.PATH):  # a link change has its own rollback
             return
         if not store.connection.connected:
@@ -143,9 +145,11 @@ class HostConfiguration(NodeService):
         self._unloaded = local.source if loaded == committed.config_version else b""
         if loaded != local.config_version or not all((reported := self._reported()).values()):
             return
-        is_trusted = local.source != self._outdated and not (await self.check.validate(local.source)).errors
+        is_outdated = local.source in (self._outdated, kept_copy(self.options.configuration))
+        is_trusted = not is_outdated and not (await self.check.validate(local.source)).errors
         wanted = versions.to_commit(committed, local, reported, is_trusted=is_trusted)
-        keep_copy(self.options.configuration)
+        if wanted is not local:
+            keep_copy(self.options.configuration)
         await self.host.commit([expected, Write(CONFIGURATION, versions.text_of(wanted).encode())])
         what = "is committed" if wanted is local else f"is saved as {REPLACED}; only its valid addresses are committed"
         await self.host.cluster_log(f"version {local.config_version} of this host's corosync.conf {what}")

@@ -24,17 +24,18 @@ from cluster.membership.keys import (
     KEY_NEXT,
     KEY_OLDER,
     KEY_REVOKED,
+    is_rotating,
     older_keys,
     write_older_keys,
 )
 from cluster.membership.removal import tombstone
 from cluster.node.engine.corosync_files import replace_key
+from cluster.node.engine.reloading import is_lagging
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Write, digest_of
 from cluster.replica.phases import Phase
-from cluster.replica.tree import Tree
 from cluster.replication.records import unchanged
 
 POLL_S = 0.5
@@ -45,12 +46,6 @@ PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
 NOT_SEEKING = (Phase.ACTIVE, Phase.FAILED)  # no key helps a store that has failed
 
 log = logging.getLogger(__name__)
-
-
-def is_rotating(tree: Tree) -> bool:
-    """Whether a new key is stored that corosync does not use yet."""
-    key = tree.read(KEY)
-    return bool(tree.read(KEY_NEXT)) or (key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode())
 
 
 class KeyRotation:
@@ -103,6 +98,8 @@ class KeyRotation:
         if due is not None and not is_rotating(tree) and self._authkey.exists() and self._is_replicated():
             await self._propose([Expect(KEY_DUE, digest_of(due)), *self.beginning()])
         if staged := tree.read(KEY_NEXT):
+            if await is_lagging(self._local_store):  # see `reload_members`
+                return
             if await applied_everywhere(self._local_store.driver) and self._leads():
                 await self._propose([listed, Expect(KEY_NEXT, digest_of(staged)), Write(KEY, staged), Remove(KEY_NEXT)])
         elif key is not None and is_rotating(tree) and self._is_replicated():

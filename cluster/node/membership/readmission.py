@@ -101,7 +101,7 @@ class Readmission:
     def offer(self) -> MembershipStatus:
         """After a power cut, the last commit may be in the host's file and in the log, but not in the tree yet."""
         store = self._local_store
-        local, committed = store.own_copy(), store.document()
+        local, committed = store.own_copy(), store.engine_document()
         if local is not None and local.source in store.replica.machine.uncommitted_writes(CONFIGURATION):
             committed = local
         text = versions.text_of(committed) if committed is not None else ""

@@ -1,7 +1,7 @@
 """Stops corosync and shows a notice while this node is not listed in the cluster.
 
 A removed node stays out until it leaves or the removal is undone. A node that was only omitted from corosync.conf
-rejoins as soon as it is listed again."""
+rejoins as soon as it is listed again. Either stays while the rest cannot drop its vote without it."""
 
 from __future__ import annotations
 
@@ -103,7 +103,7 @@ class Removed(NodeService):
         if not self._local_store.is_open:
             self._local_store.open()
         await self.readmission.first_look()
-        if not self.sentence and not self._local_store.connection.connected:
+        if (not self.sentence or self._is_needed()) and not self._local_store.connection.connected:
             await self._local_store.begin()
 
     async def watch(self) -> None:
@@ -125,8 +125,12 @@ class Removed(NodeService):
 
     async def _until_not_needed(self) -> None:
         end_s = time.monotonic() + GRACE_S
-        while self._votes() and time.monotonic() < end_s:  # noqa: ASYNC110 - there is no event for it
+        while self._is_needed() or (self._votes() and time.monotonic() < end_s):  # noqa: ASYNC110
             await asyncio.sleep(POLL_S)
+
+    def _is_needed(self) -> bool:
+        """A member that reports the removal has quorum without this node."""
+        return self._local_store.is_open and self._local_store.is_departing and self.readmission.notice is None
 
     def _votes(self) -> bool:
         replica = self._local_store.replica

@@ -57,7 +57,7 @@ class MembershipStatusHandlers:
         return tombstone.read(stored).fingerprint in ("", query.fingerprint)
 
     def _standing(self, request: PeerStanding, query: MembershipQuery) -> MembershipStatus:
-        document, tree, unknown = self.store.document(), self.store.tree, MembershipStatus()
+        document, tree, unknown = self.store.engine_document(), self.store.tree, MembershipStatus()
         if document is None:
             return unknown
         certificate = tree.read(first_start.certificate_paths(query.node)[0])

@@ -65,8 +65,9 @@ class StateCollector(NodeService):
             return
         removed = self.removed
         problem = removed.sentence or store.suspension or removed.readmission.refusal or store.connection.problem
+        document = store.engine_document()
         state = cluster_state(
-            me(), self.engine, store.document(), self.view.current(), self.board, store.replica, problem, self.trends.of
+            me(), self.engine, document, self.view.current(), self.board, store.replica, problem, self.trends.of
         )
         state = replace(
             state,

@@ -173,6 +173,8 @@ class Driver:
             self._disk.persist(effect.ticket, effect.record)
         elif isinstance(effect, SaveApplied):
             self._disk.save_applied(effect.committed)
+            if any(each.electorate is not None for each in effect.committed):
+                self._on_committed((), False)
             self.readers.committed()
         elif isinstance(effect, Reply):
             self._reply(effect)

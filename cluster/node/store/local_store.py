@@ -29,6 +29,7 @@ from cluster.node.status.messages import GROUP
 from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import STANDALONE_NODE_ID, open_blank, open_store
 from cluster.replica.effects import Committed
+from cluster.replica.electorate import is_majority
 from cluster.replica.events import ViewLost
 from cluster.replica.machine import CONFIGURATION, DurableState
 from cluster.replica.replica import Replica
@@ -116,6 +117,21 @@ class LocalStore(NodeService):
         except (QuireError, OSError):
             return None
 
+    def departing(self) -> tuple[Node, ...]:
+        """The nodes that are no longer listed, while the rest cannot drop their votes without them."""
+        electorate, listed = self.replica.machine.electorate, {node.node_id for node in self.nodes()}
+        if is_majority(electorate, listed) or not listed or (local := self.own_copy()) is None:
+            return ()
+        return tuple(node for node in local.nodes() if node.node_id in electorate.keys() - listed)
+
+    @property
+    def is_departing(self) -> bool:
+        return any(node.node_id == self.replica.node_id for node in self.departing())
+
+    def engine_document(self) -> conf.Document | None:
+        """The corosync.conf that belongs on the hosts: the committed one, unless it would cut off a departing node."""
+        return self.own_copy() if self.departing() else self.document()
+
     @property
     def configuration_fault(self) -> str:
         """An error message if the committed corosync.conf is invalid, otherwise empty."""
@@ -199,7 +215,7 @@ class LocalStore(NodeService):
 
     def resume(self) -> None:
         self.suspension = ""
-        if self.is_listed or self.replica.blank:
+        if self.is_listed or self.replica.blank or self.is_departing:
             self.connection.connect_in_background()
 
     async def watch(self) -> None:

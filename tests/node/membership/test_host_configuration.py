@@ -23,7 +23,7 @@ JOINED, MISTYPED = conf.add_node(RUNNING, BETA), conf.with_version(set_link(RUNN
 async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(committed, writable, restarts):
     engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
     store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
-    store.replica, store.document, store.own_copy = (
+    store.replica, store.engine_document, store.own_copy = (
         Fake(writable=writable, members=()),
         lambda: committed,
         lambda: committed,
@@ -33,3 +33,21 @@ async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(
     for _ in range(LAGGING_POLLS + 2):
         await service._reconcile()
     assert readmission.install.await_count == restarts
+
+
+@pytest.mark.parametrize("missed_a_commit", [False, True])
+async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(tmp_path, missed_a_commit):
+    local = conf.parse(conf.render(conf.with_version(set_link(RUNNING, 1, {"alpha": "10.0.1.1"}), 50)))
+    options = Fake(engine="loopback", configuration=tmp_path / "corosync.conf")
+    options.configuration.write_bytes(local.source)
+    engine, host = Fake(configuration=AsyncMock(return_value=LoadedConfig(50))), AsyncMock()
+    store = Fake(is_open=True, is_listed=True, clustered=True, tree=Tree(), replica=Fake(writable=True))
+    store.connection = Fake(connected=True, engine=engine)
+    store.engine_document, store.own_copy = lambda: RUNNING, lambda: local
+    check = Fake(validate=AsyncMock(return_value=Fake(errors=())))
+    before, rebooted = (HostConfiguration(options, store, host, None, check, None, lambda: False) for _ in range(2))
+    if missed_a_commit:
+        before.on_commit((), whole=True)
+    await rebooted._reconcile()
+    _, write = host.commit.await_args.args[0]
+    assert list(conf.parse(write.data).link_numbers()) == ([0] if missed_a_commit else [0, 1])

@@ -12,12 +12,14 @@ import pytest
 from cluster.control.membership_requests import PeerStanding
 from cluster.control.proof import proof
 from cluster.corosync import conf
+from cluster.engine.base import LoadedConfig
 from cluster.errors import StoreRefusal, Unauthenticated
 from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
 from cluster.membership.removal import tombstone
 from cluster.model import Link, Node
 from cluster.node.certificates import certificate_authority, own_files
 from cluster.node.certificates.own_files import OwnFiles
+from cluster.node.engine import reloading
 from cluster.node.membership import key_rotation
 from cluster.node.membership.key_rotation import KeyRotation
 from cluster.node.membership.status_handlers import MembershipStatusHandlers
@@ -100,6 +102,14 @@ class LocalStore:
     async def reload(self) -> None:
         self._office.reload()
 
+    async def configuration(self) -> LoadedConfig:
+        return LoadedConfig(self._office.loaded_version)
+
+    engine_document = document
+
+    def departing(self) -> tuple[Node, ...]:
+        return ()
+
 
 class Office:
     """alpha, beta and gamma; `here` are those in the ring."""
@@ -108,7 +118,7 @@ class Office:
         self.tree, self.writable, self.phase = Tree(), True, Phase.READ_ONLY
         self.behind: tuple[int, ...] = ()  # who is in the ring and has not got the store yet
         self.members = [Member(self, node, folder / node.name) for node in NODES]
-        self.here = self.members[:2]
+        self.here, self.loaded_version = self.members[:2], 0
         do(self.tree, Write(CONF, listing(*NODES)), Mkdir("priv"))
 
     def commit(self, *operations: Any) -> None:
@@ -160,6 +170,22 @@ async def test_a_new_key_lies_on_every_disk_with_its_commit_and_the_engines_use_
     await alpha._lead()
     assert {member.engine_key for member in office.here} == {new}
     assert office.tree.read(KEY_ACTIVE) == digest_of(new).encode()
+
+
+async def test_no_reload_for_a_removal_happens_while_the_nodes_install_the_new_key(office):
+    office.remove_gamma()
+    alpha, beta = office.here
+    version = alpha.local_store.document().config_version
+    office.loaded_version = version - 1
+    await alpha.key._lead()
+    assert disks(office) == {OLD}
+    await reloading.reload_members(beta.local_store)
+    office.loaded_version = version
+    await alpha.key._lead()
+    assert OLD not in disks(office)
+    beta.disk.write_bytes(OLD)  # it has yet to apply the commit
+    await reloading.reload_members(alpha.local_store)
+    assert alpha.engine_key == beta.engine_key == OLD
 
 
 async def test_a_removal_taken_back_while_the_key_changes_lets_the_machine_in_with_the_key_the_engines_use(office):
