@@ -135,7 +135,7 @@ class Host(BaseHost, Protocol):
         longer counts in the store. Does not reload corosync. Raises Unavailable if the vote still counts."""
 
     async def departing(self, name: str) -> Document | None:
-        """If the rest still needs the vote of this node, which is no longer listed: the file that corosync keeps."""
+        """If the rest still needs the vote of this node, which is no longer listed: a corosync.conf that lists it."""
 
     async def may_go_on_without(self, node_id: int) -> bool:
         """Whether the store is read-only, but would be writable if that node were declared permanently lost."""

@@ -66,13 +66,12 @@ def majority_flushed_index(electorate: Electorate, flushed: Mapping[int, int]) -
 
 
 def next_step(current: Electorate, configured: Electorate, ready: Collection[int]) -> dict[int, int] | None:
-    """The next single-node step towards the configured electorate, if any. Removals come first, and a new node is added
-    only once it is `ready`."""
+    """The next single-node step towards the configured electorate, if any. Removals come first, beginning with one
+    that the `ready` nodes can commit. A new node is added only once it is ready."""
+    unlisted = sorted(current.keys() - configured.keys()) if len(current) > 1 else []
+    if steps := [{each: votes for each, votes in current.items() if each != node_id} for node_id in unlisted]:
+        return next((each for each in steps if is_majority(each, ready)), steps[0])
     after = dict(current)
-    for node_id in sorted(current):
-        if node_id not in configured and len(current) > 1:
-            del after[node_id]
-            return after
     for node_id in sorted(configured):
         votes = configured[node_id]
         if node_id in current and votes != current[node_id]:

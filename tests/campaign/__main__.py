@@ -14,6 +14,7 @@ from pathlib import Path
 
 from demo import visitor
 from demo.nodes import CHEAP_HASH, end_on_signals
+from demo.places import OWN_STATE
 from tests import preloaded
 from tests.campaign import runs
 from tests.campaign.conditions import CONDITIONS
@@ -89,6 +90,7 @@ class Campaign:
             with contextlib.suppress(OSError):
                 shutil.copyfile(host.log, folder / f"{host}.log")
                 shutil.copyfile(host.path("/var/lib/quire/corosync.log"), folder / f"{host}.corosync.log")
+                shutil.copytree(host.path(f"{OWN_STATE}/tasks"), folder / f"{host}.tasks", dirs_exist_ok=True)
 
     def grid(self):
         pairs = runs.cells(self.options.operations, self.options.conditions)

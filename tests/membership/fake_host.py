@@ -82,6 +82,7 @@ class FakeHost:
         files = {path.format(name): data for path, data in PRISTINE.items()}
         self.disk = FakeDisk(FakeStore(f"alone-{name}", files))
         self.engine_runs = False
+        self.kept_document: conf.Document | None = None  # lists a departing node
         self.machines: frozenset[int] = frozenset()
         self.addresses = {address: f"{address}/24"}
         self.resolves: dict[str, tuple[str, ...]] = {}
@@ -297,11 +298,13 @@ class FakeHost:
         self._commit({CONFIGURATION: text, **self._cleaned(tree_change)}, frozenset({removed}))
         self._drop(tree_change)
 
-    async def departing(self, name: str) -> None:
-        return None
+    async def departing(self, name: str) -> conf.Document | None:
+        kept, document = self.kept_document, self._document()
+        is_unlisted = kept is not None and document is not None and document.node(name) is None
+        return kept if is_unlisted and name in self.disk.store.voters else None
 
     async def may_go_on_without(self, node_id: int) -> bool:
-        document = self._document()
+        document = self.kept_document or self._document()
         gone = next((node.name for node in document.nodes() if node.node_id == node_id), "") if document else ""
         if document is None or gone not in self.disk.store.voters - self._seen() or self._has_majority(frozenset()):
             return False
@@ -313,7 +316,7 @@ class FakeHost:
         return tuple(one.name for one in there if is_before(one.release, release))
 
     async def declare_gone(self, node_id: int) -> None:
-        document = self._document()
+        document = self.kept_document or self._document()
         assert document is not None
         gone = {node.name for node in document.nodes() if node.node_id == node_id}
         for host in self.network.hosts:
@@ -376,7 +379,7 @@ class FakeHost:
                 return
 
     def _has_majority(self, without: frozenset[str]) -> bool:
-        document = self._document()
+        document = self.kept_document or self._document()
         if document is None:
             return True
         voters = self.disk.store.voters - without

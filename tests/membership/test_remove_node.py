@@ -7,7 +7,7 @@ import pytest
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound, NotInCluster, Unavailable
 from cluster.membership.removal.plan import plan_removal
-from cluster.membership.removal.remove_node import read_plan, remove_node
+from cluster.membership.removal.remove_node import read_plan, removal_cleanup, remove_node
 from cluster.membership.removal.undo import removed_nodes, undo_removal
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import fitted
@@ -139,6 +139,18 @@ async def test_a_removal_that_was_interrupted_after_the_declaration_needs_no_sec
     assert (await read_plan(survivor.alpha, "beta")).obstacle == ""
     await remove(survivor, "beta")
     assert names_listed(survivor.alpha) == ["alpha"]
+
+
+async def test_an_interrupted_leave_is_completed_without_a_second_cleanup(survivor):
+    alpha, files = survivor.alpha, survivor.alpha.disk.store.files
+    files["storage.cfg"] = b"dir: both\n\tpath /srv\n\tnodes alpha,beta\n"
+    alpha.kept_document = conf.parse(files["corosync.conf"])
+    cleanup = await removal_cleanup(alpha, survivor.clock, alpha.kept_document.node("beta"), "root@pam", left=True)
+    files |= {**cleanup.written, "corosync.conf": conf.render(conf.remove_node(alpha.kept_document, "beta")).encode()}
+    assert (await read_plan(alpha, "beta")).declarable
+    await remove_gone(survivor, "beta")
+    assert (await alpha.store_state()).writable and (await removed_nodes(alpha))[0].left
+    assert b"alpha,beta" in (await alpha.store_read("priv/removed/beta/before/storage.cfg")).data
 
 
 async def test_a_node_that_answers_somewhere_is_not_gone(survivor):

@@ -81,6 +81,10 @@ def test_removals_precede_weight_changes_and_additions() -> None:
     assert seen == [{1: 1, 2: 1, 3: 1}, {1: 1, 3: 1}, {1: 2, 3: 1}, {1: 2, 3: 1, 5: 1}]
 
 
+def test_a_node_whose_vote_is_needed_is_removed_after_the_absent_one() -> None:
+    assert next_step({1: 2, 2: 1, 3: 1}, {2: 1}, ready={1, 2}) == {1: 2, 2: 1}
+
+
 def test_the_last_voter_is_never_removed() -> None:
     assert next_step({1: 1}, {2: 1}, ready={1}) is None
     assert next_step({1: 1}, {2: 1}, ready={1, 2}) == {1: 1, 2: 1}

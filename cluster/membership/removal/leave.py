@@ -118,12 +118,10 @@ class _Leaving:
 
     async def _check(self, run: Run) -> str:
         stored = await read_configuration(self._host)
-        self._document, self._digest = conf.parse(stored.data), stored.digest
-        self._cluster_name = self._document.cluster_name
+        self._document = await self._host.departing(self._host.name) or conf.parse(stored.data)
+        self._digest, self._cluster_name = stored.digest, self._document.cluster_name
         if await ceph.is_deployed(self._host) and any(one.name != self._host.name for one in self._document.nodes()):
             run.warn(LOSES_CEPH)
-        if await self._host.departing(self._host.name) and not (self._force or await self._host.reported_removed()):
-            raise NoQuorum(joined([STILL_NEEDED, USE_FORCE]))
         if self._document.node(self._host.name) is None or await self._host.reported_removed():
             self._confirmed = True
             await self._warn_about_ha(run)
@@ -190,6 +188,8 @@ class _Leaving:
         state = await waiting.settled(self._host, self._clock)
         if not state.writable:
             raise NoQuorum(state.reason or Message("The cluster has no quorum."))
+        if await self._host.departing(self._host.name):
+            raise NoQuorum(STILL_NEEDED)
         online = await self._host.online_nodes()
         check_plan(plan_removal(self._document.nodes(), online, self._host.name, writable=True))
 

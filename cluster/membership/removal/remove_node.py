@@ -86,8 +86,7 @@ async def remove_node(
         if not state.writable or await host.departing(name):
             raise NoQuorum(await _read_only_message(host, entry, STILL_VOTES if state.writable else state.reason))
         if conf.parse((await read_configuration(host)).data).node(name) is None:  # only its vote was left
-            if gone and await certificate_fingerprint(host, name):  # its entry was deleted by hand
-                await host.store_clean(await removal_cleanup(host, clock, entry, user))
+            await _clean_up_unlisted(host, clock, entry, user)
             await finish_earlier(host)
             return ()
         plan = plan_removal(document.nodes(), await host.online_nodes(), name, writable=True)
@@ -103,6 +102,17 @@ async def remove_node(
         additions.forget(name)
         await host.cluster_log(f"deleting node {name} from cluster, by {user}")
         return (*warnings, left_behind) if left_behind else warnings
+
+
+async def _clean_up_unlisted(host: Host, clock: Clock, node: Node, user: str) -> None:
+    """A node that was leaving has a tombstone, but is not archived. One whose entry was deleted by hand has neither."""
+    stored = await host.store_read(tombstone.stone_path(node.name))
+    fingerprint = await certificate_fingerprint(host, node.name)
+    stone = tombstone.read(stored.data) if stored else None
+    if stone is None or stone.reinstated or fingerprint not in ("", stone.fingerprint):
+        await host.store_clean(await removal_cleanup(host, clock, node, user))
+    elif stone.left and fingerprint:
+        await host.store_clean(tombstone.archiving(node.name, await host.store_paths()))
 
 
 async def _read_only_message(host: Host, node: Node, reason: str) -> str:

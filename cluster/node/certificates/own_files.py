@@ -27,7 +27,7 @@ from cluster.node.options import Options
 from cluster.node.signals import Signal
 from cluster.node.store.default_layout import missing_files, missing_folders
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import changed_paths, writes
+from cluster.node.store.operations import changed_paths, concerns_configuration, writes
 from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 
@@ -52,13 +52,11 @@ class OwnFiles(NodeService):
         self.corosync_key = KeyRotation(options.authkey, local_store, busy)
         self._refused: set[Callable[[], None]] = set()  # copies that the disk has refused
         self._copied: bytes | None = None  # the committed corosync.conf that this host's file has, unless it was edited
-        self._is_postponed = False  # the host's file still lists a departing node
         self._reloader = ConfigReloader(local_store)
         self.nodes_changed: Signal[[frozenset[int]]] = Signal()  # the node IDs in a newly committed corosync.conf
 
     async def startup(self) -> None:
         self._copied = self._local_store.tree.read(CONFIGURATION)
-        self._is_postponed = bool(self._local_store.departing())
         self._served.open_to_web()
         self._copy(self.serve_stored_certificate)
 
@@ -91,8 +89,8 @@ class OwnFiles(NodeService):
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         """Copies the changed files that concern this host."""
         paths = set(changed_paths(changes))
-        configuration = whole or CONFIGURATION in paths
-        if configuration or self._is_postponed:
+        configuration = concerns_configuration(changes, whole)
+        if configuration:
             self._copy(self._copy_configuration)
         if (configuration or KEY in paths) and not self._busy():
             self._copy(self.corosync_key.install)
@@ -154,8 +152,7 @@ class OwnFiles(NodeService):
     def _copy_configuration(self) -> None:
         """The committed corosync.conf, to where corosync reads it; never a lower version than lies there."""
         text, target = self._local_store.tree.read(CONFIGURATION), self._options.configuration
-        self._is_postponed = bool(self._local_store.departing())
-        if text is None or self._is_postponed or not target.exists():
+        if text is None or self._local_store.departing() or not target.exists():
             return
         if not self._local_store.is_listed and not self._renamed():
             return  # this node is being taken out; its engine would refuse a configuration without it

@@ -19,7 +19,7 @@ from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, InvalidInput, NoQuorum, StoreRefusal
 from cluster.first_boot import custom, record
 from cluster.formats.addresses import resolved
-from cluster.health.releases import is_before
+from cluster.health.releases import DECLARES_DEPARTING_GONE, is_before
 from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
@@ -319,8 +319,10 @@ class NodeHost:
         return replica.writable and all(node_id not in one.votes for one in replica.machine.electorates())
 
     async def departing(self, name: str) -> corosync_conf.Document | None:
-        store = self._local_store
-        return store.own_copy() if any(node.name == name for node in store.departing()) else None
+        node = next((each for each in self._local_store.departing() if each.name == name), None)
+        if node is None or (document := self._local_store.engine_document()) is None:
+            return None
+        return document if document.node(name) else corosync_conf.add_node(document, node)
 
     async def may_go_on_without(self, node_id: int) -> bool:
         return self._local_store.replica.can_continue_without(node_id)
@@ -331,6 +333,9 @@ class NodeHost:
         return tuple(name for name, one in announcements.items() if one is not None and is_before(one.version, release))
 
     async def declare_gone(self, node_id: int) -> None:
+        is_pending = node_id not in self._local_store.replica.machine.electorates()[-1].votes
+        if is_pending and (older := await self.members_before(DECLARES_DEPARTING_GONE)):
+            raise Conflict(Message("Upgrade Quire on {names} first.", names=", ".join(older)))
         self._local_store.driver.feed(DeclaredLost(node_id))
         timeout_message = "The node is declared gone, but the other nodes have not confirmed that yet. Try again."
         await until(lambda: self._vote_is_gone(node_id), VOTE_GONE_TIMEOUT_S, timeout_message)

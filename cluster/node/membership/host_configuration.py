@@ -23,7 +23,7 @@ from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import changed_paths
+from cluster.node.store.operations import concerns_configuration
 from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
@@ -58,7 +58,7 @@ class HostConfiguration(NodeService):
         self._running = self.store.own_copy()
 
     def on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
-        if not (whole or CONFIGURATION in changed_paths(changes)) or (local := self.store.own_copy()) is None:
+        if not concerns_configuration(changes, whole) or (local := self.store.own_copy()) is None:
             return
         self._outdated, committed = local.source, self.store.engine_document()
         if committed is not None and local.config_version > committed.config_version and self.store.is_listed:

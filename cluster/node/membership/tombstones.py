@@ -2,8 +2,11 @@
 
 from __future__ import annotations
 
+import contextlib
+
 from cluster.errors import Unavailable
 from cluster.membership.removal import tombstone
+from cluster.model import Node
 from cluster.node.certificates import certificate_authority, first_start
 from cluster.replica.tree import Tree
 
@@ -21,6 +24,15 @@ def was_removed(tree: Tree, name: str) -> bool:
         )
     except (Unavailable, ValueError):  # one of the two cannot be read; there was a removal
         return True
+
+
+def removed_entries(tree: Tree) -> list[Node]:
+    """The former corosync.conf entries of the removed nodes, oldest first."""
+    stones = []
+    for folder in tree.listing(tombstone.ROOT) or ():
+        with contextlib.suppress(Unavailable):
+            stones.append(tombstone.read(tree.read(tombstone.stone_path(folder.name)) or b""))
+    return [stone.node for stone in sorted(stones, key=lambda each: each.time_s) if not stone.reinstated]
 
 
 def has_retired_certificate(tree: Tree, name: str) -> bool:

@@ -22,7 +22,7 @@ from cluster.model import Node
 from cluster.node.engine.configuration import ActiveConfiguration
 from cluster.node.engine.connection import Connection, NoService, Service
 from cluster.node.lifecycle import NodeService
-from cluster.node.membership.tombstones import was_removed
+from cluster.node.membership.tombstones import removed_entries, was_removed
 from cluster.node.polling import until
 from cluster.node.signals import Signal
 from cluster.node.status.messages import GROUP
@@ -120,9 +120,11 @@ class LocalStore(NodeService):
     def departing(self) -> tuple[Node, ...]:
         """The nodes that are no longer listed, while the rest cannot drop their votes without them."""
         electorate, listed = self.replica.machine.electorate, {node.node_id for node in self.nodes()}
-        if is_majority(electorate, listed) or not listed or (local := self.own_copy()) is None:
+        if is_majority(electorate, listed) or not listed:
             return ()
-        return tuple(node for node in local.nodes() if node.node_id in electorate.keys() - listed)
+        local = self.own_copy()
+        known = {node.node_id: node for node in (*removed_entries(self.tree), *(local.nodes() if local else ()))}
+        return tuple(known[node_id] for node_id in sorted(known.keys() & (electorate.keys() - listed)))
 
     @property
     def is_departing(self) -> bool:
@@ -130,7 +132,7 @@ class LocalStore(NodeService):
 
     def engine_document(self) -> conf.Document | None:
         """The corosync.conf that belongs on the hosts: the committed one, unless it would cut off a departing node."""
-        return self.own_copy() if self.departing() else self.document()
+        return (self.own_copy() if self.departing() else None) or self.document()
 
     @property
     def configuration_fault(self) -> str:

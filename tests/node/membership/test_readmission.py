@@ -32,6 +32,7 @@ class Alpha(Readmission):
         self.replica.machine = SimpleNamespace(uncommitted_writes=lambda _path: [])
         store = SimpleNamespace(is_open=True, clustered=True, is_listed=True, replica=self.replica)
         store.node_id, store.document, store.restart_engine = lambda: OWN.node_id, lambda: BASE, self.restart
+        store.engine_document = lambda: store.document()
         store.own_copy = lambda: versions.parse_or_none(options.configuration.read_bytes())
         store.tree = SimpleNamespace(read=lambda _path: None)
         super().__init__(options, store, lambda: False)
