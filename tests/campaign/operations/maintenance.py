@@ -10,6 +10,8 @@ from tests.campaign.world import DISTURBED_TASK_S, TASK_S, NotApplicable, Unfini
 @operation("maintenance-mode")
 def maintenance_mode(world):
     host = world.pick(set(world.healthy) - world.witnesses)
+    if world.guests(host) and set(world.members) - world.witnesses == {host}:
+        raise NotApplicable  # no other node can run its guests
     yield host
     world.may_move(world.guests())
 
