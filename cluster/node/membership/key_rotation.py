@@ -1,7 +1,8 @@
 """Rotates the corosync key: the new key is staged in the store, then installed, and then all nodes reload once.
 
-The member with the lowest ID leads, and takes each step when exactly the configured nodes are online and have applied
-the previous one. So a node that crashes knows every key that the others may use, and tries both while it has no quorum.
+The member with the lowest ID leads. It stages and installs a key only when exactly the configured nodes are online and
+have applied the previous step. So a node that crashes knows every key that the others may use, and tries both while it
+has no quorum. The reload therefore does not wait for it.
 """
 
 from __future__ import annotations
@@ -91,25 +92,34 @@ class KeyRotation:
         )
 
     async def _lead(self) -> None:
-        if not self._leads():
-            return
         tree = self._local_store.tree
-        due, key, listed = tree.read(KEY_DUE), tree.read(KEY), unchanged(tree, CONFIGURATION)
+        key = tree.read(KEY)
+        if key is not None and is_rotating(tree) and not tree.read(KEY_NEXT):
+            await self._activate(key)
+        elif self._leads():
+            await self._stage_and_commit()
+
+    async def _stage_and_commit(self) -> None:
+        tree = self._local_store.tree
+        due, listed = tree.read(KEY_DUE), unchanged(tree, CONFIGURATION)
         if due is not None and not is_rotating(tree) and self._authkey.exists() and self._is_replicated():
             await self._propose([Expect(KEY_DUE, digest_of(due)), *self.beginning()])
-        if staged := tree.read(KEY_NEXT):
-            if await is_lagging(self._local_store):  # see `reload_members`
-                return
-            if await applied_everywhere(self._local_store.driver) and self._leads():
-                await self._propose([listed, Expect(KEY_NEXT, digest_of(staged)), Write(KEY, staged), Remove(KEY_NEXT)])
-        elif key is not None and is_rotating(tree) and self._is_replicated():
-            await asyncio.sleep(HEARD_S)
-            if not await applied_everywhere(self._local_store.driver) or not self._leads():
-                return
-            await self._local_store.connection.engine.reload()
-            revoked = [Remove(KEY_FORMER, missing_ok=True), Remove(KEY_REVOKED)] if tree.find(KEY_REVOKED) else []
-            await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode()), *revoked])
-            log.info("Every engine uses the new corosync key.")
+        if not (staged := tree.read(KEY_NEXT)) or await is_lagging(self._local_store):  # see `reload_members`
+            return
+        if await applied_everywhere(self._local_store.driver) and self._leads():
+            await self._propose([listed, Expect(KEY_NEXT, digest_of(staged)), Write(KEY, staged), Remove(KEY_NEXT)])
+
+    async def _activate(self, key: bytes) -> None:
+        if not self._leads(needs_all=False) or not self._is_replicated():
+            return
+        await asyncio.sleep(HEARD_S)
+        if not await applied_everywhere(self._local_store.driver) or not self._leads(needs_all=False):
+            return
+        await self._local_store.connection.engine.reload()
+        is_revoked = self._local_store.tree.find(KEY_REVOKED)
+        revoked = [Remove(KEY_FORMER, missing_ok=True), Remove(KEY_REVOKED)] if is_revoked else []
+        await self._propose([Expect(KEY, digest_of(key)), Write(KEY_ACTIVE, digest_of(key).encode()), *revoked])
+        log.info("The members use the new corosync key.")
 
     def beginning(self) -> list[AnyOperation]:
         """The change that stages a new key."""
@@ -174,12 +184,12 @@ class KeyRotation:
         replace_key(self._authkey, key)
         await self._local_store.connection.engine.reload()
 
-    def _leads(self) -> bool:
+    def _leads(self, *, needs_all: bool = True) -> bool:
         replica, document = self._local_store.replica, self._local_store.document()
         if document is None or not replica.writable:
             return False
-        configured = {node.node_id for node in document.nodes()}
-        return set(replica.members) == configured and replica.node_id == min(configured)
+        present, configured = set(replica.members), {node.node_id for node in document.nodes()}
+        return (present == configured if needs_all else present <= configured) and replica.node_id == min(present)
 
     def _is_replicated(self) -> bool:
         replica = self._local_store.replica

@@ -172,6 +172,16 @@ async def test_a_new_key_lies_on_every_disk_with_its_commit_and_the_engines_use_
     assert office.tree.read(KEY_ACTIVE) == digest_of(new).encode()
 
 
+async def test_the_remaining_members_load_a_committed_key_without_the_leader(office):
+    """Otherwise a node that gets the key from a member's disk is locked out."""
+    office.here = office.members
+    office.commit(Write(KEY_DUE, b"delta"))
+    await office.members[0].key._lead()
+    office.here = office.members[1:]
+    await office.here[0].key._lead()
+    assert {member.engine_key for member in office.here} == disks(office) != {OLD}
+
+
 async def test_no_reload_for_a_removal_happens_while_the_nodes_install_the_new_key(office):
     office.remove_gamma()
     alpha, beta = office.here
