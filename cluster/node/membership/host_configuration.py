@@ -50,6 +50,9 @@ class HostConfiguration(NodeService):
     _checked: bytes = b""
     _lagging_polls: int = 0
 
+    def __post_init__(self) -> None:
+        self._seen = self.store.own_copy()  # at the last poll, because a commit replaces the file before `on_commit`
+
     def on_engine_event(self, event: EngineEvent) -> None:
         if isinstance(event, EngineLost):
             self._running = None
@@ -69,7 +72,10 @@ class HostConfiguration(NodeService):
                     local = committed
             except OSError as error:
                 log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
-        if self._running is not None and not versions.needs_restart(self._running, local):
+        seen, self._seen = self._seen, None if self.busy() else local
+        if self._running is None and seen and not self.busy() and versions.needs_restart(seen, local):
+            self._running = seen
+        elif self._running is not None and not versions.needs_restart(self._running, local):
             self._running = local
 
     async def watch(self) -> None:
@@ -82,6 +88,7 @@ class HostConfiguration(NodeService):
 
     async def _reconcile(self) -> None:
         store, lagging_polls = self.store, self._lagging_polls
+        self._seen = store.own_copy() if store.is_open and store.clustered and not self.busy() else None
         self._lagging_polls = 0  # only consecutive polls count
         if self._running is None and store.is_open and store.clustered and store.connection.connected:
             loaded, local = await self._loaded_version(), store.own_copy()

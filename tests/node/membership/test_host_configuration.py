@@ -51,3 +51,16 @@ async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(t
     await rebooted._reconcile()
     _, write = host.commit.await_args.args[0]
     assert list(conf.parse(write.data).link_numbers()) == ([0] if missed_a_commit else [0, 1])
+
+
+async def test_a_new_address_that_is_committed_right_after_the_start_restarts_corosync():
+    files = [RUNNING]
+    engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
+    store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
+    store.engine_document = store.own_copy = lambda: files[-1]
+    readmission = Fake(install=AsyncMock(), is_usable=lambda document: True)
+    service = HostConfiguration(Fake(engine="loopback"), store, None, readmission, None, None, lambda: False)
+    files.append(conf.parse(conf.render(MISTYPED)))
+    service.on_commit((), whole=True)
+    await service._reconcile()
+    assert readmission.install.await_count == 1
