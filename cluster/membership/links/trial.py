@@ -13,6 +13,7 @@ from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput
 from cluster.message import Message
+from cluster.replica.operations import Expect, digest_of
 
 PATH = "priv/link-trial.json"
 CONFIRM_MIN_S, CONFIRM_MAX_S = 20, 600
@@ -71,3 +72,9 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
 def check_none(trial: Trial | None) -> None:
     if trial is not None:
         raise Conflict(Message("A link change is already pending. Confirm or revert it first."))
+
+
+def exclusion(record: bytes | None) -> Expect:
+    """The condition for any other change of corosync.conf, which a revert would undo. Raises Conflict."""
+    check_none(decode(record))
+    return Expect(PATH, "" if record is None else digest_of(record))

@@ -9,8 +9,9 @@ from collections.abc import Sequence
 from dataclasses import dataclass
 
 from cluster.corosync import conf
-from cluster.errors import Forbidden, InvalidInput, QuireError
+from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, QuireError
 from cluster.membership import ceph
+from cluster.membership.links import trial
 from cluster.message import Message, joined
 from cluster.node.engine.backend import Backend
 from cluster.node.engine.configuration import parse_cluster
@@ -61,7 +62,7 @@ class ConfigurationCheck:
         return bool(await rejects(document.source)) and not await rejects(conf.render(alternative).encode())
 
     async def admit(self, operations: Sequence[AnyOperation]) -> list[AnyOperation]:
-        """The operations, with corosync.conf normalized. Raises `InvalidInput`, or `Forbidden` for a deletion."""
+        """The operations, with corosync.conf normalized. Raises InvalidInput, Busy, Forbidden."""
         tree, admitted = self._local_store.tree, list(operations)
         before, data = tree.read(CONFIGURATION), _content_after(tree, admitted)
         if data == before:
@@ -75,6 +76,10 @@ class ConfigurationCheck:
                     "leave the cluster."
                 )
             )
+        try:
+            admitted.insert(0, trial.exclusion(tree.read(trial.PATH)))
+        except Conflict as error:
+            raise Busy(error.message) from None  # EBUSY in the mount
         findings = await self.validate(data)
         if findings.errors:
             raise InvalidInput(joined(findings.errors), fields={"text": findings.errors[0]})

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import time
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 
 from cluster.corosync import conf
 from cluster.errors import NotFound, Unavailable
@@ -35,8 +35,11 @@ class NodeLinkHost(ChangingHost):
         operations: list[AnyOperation] = [Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, document)]
         if trial is not None:
             operations += [Mkdir("priv", parents=True), Write(link_trial.PATH, link_trial.encode(trial), create=True)]
-        await self._host.commit(operations)
+        await self._commit(operations)
         await self._host.activate_configuration()
+
+    async def _commit(self, operations: Sequence[AnyOperation]) -> None:
+        await self._host.commit(operations, is_link_change=True)
 
     async def trial(self) -> Trial | None:
         return link_trial.decode(self._local_store.tree.read(link_trial.PATH))
@@ -56,7 +59,7 @@ class NodeLinkHost(ChangingHost):
                     Expect(CONFIGURATION, digest_of(current)),
                     Write(CONFIGURATION, conf.render(final).encode()),
                 ]
-        await self._host.commit(operations)
+        await self._commit(operations)
         await self.cluster_log("the change of links is confirmed")
 
     async def go_back(self) -> None:
@@ -71,15 +74,15 @@ class NodeLinkHost(ChangingHost):
         *between, fallback = way_back(conf.parse(current), conf.parse(trial.fallback))
         for document in between:
             text = conf.render(document).encode()
-            await self._host.commit([Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, text)])
+            await self._commit([Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, text)])
             await self._host.activate_configuration()
             current = text
             await self._until_heard(document)
         unchanged = Expect(link_trial.PATH, digest_of(data))
         restore = Write(CONFIGURATION, conf.render(fallback).encode())
-        await self._host.commit([unchanged, Expect(CONFIGURATION, digest_of(current)), restore])
+        await self._commit([unchanged, Expect(CONFIGURATION, digest_of(current)), restore])
         await self._host.activate_configuration()
-        await self._host.commit([unchanged, Remove(link_trial.PATH)])  # only after the reload has succeeded
+        await self._commit([unchanged, Remove(link_trial.PATH)])  # only after the reload has succeeded
         await self.cluster_log("the change of links was not confirmed: the former links are back")
 
     async def _until_heard(self, document: conf.Document) -> None:

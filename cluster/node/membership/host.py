@@ -23,6 +23,7 @@ from cluster.health.releases import DECLARES_DEPARTING_GONE, is_before
 from cluster.membership.configuration import CHANGED_MEANWHILE
 from cluster.membership.host import StoredFile
 from cluster.membership.keys import KEY_BYTES
+from cluster.membership.links import trial
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.retired import tombstones
 from cluster.membership.tree_change import NOTHING, TreeChange
@@ -278,7 +279,9 @@ class NodeHost:
         await self.commit((Expect(CONFIGURATION, expected_digest), Write(CONFIGURATION, conf)))
         await self.activate_configuration()
 
-    async def commit(self, operations: Sequence[AnyOperation]) -> None:
+    async def commit(self, operations: Sequence[AnyOperation], *, is_link_change: bool = False) -> None:
+        if not is_link_change and any(isinstance(each, Write) and each.path == CONFIGURATION for each in operations):
+            operations = [trial.exclusion(self._local_store.tree.read(trial.PATH)), *operations]
         try:
             await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
         except StoreRefusal as refusal:

@@ -11,12 +11,13 @@ from pathlib import Path
 
 import pytest
 
-from cluster.control.membership_requests import ClusterConfig, CreateCluster
+from cluster.control.membership_requests import AddNode, ClusterConfig, CreateCluster
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreCheck, StoreRead, StoreRestore
 from cluster.control.task_requests import TaskStatus
 from cluster.engine import wire
-from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError
+from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, QuireError
+from cluster.membership.links import trial
 from cluster.node.engine.configuration import ActiveConfiguration
 from cluster.replica.operations import Remove, Rename, Write
 from cluster.replica.tree import AnyOperation
@@ -159,3 +160,14 @@ async def test_only_a_valid_earlier_configuration_can_be_restored(tmp_path: Path
         with pytest.raises(QuireError, match="line 1"):
             await node.ask(StoreRestore(CONFIGURATION, bad))
         assert (await node.ask(StoreRead(CONFIGURATION)))["data"] == with_next_version(text).encode(), good
+
+
+async def test_no_other_change_is_committed_while_a_link_change_could_revert_it(tmp_path: Path) -> None:
+    async with member(tmp_path / "alpha") as node:
+        text = await text_of(node)
+        await node.change(Write(trial.PATH, trial.encode(trial.Trial("1", "root@pam", 0, 600, text, text))))
+        with pytest.raises(Busy, match="link change"):
+            await node.write(CONFIGURATION, with_next_version(text))
+        with pytest.raises(Conflict, match="link change"):
+            await node.ask(AddNode("beta", links={0: "127.0.0.2"}, apiversion=1))
+        assert await text_of(node) == text
