@@ -258,8 +258,9 @@ def partial_partition(world, host):
         withdrawn = withdraws and world.until(
             lambda: [x for x in (host, other) if advice.has_banner(x, "withdrawn")], 30
         )
-        if withdrawn:
-            advice.follow(world, withdrawn[0], ("withdrawn",))
+        if withdrawn:  # not awaited again: after a change of the votes, the other node may withdraw instead
+            world.followed["withdrawn"] += 1
+            advice.ACTIONS["withdrawn"](world, withdrawn[0])
         faults.heal(world.lab)
 
 
