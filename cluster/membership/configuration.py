@@ -6,6 +6,7 @@ import contextlib
 
 from cluster.errors import NotInCluster, Unavailable
 from cluster.membership.host import BaseHost, Host, StoredFile
+from cluster.membership.links import trial
 from cluster.message import Message
 from cluster.replica.machine import CONFIGURATION
 
@@ -18,6 +19,11 @@ async def read_configuration(host: BaseHost) -> StoredFile:
     if (stored := await host.store_read(CONFIGURATION)) is None:
         raise NotInCluster(NOT_IN_CLUSTER)
     return stored
+
+
+async def is_link_change_pending(host: BaseHost) -> bool:
+    stored = await host.store_read(trial.PATH)
+    return stored is not None and trial.decode(stored.data) is not None
 
 
 async def finish_earlier(host: Host) -> None:

@@ -134,8 +134,11 @@ class Host(BaseHost, Protocol):
         """Commits a corosync.conf without `node_id`, together with `tree_change`, and waits until that node's vote no
         longer counts in the store. Does not reload corosync. Raises Unavailable if the vote still counts."""
 
+    async def departing_names(self) -> tuple[str, ...]:
+        """The nodes that are no longer listed, while the rest still needs their votes."""
+
     async def departing(self, name: str) -> Document | None:
-        """If the rest still needs the vote of this node, which is no longer listed: a corosync.conf that lists it."""
+        """If this is one of them, a corosync.conf that lists it."""
 
     async def may_go_on_without(self, node_id: int) -> bool:
         """Whether the store is read-only, but would be writable if that node were declared permanently lost."""

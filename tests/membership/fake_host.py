@@ -298,6 +298,9 @@ class FakeHost:
         self._commit({CONFIGURATION: text, **self._cleaned(tree_change)}, frozenset({removed}))
         self._drop(tree_change)
 
+    async def departing_names(self) -> tuple[str, ...]:
+        return tuple([name for name in self.disk.store.voters if await self.departing(name)])
+
     async def departing(self, name: str) -> conf.Document | None:
         kept, document = self.kept_document, self._document()
         is_unlisted = kept is not None and document is not None and document.node(name) is None

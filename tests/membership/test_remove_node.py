@@ -6,12 +6,15 @@ import pytest
 
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput, NoQuorum, NotFound, NotInCluster, Unavailable
+from cluster.membership import waiting
+from cluster.membership.links import trial
 from cluster.membership.removal.plan import plan_removal
 from cluster.membership.removal.remove_node import read_plan, removal_cleanup, remove_node
 from cluster.membership.removal.undo import removed_nodes, undo_removal
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import fitted
 from cluster.model import Link, Node
+from tests.membership.test_leave import do_leave
 from tests.membership.test_witness_rule import RECORD
 
 ALPHA, BETA, GAMMA, DELTA = (Node(name, place, 1) for place, name in enumerate(("alpha", "beta", "gamma", "delta"), 1))
@@ -151,6 +154,46 @@ async def test_an_interrupted_leave_is_completed_without_a_second_cleanup(surviv
     await remove_gone(survivor, "beta")
     assert (await alpha.store_state()).writable and (await removed_nodes(alpha))[0].left
     assert b"alpha,beta" in (await alpha.store_read("priv/removed/beta/before/storage.cfg")).data
+
+
+def begin_link_change(host):
+    host.disk.store.files[trial.PATH] = trial.encode(trial.Trial("1", "root@pam", 0, 600, "", ""))
+
+
+async def test_a_pending_link_change_stops_a_removal_before_the_node_is_evacuated(three):
+    begin_link_change(three.alpha)
+    assert "link change" in (await read_plan(three.alpha, "gamma")).obstacle
+
+
+async def test_a_declaration_during_a_link_change_reports_the_dropped_vote(survivor):
+    begin_link_change(survivor.alpha)
+    with pytest.raises(Conflict, match="vote of beta was dropped"):
+        await remove_gone(survivor, "beta")
+    assert (await survivor.alpha.store_state()).writable
+
+
+def unlist(host, name):
+    host.kept_document = conf.parse(host.disk.store.files["corosync.conf"])
+    host.disk.store.files["corosync.conf"] = conf.render(conf.remove_node(host.kept_document, name)).encode()
+
+
+async def test_no_node_joins_while_another_one_departs(three):
+    unlist(three.alpha, "gamma")
+    with pytest.raises(Conflict, match="removal of gamma is not complete"):
+        await three.additions["alpha"].add("delta", new_node_ip="10.0.0.4", apiversion=1)
+
+
+async def test_a_departing_node_whose_vote_is_dropped_during_leave_is_not_removed_twice(three, monkeypatch):
+    gamma, settled = three.gamma, waiting.settled
+    unlist(gamma, "gamma")
+
+    def drop_vote(host, clock):
+        gamma.kept_document = None
+        return settled(host, clock)
+
+    monkeypatch.setattr(waiting, "settled", drop_vote)
+    await do_leave(three, gamma)
+    assert "commit_removal" not in gamma.calls and await gamma.configured_cluster() == ""
 
 
 async def test_a_node_that_answers_somewhere_is_not_gone(survivor):

@@ -26,12 +26,13 @@ from cluster.errors import (
     Unavailable,
 )
 from cluster.membership import waiting
-from cluster.membership.configuration import read_configuration
+from cluster.membership.configuration import is_link_change_pending, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.pending import FormerEntry, PendingMember, PendingMembers, token_digest
 from cluster.membership.join.queue import Queue
 from cluster.membership.join.tokens import JoinToken, JoinTokens
 from cluster.membership.keys import KEY_DUE
+from cluster.membership.links import trial
 from cluster.membership.removal.retired import predecessor, retired_ids, tombstones
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
@@ -86,6 +87,7 @@ class Additions:
         async with self.in_turn():
             await self._settle_pending()
             await self._check_quorum()
+            await self._check_no_other_change()
             document, digest = await self._document()
             await self._check_free(name, document)
             members = [each for each in document.nodes() if each.name != name and each.name not in self.pending]
@@ -195,6 +197,12 @@ class Additions:
         state = await self._host.store_state()
         if not state.writable:
             raise NoQuorum(f"The cluster cannot add a node now: {state.reason or 'it has no quorum'}")
+
+    async def _check_no_other_change(self) -> None:
+        if await is_link_change_pending(self._host):
+            raise Conflict(trial.PENDING)
+        if departing := ", ".join(await self._host.departing_names()):  # the new node could get its ID
+            raise Conflict(f"The removal of {departing} is not complete. Bring all nodes online first.")
 
     async def _check_free(self, name: str, document: conf.Document) -> None:
         if name == self._host.name:

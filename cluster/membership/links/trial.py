@@ -17,6 +17,7 @@ from cluster.replica.operations import Expect, digest_of
 
 PATH = "priv/link-trial.json"
 CONFIRM_MIN_S, CONFIRM_MAX_S = 20, 600
+PENDING = Message("A link change is already pending. Confirm or revert it first.")
 BETWEEN_S = 4.0  # at most, for each step of a revert
 
 
@@ -71,7 +72,7 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
 
 def check_none(trial: Trial | None) -> None:
     if trial is not None:
-        raise Conflict(Message("A link change is already pending. Confirm or revert it first."))
+        raise Conflict(PENDING)
 
 
 def exclusion(record: bytes | None) -> Expect:

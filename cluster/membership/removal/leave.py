@@ -13,10 +13,11 @@ from cluster.control.membership_requests import Preview
 from cluster.corosync import conf
 from cluster.errors import Conflict, NoQuorum
 from cluster.membership import ceph, create, waiting
-from cluster.membership.configuration import read_configuration
+from cluster.membership.configuration import is_link_change_pending, read_configuration
 from cluster.membership.create import engine_word
 from cluster.membership.host import Host
 from cluster.membership.join.undo import Joined, JoinMemory
+from cluster.membership.links import trial
 from cluster.membership.removal import tombstone
 from cluster.membership.removal.plan import check_plan, plan_removal
 from cluster.membership.removal.remove_node import removal_cleanup
@@ -147,7 +148,10 @@ class _Leaving:
             )
             return "OK, by force"
         await ceph.check_unused(self._host, self._host.name)
-        self._updates_cluster = True
+        if await is_link_change_pending(self._host):
+            raise Conflict(trial.PENDING)
+        self._confirmed = conf.parse(stored.data).node(self._host.name) is None  # its vote has just been dropped
+        self._updates_cluster = not self._confirmed
         return "OK"
 
     async def _warn_about_ha(self, run: Run) -> None:

@@ -11,6 +11,7 @@ from cluster.corosync import conf
 from cluster.corosync.conf.device_edits import device_of
 from cluster.errors import Conflict, NoQuorum
 from cluster.health.releases import DECLARES_GONE
+from cluster.membership.configuration import is_link_change_pending
 from cluster.membership.host import Host
 from cluster.model import Node
 
@@ -39,3 +40,8 @@ async def declare_gone(
         )
     await host.cluster_log(f"{user} declared {name} permanently lost")
     await host.declare_gone(node.node_id)
+    if await is_link_change_pending(host):  # it cannot be ended without quorum, so this is not checked first
+        raise Conflict(
+            f"The vote of {name} was dropped, and the cluster continues without it. Confirm or revert the pending link "
+            "change, and then repeat this operation."
+        )

@@ -15,9 +15,10 @@ from cluster.control.membership_requests import RemovalPreview
 from cluster.corosync import conf, names
 from cluster.errors import Conflict, NoQuorum, NotFound, Unavailable
 from cluster.membership import ceph, references, waiting
-from cluster.membership.configuration import NO_QUORUM, finish_earlier, read_configuration
+from cluster.membership.configuration import NO_QUORUM, finish_earlier, is_link_change_pending, read_configuration
 from cluster.membership.host import Host
 from cluster.membership.join.add_node import Additions
+from cluster.membership.links import trial
 from cluster.membership.removal import archived_guests, tombstone
 from cluster.membership.removal.lost_node import declare_gone
 from cluster.membership.removal.plan import check_plan, order_of, plan_removal
@@ -41,6 +42,8 @@ async def read_plan(host: Host, node: str) -> RemovalPreview:
     await check_still_there(host, document, name)
     writable = (await host.store_state()).writable
     plan = plan_removal(document.nodes(), await host.online_nodes(), name, writable)
+    if not plan.obstacle and await is_link_change_pending(host):
+        plan = replace(plan, obstacle=trial.PENDING)
     declarable = name != host.name and await host.may_go_on_without(plan.node_id)
     found = references.references(await referring_files(host), await host.store_paths(), name)
     rests = witness_rule.rests(await witness_rule.read_witness(host), plan.after.nodes)
@@ -88,7 +91,7 @@ async def remove_node(
         if conf.parse((await read_configuration(host)).data).node(name) is None:  # only its vote was left
             await _clean_up_unlisted(host, clock, entry, user)
             await finish_earlier(host)
-            return ()
+            return (left_behind,) if left_behind else ()
         plan = plan_removal(document.nodes(), await host.online_nodes(), name, writable=True)
         check_plan(plan)
         after = plan.after

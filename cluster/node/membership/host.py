@@ -321,6 +321,9 @@ class NodeHost:
         replica = self._local_store.replica
         return replica.writable and all(node_id not in one.votes for one in replica.machine.electorates())
 
+    async def departing_names(self) -> tuple[str, ...]:
+        return tuple(node.name for node in self._local_store.departing())
+
     async def departing(self, name: str) -> corosync_conf.Document | None:
         node = next((each for each in self._local_store.departing() if each.name == name), None)
         if node is None or (document := self._local_store.engine_document()) is None:
@@ -331,7 +334,7 @@ class NodeHost:
         return self._local_store.replica.can_continue_without(node_id)
 
     async def members_before(self, release: str) -> tuple[str, ...]:
-        online = [node for node in self._local_store.nodes() if node.node_id in self._board.members]
+        online = [node for node in self._voters() if node.node_id in self._board.members]
         announcements = {node.name: self._board.card(node.node_id).announcement for node in online}
         return tuple(name for name, one in announcements.items() if one is not None and is_before(one.version, release))
 
