@@ -158,7 +158,7 @@ class NodeHost:
 
     async def stop_engine(self) -> None:
         if self._local_store.is_open and self._local_store.clustered:
-            await self._local_store.connection.disconnect(stop_service=True)
+            await self._local_store.stop_engine()
         else:
             await self._backend.stop()
 

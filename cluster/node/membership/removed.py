@@ -139,7 +139,7 @@ class Removed(NodeService):
     async def _end(self) -> None:
         lost = EngineLost(self.sentence)
         log.warning("%s", lost.reason)
-        await self._local_store.connection.disconnect(stop_service=True)
+        await self._local_store.stop_engine()
         self._local_store.driver.on_engine_event(lost)
         self._local_store.engine_event.emit(lost)
         if not self.sentence:  # the removal was undone while corosync was stopping

@@ -67,6 +67,7 @@ class LocalStore(NodeService):
         self.path, self._name, self._own_configuration = path, name, own_configuration
         self._make_engine, self._make_histories, self._contact = make_engine, make_histories, contact
         self.is_open = False
+        self._reopening = asyncio.Lock()
         self.suspension = ""  # why the engine is kept disconnected
         self.opened: Signal[[Disk, Replica]] = Signal()
         self.committed: Signal[[tuple[Committed, ...], bool]] = Signal()  # True: the whole tree may have changed
@@ -203,6 +204,11 @@ class LocalStore(NodeService):
         await self.connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(reason))
 
+    async def stop_engine(self) -> None:
+        """Waits for `reopen`, whose new connection would start corosync again."""
+        async with self._reopening:
+            await self.connection.disconnect(stop_service=True)
+
     async def restart_engine(self) -> None:
         """corosync reads new addresses only when it starts. A suspended one starts with `resume`."""
         if self.suspension:
@@ -237,6 +243,10 @@ class LocalStore(NodeService):
     async def reopen(self) -> None:
         """Reopen the store after a disk failure and rejoin the group. The old replica serves reads until this succeeds.
         Raises StoreDamaged or Unavailable."""
+        async with self._reopening:
+            await self._reopen()
+
+    async def _reopen(self) -> None:
         old = self.replica
         known = Mark(old.uuid, old.node_id)
         await asyncio.to_thread(self.disk.close)
