@@ -8,6 +8,7 @@ from cluster.engine.base import EngineLost
 from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import Unavailable
 from cluster.node.engine.connection import Connection, NoService
+from tests.node.engine.test_configuration import member
 
 
 class Down(NoService):
@@ -62,3 +63,10 @@ async def test_a_closed_connection_does_not_connect_again():
     await connection.close()
     connection.connect_in_background()
     assert connection.idle
+
+
+async def test_a_stop_while_the_store_is_reopened_leaves_the_engine_stopped(tmp_path):
+    async with member(tmp_path / "alpha") as node:
+        store = node.daemon.local_store
+        await asyncio.gather(store.reopen(), store.stop_engine())
+        assert store.connection.idle
