@@ -127,6 +127,7 @@ def members_return(world):
     def are_back():
         # Before the writes, because corosync may have to restart to load a version.
         loaded = {host: host.loaded_version() for host in world.site.hosts if host.is_on}
+        names = {host: host.node for host in world.members if host.is_on}  # a renamed node restarts its daemon
         accepted, errors = writers(world, loaded)
         if accepted:
             conf = accepted[-1].path(f"{MOUNT}/corosync.conf").read_bytes()
@@ -165,6 +166,8 @@ def members_return(world):
         if not (files := common_files(world)):
             return files
         version = facts.version_in(files["corosync.conf"].decode())
+        if misnamed := [host for host in world.members if names.get(host) != world.name_of(host)]:
+            return Missing(f"{misnamed} do not run under their listed names")
         if outdated := [host for host in world.members if loaded[host] != version]:
             return Missing(f"corosync has not loaded version {version} on {outdated}")
         return files
