@@ -27,6 +27,7 @@ from cluster.node.options import Options
 from cluster.node.signals import Signal
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
+from cluster.replica.phases import Phase
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
 POLL_S = 3.0
@@ -224,14 +225,16 @@ class Readmission:
         """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
         async with self._installing:
             if document is not None:
-                self._write(document)
+                await self._write(document)
                 log.warning("Restarting corosync with version %d of corosync.conf.", document.config_version)
             await self._local_store.restart_engine()
             self.restarted.emit()
 
-    def _write(self, document: Document) -> None:
+    async def _write(self, document: Document) -> None:
         path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)
         try:
             replace_configuration(path, versions.text_of(document).encode(), committed)
         except OSError as error:
+            if self._local_store.replica.phase is Phase.FAILED:  # the store's recovery starts corosync again
+                await self._local_store.stop_engine()  # it would keep the nodes that it does not know out of the ring
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None
