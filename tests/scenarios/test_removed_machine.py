@@ -78,6 +78,8 @@ def test_a_removed_machine_s_old_key_is_refused_and_its_page_says_what_it_is(off
     eventually("it is back with the new key", lambda: alpha.online() == OTHERS | {VICTIM}, SOON_S)
     assert office.at_store(VICTIM, key) != former
     await_one_store(office.nodes, SOON_S)
+    for node in office.nodes:  # later tests share this cluster
+        eventually("it accepts a login", node.sign_in, SOON_S)
 
 
 def _active(office: Office) -> bool:
