@@ -10,6 +10,9 @@ from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import LinkSpec, parse_link_spec, plan_links, way_back
 from cluster.model import Link, LinkState, Node
+from cluster.replica.operations import Mkdir, Write
+from cluster.replica.tree import Tree
+from tests.replica.trees import do
 
 
 def cluster(links: int = 2) -> conf.Document:
@@ -127,6 +130,9 @@ def test_a_record_that_cannot_be_read_is_no_trial() -> None:
     trial = link_trial.Trial("1", "root@pam", 1.0, 60, "totem {}", "totem {}")
     assert link_trial.decode(link_trial.encode(trial)) == trial
     assert link_trial.decode(None) is None and link_trial.decode(b"{") is None
-    link_trial.check_none(None)
+    tree = Tree()
+    do(tree, Mkdir("priv"), Write(link_trial.PATH, b"{"))
+    link_trial.check_none(tree)
+    do(tree, Write(link_trial.PATH, link_trial.encode(trial)))
     with pytest.raises(Conflict, match="already pending"):
-        link_trial.check_none(trial)
+        link_trial.check_none(tree)

@@ -36,6 +36,7 @@ from cluster.membership.links import trial
 from cluster.membership.removal.retired import predecessor, retired_ids, tombstones
 from cluster.membership.votes import witness_rule
 from cluster.membership.workflow.clock import Clock
+from cluster.message import Message
 from cluster.model import Link, Node
 from cluster.replica.machine import CONFIGURATION
 
@@ -202,7 +203,8 @@ class Additions:
         if await is_link_change_pending(self._host):
             raise Conflict(trial.PENDING)
         if departing := ", ".join(await self._host.departing_names()):  # the new node could get its ID
-            raise Conflict(f"The removal of {departing} is not complete. Bring all nodes online first.")
+            message = Message("The removal of {names} is not complete. Bring all nodes online first.", names=departing)
+            raise Conflict(message)
 
     async def _check_free(self, name: str, document: conf.Document) -> None:
         if name == self._host.name:

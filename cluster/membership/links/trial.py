@@ -13,7 +13,9 @@ from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput
 from cluster.message import Message
-from cluster.replica.operations import Expect, digest_of
+from cluster.replica.operations import AnyOperation
+from cluster.replica.tree import Tree
+from cluster.replication.records import unchanged
 
 PATH = "priv/link-trial.json"
 CONFIRM_MIN_S, CONFIRM_MAX_S = 20, 600
@@ -70,12 +72,12 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
         raise Conflict(Message("The links are still being changed. Confirm the change once that is done."))
 
 
-def check_none(trial: Trial | None) -> None:
-    if trial is not None:
+def check_none(tree: Tree) -> None:
+    if decode(tree.read(PATH)) is not None:
         raise Conflict(PENDING)
 
 
-def exclusion(record: bytes | None) -> Expect:
+def exclusion(tree: Tree) -> AnyOperation:
     """The condition for any other change of corosync.conf, which a revert would undo. Raises Conflict."""
-    check_none(decode(record))
-    return Expect(PATH, "" if record is None else digest_of(record))
+    check_none(tree)
+    return unchanged(tree, PATH)

@@ -13,6 +13,7 @@ from cluster.errors import Conflict, NoQuorum
 from cluster.health.releases import DECLARES_GONE
 from cluster.membership.configuration import is_link_change_pending
 from cluster.membership.host import Host
+from cluster.message import Message
 from cluster.model import Node
 
 
@@ -42,6 +43,9 @@ async def declare_gone(
     await host.declare_gone(node.node_id)
     if await is_link_change_pending(host):  # it cannot be ended without quorum, so this is not checked first
         raise Conflict(
-            f"The vote of {name} was dropped, and the cluster continues without it. Confirm or revert the pending link "
-            "change, and then repeat this operation."
+            Message(
+                "The vote of {name} was dropped, and the cluster continues without it. Confirm or revert the pending "
+                "link change, and then repeat this operation.",
+                name=name,
+            )
         )

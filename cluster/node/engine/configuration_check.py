@@ -77,7 +77,7 @@ class ConfigurationCheck:
                 )
             )
         try:
-            admitted.insert(0, trial.exclusion(tree.read(trial.PATH)))
+            admitted.insert(0, trial.exclusion(tree))
         except Conflict as error:
             raise Busy(error.message) from None  # EBUSY in the mount
         findings = await self.validate(data)

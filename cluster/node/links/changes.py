@@ -77,7 +77,7 @@ class LinkChanges(NodeService):
         plan = self.plan(request.links)
         if isinstance(plan, Move):
             return self._workflows.move(plan, request.user)
-        link_trial.check_none(link_trial.decode(self._local_store.tree.read(link_trial.PATH)))
+        link_trial.check_none(self._local_store.tree)
         wanted, fallback = conf.render(plan.steps[-1].document), conf.render(plan.fallback)
         lasts_s = link_trial.lasts_s(request.confirm_s, len(plan.steps))
         trial = Trial(uuid.uuid4().hex, request.user, time.time() + lasts_s, lasts_s, fallback, wanted)

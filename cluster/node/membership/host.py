@@ -281,7 +281,7 @@ class NodeHost:
 
     async def commit(self, operations: Sequence[AnyOperation], *, is_link_change: bool = False) -> None:
         if not is_link_change and any(isinstance(each, Write) and each.path == CONFIGURATION for each in operations):
-            operations = [trial.exclusion(self._local_store.tree.read(trial.PATH)), *operations]
+            operations = [trial.exclusion(self._local_store.tree), *operations]
         try:
             await self._local_store.driver.propose(operations, user="root@pam", door="workflow")
         except StoreRefusal as refusal:
