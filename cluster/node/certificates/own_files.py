@@ -27,7 +27,7 @@ from cluster.node.options import Options
 from cluster.node.signals import Signal
 from cluster.node.store.default_layout import missing_files, missing_folders
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import changed_paths, concerns_configuration, writes
+from cluster.node.store.operations import changed_paths, writes
 from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 
@@ -89,14 +89,17 @@ class OwnFiles(NodeService):
     def committed(self, changes: tuple[Committed, ...], whole: bool) -> None:
         """Copies the changed files that concern this host."""
         paths = set(changed_paths(changes))
-        configuration = concerns_configuration(changes, whole)
-        if configuration:
-            self._copy(self._copy_configuration)
-        if (configuration or KEY in paths) and not self._busy():
+        if KEY in paths and not self._busy():
             self._copy(self.corosync_key.install)
         if whole or any(path.startswith(f"nodes/{self._options.name}/") for path in paths):
             self._copy(self.serve_stored_certificate)
-        if configuration and (document := self._local_store.document()) is not None:
+
+    def configured(self) -> None:
+        """Copies corosync.conf, and the key of a node that it lists again."""
+        self._copy(self._copy_configuration)
+        if not self._busy():
+            self._copy(self.corosync_key.install)
+        if (document := self._local_store.document()) is not None:
             self.nodes_changed.emit(frozenset(node.node_id for node in document.nodes()))
 
     def _copy(self, copy: Callable[[], None]) -> None:

@@ -9,6 +9,7 @@ from typing import Protocol
 
 from cluster.engine.base import Engine, EngineEvent, EngineLost, Listener
 from cluster.errors import QuireError
+from cluster.node.signals import Signal
 from cluster.node.status import messages
 from cluster.node.store import driver
 
@@ -41,6 +42,7 @@ class Connection:
         self.engine, self.service = engine, service
         self.connected = False
         self.problem = ""  # why the engine is not connected although it should be
+        self.starting: Signal[[]] = Signal()  # before each attempt, which starts the service unless it is running
         self._on_event, self._on_problem = on_event, on_problem
         self._retrying: asyncio.Task[None] | None = None
         self._is_wanted = False  # a loss that is reported during `disconnect` must not start another attempt
@@ -54,6 +56,7 @@ class Connection:
     async def connect(self) -> None:
         """Make one attempt. On failure, stops the engine and raises Unavailable."""
         self._is_wanted = True
+        self.starting.emit()
         try:
             await self.service.start()
             await self.engine.start(self._dispatch)

@@ -10,21 +10,18 @@ from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
 from cluster.corosync import conf
-from cluster.engine.base import EngineEvent, EngineLost
 from cluster.errors import QuireError
 from cluster.membership import versions
 from cluster.membership.links import trial
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.engine.corosync_files import REPLACED, keep_copy, kept_copy, replace_configuration
-from cluster.node.engine.reloading import GRACE_S
+from cluster.node.engine.reloading import GRACE_S, is_lagging
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
-from cluster.node.store.operations import concerns_configuration
-from cluster.replica.effects import Committed
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
@@ -50,18 +47,11 @@ class HostConfiguration(NodeService):
     _checked: bytes = b""
     _lagging_polls: int = 0
 
-    def __post_init__(self) -> None:
-        self._seen = self.store.own_copy()  # at the last poll, because a commit replaces the file before `on_commit`
-
-    def on_engine_event(self, event: EngineEvent) -> None:
-        if isinstance(event, EngineLost):
-            self._running = None
-
-    def on_restart(self) -> None:
+    def on_start(self) -> None:
         self._running = self.store.own_copy()
 
-    def on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
-        if not concerns_configuration(changes, whole) or (local := self.store.own_copy()) is None:
+    def on_commit(self) -> None:
+        if (local := self.store.own_copy()) is None:
             return
         self._outdated, committed = local.source, self.store.engine_document()
         if committed is not None and local.config_version > committed.config_version and self.store.is_listed:
@@ -72,10 +62,7 @@ class HostConfiguration(NodeService):
                     local = committed
             except OSError as error:
                 log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
-        seen, self._seen = self._seen, None if self.busy() else local
-        if self._running is None and seen and not self.busy() and versions.needs_restart(seen, local):
-            self._running = seen
-        elif self._running is not None and not versions.needs_restart(self._running, local):
+        if self._running is None or not versions.needs_restart(self._running, local):
             self._running = local
 
     async def watch(self) -> None:
@@ -88,12 +75,7 @@ class HostConfiguration(NodeService):
 
     async def _reconcile(self) -> None:
         store, lagging_polls = self.store, self._lagging_polls
-        self._seen = store.own_copy() if store.is_open and store.clustered and not self.busy() else None
         self._lagging_polls = 0  # only consecutive polls count
-        if self._running is None and store.is_open and store.clustered and store.connection.connected:
-            loaded, local = await self._loaded_version(), store.own_copy()
-            if local is not None and local.config_version == loaded:
-                self._running = local
         if not (store.is_open and store.clustered) or self.busy():
             return
         committed, local = store.engine_document(), store.own_copy()
@@ -108,9 +90,6 @@ class HostConfiguration(NodeService):
             await self._restart_if_needed(self._running, local)
         elif self._running == local == committed and not store.replica.writable:
             await self._restart_if_lagging(local, lagging_polls + 1)
-
-    async def _loaded_version(self) -> int:
-        return (await self.store.connection.engine.configuration()).config_version
 
     def _reported(self) -> dict[int, Collection[str]]:
         """The addresses that the online nodes have."""
@@ -138,7 +117,7 @@ class HostConfiguration(NodeService):
 
     async def _restart_if_lagging(self, local: conf.Document, polls: int) -> None:
         """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members."""
-        if not 0 < await self._loaded_version() < local.config_version:
+        if not await is_lagging(self.store, local):
             return
         if polls < LAGGING_POLLS:
             self._lagging_polls = polls
@@ -148,7 +127,8 @@ class HostConfiguration(NodeService):
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
         """Until it is committed, no later change of corosync.conf would reach this host."""
-        expected, loaded = unchanged(self.store.tree, CONFIGURATION), await self._loaded_version()
+        expected = unchanged(self.store.tree, CONFIGURATION)
+        loaded = (await self.store.connection.engine.configuration()).config_version
         self._unloaded = local.source if loaded == committed.config_version else b""
         if loaded != local.config_version or not all((reported := self._reported()).values()):
             return

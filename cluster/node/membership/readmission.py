@@ -24,7 +24,6 @@ from cluster.node.engine.corosync_files import replace_configuration, replace_ke
 from cluster.node.host.interfaces import local_addresses
 from cluster.node.membership.member_queries import MemberQueries, Responses
 from cluster.node.options import Options
-from cluster.node.signals import Signal
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.phases import Phase
@@ -60,7 +59,6 @@ class Readmission:
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
-        self.restarted: Signal[[]] = Signal()  # corosync is starting with the host's file
 
     @property
     def refusal(self) -> str:
@@ -228,7 +226,6 @@ class Readmission:
                 await self._write(document)
                 log.warning("Restarting corosync with version %d of corosync.conf.", document.config_version)
             await self._local_store.restart_engine()
-            self.restarted.emit()
 
     async def _write(self, document: Document) -> None:
         path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)

@@ -19,6 +19,7 @@ from cluster.engine import base as engine_base
 from cluster.errors import OutcomeUnknown, QuireError, StoreRefusal, Unavailable
 from cluster.message import Message
 from cluster.model import Revision
+from cluster.node.signals import Signal
 from cluster.node.store.reading import BARRIER_TIMEOUT_S, Readers, error_of
 from cluster.replica.effects import (
     Alarm,
@@ -89,6 +90,7 @@ class Driver:
         self.replica = replica
         self.engine = engine
         self.readers = Readers(replica, self.feed)
+        self.electorate_changed: Signal[[]] = Signal()
         self._disk, self._histories = disk, histories
         self._on_committed, self._on_phase = on_committed, on_phase
         self._loop = asyncio.get_running_loop()
@@ -174,7 +176,7 @@ class Driver:
         elif isinstance(effect, SaveApplied):
             self._disk.save_applied(effect.committed)
             if any(each.electorate is not None for each in effect.committed):
-                self._on_committed((), False)
+                self.electorate_changed.emit()
             self.readers.committed()
         elif isinstance(effect, Reply):
             self._reply(effect)

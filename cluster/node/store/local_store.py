@@ -28,6 +28,7 @@ from cluster.node.signals import Signal
 from cluster.node.status.messages import GROUP
 from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import STANDALONE_NODE_ID, open_blank, open_store
+from cluster.node.store.operations import changed_paths
 from cluster.replica.effects import Committed
 from cluster.replica.electorate import is_majority
 from cluster.replica.events import ViewLost
@@ -71,7 +72,9 @@ class LocalStore(NodeService):
         self.suspension = ""  # why the engine is kept disconnected
         self.opened: Signal[[Disk, Replica]] = Signal()
         self.committed: Signal[[tuple[Committed, ...], bool]] = Signal()  # True: the whole tree may have changed
+        self.configured: Signal[[]] = Signal()  # `engine_document` may have changed
         self.phase_changed: Signal[[]] = Signal()
+        self.engine_starting: Signal[[]] = Signal()
         self.engine_event: Signal[[EngineEvent]] = Signal()
 
     def node_id(self) -> int:
@@ -173,10 +176,12 @@ class LocalStore(NodeService):
         else:
             engine, service = StandaloneEngine(durable.node_id), NoService()
         histories = self._make_histories(durable.node_id)
-        self.driver = Driver(self.replica, self.disk, engine, histories, self.committed.emit, self._on_phase)
+        self.driver = Driver(self.replica, self.disk, engine, histories, self._on_commit, self._on_phase)
+        self.driver.electorate_changed.connect(self.configured.emit)
         self.connection = Connection(
             engine, service, self._on_engine_event, lambda reason: self.driver.feed(ViewLost(reason))
         )
+        self.connection.starting.connect(self.engine_starting.emit)
         self.is_open = True
 
     async def close(self) -> None:
@@ -262,7 +267,7 @@ class LocalStore(NodeService):
         self.engine_event.emit(EngineLost(Message("The store is being reopened.")))
         self._attach(disk, durable)
         await self.begin()
-        self.committed.emit((), True)
+        self._on_commit((), True)
 
     # --- changes of lineage -------------------------------------------------------------------------------------------
 
@@ -278,7 +283,7 @@ class LocalStore(NodeService):
         lineages.separate(self.path, str(uuid.uuid4()), STANDALONE_NODE_ID, without, rewrite)
         self.open()
         await self._begin_standalone()
-        self.committed.emit((), True)
+        self._on_commit((), True)
 
     async def adopt(self, lineage: str, node_id: int) -> None:
         """Erase the store, so that it synchronizes from the cluster `lineage`."""
@@ -292,7 +297,7 @@ class LocalStore(NodeService):
         self.open()
         if not self.clustered:
             await self._begin_standalone()
-        self.committed.emit((), True)
+        self._on_commit((), True)
 
     async def _begin_standalone(self) -> None:
         """Wait until the store is writable, because only then is its whole log applied. Raises Unavailable."""
@@ -301,6 +306,11 @@ class LocalStore(NodeService):
 
     def _read_own_copy(self) -> bytes | None:
         return self._own_configuration.read_bytes() if self._own_configuration.exists() else None
+
+    def _on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
+        if whole or CONFIGURATION in changed_paths(changes):
+            self.configured.emit()
+        self.committed.emit(changes, whole)
 
     def _on_phase(self) -> None:
         log.info("The store is %s. %s", self.replica.phase.value, self.replica.reason)

@@ -6,7 +6,6 @@ from collections.abc import Iterable, Iterator, Mapping
 
 from cluster.membership.tree_change import TreeChange
 from cluster.replica.effects import Committed
-from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Remove, Rename, Write
 from cluster.replica.tree import Tree
 
@@ -38,11 +37,6 @@ def _below(path: str, folders: Iterable[str]) -> list[str]:
     return sorted(
         (folder for folder in folders if folder.startswith(f"{path}/")), key=lambda folder: -folder.count("/")
     )
-
-
-def concerns_configuration(changes: tuple[Committed, ...], whole: bool) -> bool:
-    """A commit without changes is one of the electorate, for which a corosync.conf may have waited."""
-    return whole or not changes or CONFIGURATION in changed_paths(changes)
 
 
 def changed_paths(changes: Iterable[Committed]) -> Iterator[str]:

@@ -82,6 +82,7 @@ class CoreServices:
         if world:
             store.opened.connect(world.on_store_opened)
         store.phase_changed.connect(self.refresh.soon)
+        store.configured.connect(self.refresh.before_long)
         store.committed.connect(lambda _changes, _whole: self.refresh.before_long())
         self.keys, self.former = Keys(lambda: store.tree, options.authkey), FormerKeys(time.time)
         self.check = ConfigurationCheck(store, self.backend)
@@ -97,6 +98,7 @@ class CoreServices:
             store, self.publisher.current, lambda: removed.sentence, lambda: removed.readmission.refusal
         )
         self.files = OwnFiles(options, store, self.served, busy, self.renaming.pending)
+        store.configured.connect(self.files.configured)
         store.committed.connect(self.files.committed)
         self.health = StoreHealth(store, board, options.scrub_every_s, busy, self.sender.send)
         self.announcer = Announcer(options, store, self.served, self.health, self.sender, board)

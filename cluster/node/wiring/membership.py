@@ -56,8 +56,7 @@ class MembershipServices(ProtectionServices):
         busy = self.workflow_running.is_set
         self.link_repair = LinkRepair(options, store, host, readmission, self.check)
         self.host_configuration = HostConfiguration(options, store, host, readmission, self.check, board, busy)
-        store.committed.connect(self.host_configuration.on_commit)
-        store.engine_event.connect(self.host_configuration.on_engine_event)
-        readmission.restarted.connect(self.host_configuration.on_restart)
+        store.configured.connect(self.host_configuration.on_commit)
+        store.engine_starting.connect(self.host_configuration.on_start)
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

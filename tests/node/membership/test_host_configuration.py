@@ -47,7 +47,7 @@ async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(t
     check = Fake(validate=AsyncMock(return_value=Fake(errors=())))
     before, rebooted = (HostConfiguration(options, store, host, None, check, None, lambda: False) for _ in range(2))
     if missed_a_commit:
-        before.on_commit((), whole=True)
+        before.on_commit()
     await rebooted._reconcile()
     _, write = host.commit.await_args.args[0]
     assert list(conf.parse(write.data).link_numbers()) == ([0] if missed_a_commit else [0, 1])
@@ -60,7 +60,8 @@ async def test_a_new_address_that_is_committed_right_after_the_start_restarts_co
     store.engine_document = store.own_copy = lambda: files[-1]
     readmission = Fake(install=AsyncMock(), is_usable=lambda document: True)
     service = HostConfiguration(Fake(engine="loopback"), store, None, readmission, None, None, lambda: False)
+    service.on_start()
     files.append(conf.parse(conf.render(MISTYPED)))
-    service.on_commit((), whole=True)
+    service.on_commit()
     await service._reconcile()
     assert readmission.install.await_count == 1

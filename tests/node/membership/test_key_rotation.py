@@ -124,6 +124,8 @@ class Office:
     def commit(self, *operations: Any) -> None:
         changes = (SimpleNamespace(applied=do(self.tree, *operations)),)
         for member in self.here:
+            if any(getattr(each, "path", "") == CONF for each in operations):
+                member.files.configured()
             member.files.committed(changes, False)  # type: ignore[arg-type]
 
     def reload(self) -> None:
