@@ -18,6 +18,7 @@ from cluster.replica.log import Entry
 from cluster.replica.machine import CONFIGURATION, body_of
 from cluster.replica.operations import Command, Expect, Expire, Holding, Mkdir, Remove, Rename, Touch, Write
 from cluster.store.base import Conflict
+from cluster.store_files.restore.plan import Plan
 
 LIMIT_MAX = 500
 ID_CHARS = 16
@@ -40,13 +41,15 @@ class ConflictHandlers:
     @handles(requests.StoreConflictRestore, permissions.root)
     async def reapply(self, request: requests.StoreConflictRestore) -> requests.Restored:
         _, command = await self._find(request.id)
+        return await self.restorer.carry_out(lambda: self._plan(command), request)
+
+    async def _plan(self, command: Command) -> Plan:
         past = after_command(self.store.tree.copy(), command)
         if not past.changed:
             raise errors.Conflict(Message("This change only deleted or moved files, so there is nothing to reapply."))
         if CONFIGURATION in past.changed:  # its other files describe a membership that never came about
             raise errors.Conflict(Message("A membership change cannot be reapplied. Edit corosync.conf instead."))
-        plan = await asyncio.to_thread(self.restorer.planner(None), past)
-        return await self.restorer.carry_out(plan, request)
+        return await asyncio.to_thread(self.restorer.planner(None), past)
 
     async def _journal(self, limit: int) -> list[tuple[Conflict, Command]]:
         """Omits the changes that were retried with the same request ID, and so took effect after all."""

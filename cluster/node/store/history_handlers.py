@@ -78,21 +78,21 @@ class HistoryHandlers:
     @handles(requests.StoreRestore, permissions.root)
     async def restore(self, request: requests.StoreRestore) -> requests.Restored:
         path = Viewer(self.rights, request.user).checked(request.path)
+        conditions = [] if request.digest is None else [Expect(path, request.digest)]
+        return await self.restorer.carry_out(lambda: self._plan(path, request.revision), request, conditions)
+
+    async def _plan(self, path: str, revision: str) -> Plan:
         planner = self.restorer.planner(path)  # first, so that the history has every change that led to its tree
 
         def query(history: History) -> Plan:
-            index = history.point(request.revision).index
+            index = history.point(revision).index
             plan = planner(at_revision(history, index))
             is_unknown = history.at(path, index).kind == history.current(path).kind == "absent"
             if is_unknown and not (plan.operations or plan.skipped):
-                raise NotFound(
-                    Message("{path} did not exist at revision {revision}.", path=path, revision=request.revision)
-                )
+                raise NotFound(Message("{path} did not exist at revision {revision}.", path=path, revision=revision))
             return plan
 
-        plan = await self._read(query)
-        conditions = [] if request.digest is None else [Expect(path, request.digest)]
-        return await self.restorer.carry_out(plan, request, conditions)
+        return await self._read(query)
 
     async def _read(self, query: Callable[[History], T]) -> T:
         """Runs `query` in a thread, once the file on disk holds everything that is committed now."""

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass
 from functools import partial
 
+from cluster.conflicts import TRIES, read_modify_write
 from cluster.control.store_requests import Restored, StoreConflictRestore, StoreRestore
 from cluster.errors import Changed, Conflict
 from cluster.message import Message
@@ -37,7 +38,20 @@ class Restorer:
         return partial(plan_restore, self.store.tree.copy(), path, running, self.sessions.issued_until_s())
 
     async def carry_out(
-        self, plan: Plan, request: StoreRestore | StoreConflictRestore, conditions: Sequence[Expect] = ()
+        self,
+        make_plan: Callable[[], Awaitable[Plan]],
+        request: StoreRestore | StoreConflictRestore,
+        conditions: Sequence[Expect] = (),
+    ) -> Restored:
+        """Plans again after a concurrent write, such as a login. A request ID stands for one attempt only."""
+
+        async def attempt() -> Restored:
+            return await self._commit(await make_plan(), request, conditions)
+
+        return await read_modify_write(attempt, tries=1 if request.request_id else TRIES)
+
+    async def _commit(
+        self, plan: Plan, request: StoreRestore | StoreConflictRestore, conditions: Sequence[Expect]
     ) -> Restored:
         result: Restored = {
             "revision": None,

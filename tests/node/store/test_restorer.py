@@ -13,6 +13,7 @@ from cluster.control.guest_requests import CreateGuest
 from cluster.control.store_requests import StoreConflictRestore, StoreRestore
 from cluster.errors import Changed, Conflict, Unauthenticated
 from cluster.node.store.conflict_handlers import id_of
+from cluster.node.store.editor import Editor
 from cluster.replica.log import chained
 from cluster.replica.messages import Point
 from cluster.replica.operations import AnyOperation, Command, Mkdir, Remove, Rename, Write, encode_body
@@ -242,3 +243,20 @@ async def test_a_reapplied_change_writes_settings_only(node: Alone, monkeypatch:
 
     with pytest.raises(Conflict, match="never restored"):
         await node.ask(StoreConflictRestore(discard(node, monkeypatch, Write("priv/corosync.key", b"revoked"))))
+
+
+async def test_a_restore_is_planned_again_after_a_concurrent_write(
+    node: Alone, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    then = await operate(node, Write("a.cfg", b"old"))
+    await operate(node, Write("a.cfg", b"new"))
+    commit, races = Editor.commit, [Write("a.cfg", b"newer")]
+
+    async def overtaken(*arguments):
+        while races:
+            await operate(node, races.pop())
+        return await commit(*arguments)
+
+    monkeypatch.setattr(Editor, "commit", overtaken)
+    await node.ask(StoreRestore("", then))
+    assert not races and read(node, "a.cfg") == b"old"
