@@ -9,6 +9,7 @@ from __future__ import annotations
 import json
 import logging
 import os
+import re
 import subprocess
 import sys
 from collections.abc import Iterator
@@ -128,14 +129,15 @@ def test_answers_are_what_the_description_says_and_nothing_fails(cluster: Visit,
         "--url", f"{alpha.url}/api2/json", "--tls-verify", "false", *headers, "--phases", "coverage,fuzzing",
         "--max-time", str(FUZZ_S), "--checks", FUZZ_CHECKS, "--exclude-path-regex", NOT_FUZZED,
         "--continue-on-failure", "--suppress-health-check", "all", "--max-examples", "20",
+        "--seed", "1", "--request-timeout", "50",
     ]
     # fmt: on
     env = {**os.environ, "SCHEMATHESIS_HOOKS": "tests.scenarios.api_checks", "PYTHONPATH": str(ROOT)}
     ran = subprocess.run(
         command, capture_output=True, text=True, timeout=FUZZ_S + 60, cwd=tmp_path, env=env, check=False
     )
-    told = (line[:300] for line in ran.stdout.partition("= FAILURES =")[2].splitlines())
-    assert ran.returncode == 0, "\n".join(told) + ran.stderr[-2000:]
+    report = re.split("= (?:ERRORS|FAILURES) =", ran.stdout, maxsplit=1)[-1]
+    assert ran.returncode == 0, "\n".join(line[:300] for line in report.splitlines()) + ran.stderr[-2000:]
     assert "Test cases:" in ran.stdout
 
 
