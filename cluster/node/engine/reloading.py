@@ -10,7 +10,6 @@ import logging
 import time
 from collections.abc import Callable
 
-from cluster.corosync.conf import Document
 from cluster.errors import QuireError
 from cluster.membership.keys import is_rotating
 from cluster.node.store.applied import applied_everywhere
@@ -23,9 +22,9 @@ RETRY_S = 60.0
 log = logging.getLogger(__name__)
 
 
-async def is_lagging(store: LocalStore, document: Document | None = None) -> bool:
-    """Whether corosync runs an earlier version than this one, by default the committed one."""
-    running, document = (await store.connection.engine.configuration()).config_version, document or store.document()
+async def is_lagging(store: LocalStore) -> bool:
+    """Whether corosync runs an earlier version than the committed one."""
+    running, document = (await store.connection.engine.configuration()).config_version, store.document()
     return document is not None and 0 < running < document.config_version
 
 

@@ -247,7 +247,7 @@ def change_qdevice(world):
         with world.promising({("corosync", "model"): None}):
             world.finish(actor, actor.delete("/cluster/config/qdevice"))
         return
-    if set(facts.of_kind(world.facts, "votes").values()) != {1}:
+    if set(facts.of_kind(world.facts, "votes").values()) != {1} or len(world.members) < 2:
         raise NotApplicable
     log = world.site.folder / f"qdevice{world.number()}.log"
     for pid, command in lab.processes(QDEVICE).items():
