@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import uuid
 from typing import Any
 
 from django.http import HttpResponse
@@ -54,4 +55,5 @@ async def _dialog(request: Any, conflict_id: str, problem: str = "", made: str =
             preview = preview_of(await gateway.call(dry_run))
         except Conflict as error:
             problem = error.message
-    return fragment(request, "configs/_conflict.html", one=shown, problem=problem, made=made, preview=preview)
+    context: dict[str, Any] = {"one": shown, "problem": problem, "made": made, "preview": preview}
+    return fragment(request, "configs/_conflict.html", request_id=uuid.uuid4().hex, **context)

@@ -70,11 +70,12 @@ def _delete_removed(draft: Draft, issued_until_s: int) -> None:
         draft.put(path, data)
     if removed := auth_ids(current) - auth_ids(users):
         _revoke(draft, removed, issued_until_s)
+        draft.removed_accounts = sorted(removed)
         draft.warnings.append(
             Message(
                 "These users and API tokens are deleted, with their passwords, second factors, sessions and snapshot "
                 "schedules: {names}.",
-                names=listed(sorted(removed), NAMES_SHOWN),
+                names=listed(draft.removed_accounts, NAMES_SHOWN),
             )
         )
 

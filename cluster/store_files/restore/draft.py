@@ -26,6 +26,7 @@ class Draft:
     relied_on: set[str] = field(default_factory=set)  # files that a decision depends on
     skipped: list[Skipped] = field(default_factory=list)
     returning: list[Returning] = field(default_factory=list)
+    removed_accounts: list[str] = field(default_factory=list)
     warnings: list[str] = field(default_factory=list)
 
     def covers(self, path: str) -> bool:

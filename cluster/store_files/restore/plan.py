@@ -54,6 +54,7 @@ class Plan:
     operations: list[AnyOperation]
     skipped: list[Skipped]
     returning: list[Returning]
+    removed_accounts: list[str]
     warnings: list[str]
     refusal: str  # the user asked for particular files, and none of them can be restored
 
@@ -69,7 +70,7 @@ class Plan:
     @property
     def digest(self) -> str:
         """Of what the user agrees to. The skipped files are not part of it, because live state changes all the time."""
-        return digest_of(repr((self.paths, self.deleted, self.returning)).encode())
+        return digest_of(repr((self.paths, self.deleted, self.returning, self.removed_accounts)).encode())
 
 
 def plan_restore(tree: Tree, scope: str | None, running: Collection[int], issued_until_s: int, past: Past) -> Plan:
@@ -104,7 +105,7 @@ def plan_restore(tree: Tree, scope: str | None, running: Collection[int], issued
     skipped, refusal = sorted(reported, key=lambda each: each["path"]), ""
     if skipped and not operations and (scope is None or FOLDER not in (past.content(scope), content_in(tree, scope))):
         refusal = Message("{path} cannot be restored. {reason}", path=skipped[0]["path"], reason=skipped[0]["reason"])
-    return Plan(operations, skipped, draft.returning, draft.warnings, refusal)
+    return Plan(operations, skipped, draft.returning, draft.removed_accounts, draft.warnings, refusal)
 
 
 def _never(declared: StoreFile) -> str:

@@ -228,6 +228,17 @@ async def test_a_restore_is_refused_if_more_would_return_than_its_preview_named(
     assert b"token" not in read(node, "user.cfg")
 
 
+async def test_a_restore_is_refused_if_it_would_delete_a_user_that_its_preview_did_not_name(node: Alone) -> None:
+    await node.ask(UserAdd(ROOT, "ann@pve"))
+    then = now(node)
+    await node.ask(UserAdd(ROOT, "bob@pve"))
+    preview = await node.ask(StoreRestore("", then, dry_run=True))
+    await node.ask(UserAdd(ROOT, "carol@pve"))
+    with pytest.raises(Changed, match="since the preview"):
+        await node.ask(StoreRestore("", then, plan=preview["plan"]))
+    assert b"carol" in read(node, "user.cfg")
+
+
 async def test_a_reapplied_change_writes_settings_only(node: Alone, monkeypatch: pytest.MonkeyPatch) -> None:
     identity = "smbios1: uuid=5c0e7a52-6f0e-4d3c-9a55-0c1d2e3f4a5b\n"
     await operate(node, *writes({ON_BETA: f"memory: 1024\n{identity}", "priv/token.cfg": ""}))
