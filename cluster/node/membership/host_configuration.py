@@ -15,7 +15,7 @@ from cluster.membership import versions
 from cluster.membership.links import trial
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.engine.corosync_files import REPLACED, keep_copy, kept_copy, replace_configuration
-from cluster.node.engine.reloading import GRACE_S, is_lagging
+from cluster.node.engine.reloading import GRACE_S
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
@@ -42,6 +42,7 @@ class HostConfiguration(NodeService):
     board: Board
     busy: Callable[[], bool]
     _running: conf.Document | None = None  # what corosync runs with, or can reload; None if unknown
+    _expected_version: int = 0  # of `_running` at the start, until corosync has confirmed it
     _outdated: bytes = b""  # a newer file that a committed change has not reached
     _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
@@ -49,6 +50,7 @@ class HostConfiguration(NodeService):
 
     def on_start(self) -> None:
         self._running = self.store.own_copy()
+        self._expected_version = self._running.config_version if self._running else 0
 
     def on_commit(self) -> None:
         if (local := self.store.own_copy()) is None:
@@ -62,7 +64,7 @@ class HostConfiguration(NodeService):
                     local = committed
             except OSError as error:
                 log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
-        if self._running is None or not versions.needs_restart(self._running, local):
+        if self._running is not None and not versions.needs_restart(self._running, local):
             self._running = local
 
     async def watch(self) -> None:
@@ -86,10 +88,12 @@ class HostConfiguration(NodeService):
         elif local.config_version > committed.config_version:
             if store.replica.writable:
                 await self._commit(committed, local)
-        elif self._running is not None and self._running is not local and local == committed:
-            await self._restart_if_needed(self._running, local)
-        elif self._running == local == committed and not store.replica.writable:
-            await self._restart_if_lagging(local, lagging_polls + 1)
+        elif local == committed and await self._needs_restart(local, lagging_polls + 1) and self._is_plausible(local):
+            log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
+            await self.readmission.install(None)
+
+    async def _loaded_version(self) -> int:
+        return (await self.store.connection.engine.configuration()).config_version
 
     def _reported(self) -> dict[int, Collection[str]]:
         """The addresses that the online nodes have."""
@@ -106,29 +110,27 @@ class HostConfiguration(NodeService):
         if wanted is not None and await self.check.is_only_rejected(local, wanted) and self.store.own_copy() == local:
             await self.readmission.install(wanted)
 
-    async def _restart_if_needed(self, running: conf.Document, local: conf.Document) -> None:
-        """Waits until the hosts have the new addresses, so that a typo does not stop the cluster."""
-        reported = {each: addresses for each, addresses in self._reported().items() if addresses}
-        if not versions.needs_restart(running, local):
-            self._running = local
-        elif self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local):
-            log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
-            await self.readmission.install(None)
+    async def _needs_restart(self, local: conf.Document, polls: int) -> bool:
+        if self._expected_version and (loaded := await self._loaded_version()):
+            if loaded < self._expected_version:  # corosync was running already, with a file that has been replaced
+                self._running = None
+            self._expected_version = 0
+        if self._running is None or (self._running is not local and versions.needs_restart(self._running, local)):
+            return True
+        self._running = local
+        # corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
+        is_lagging = not self.store.replica.writable and 0 < await self._loaded_version() < local.config_version
+        self._lagging_polls = polls % LAGGING_POLLS if is_lagging else 0
+        return is_lagging and polls == LAGGING_POLLS
 
-    async def _restart_if_lagging(self, local: conf.Document, polls: int) -> None:
-        """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members."""
-        if not await is_lagging(self.store, local):
-            return
-        if polls < LAGGING_POLLS:
-            self._lagging_polls = polls
-        else:
-            log.warning("Restarting corosync, which has missed version %d of corosync.conf.", local.config_version)
-            await self.readmission.install(None)
+    def _is_plausible(self, local: conf.Document) -> bool:
+        """Whether the hosts have the file's addresses. A typo must not stop the cluster."""
+        reported = {each: addresses for each, addresses in self._reported().items() if addresses}
+        return self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local)
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
         """Until it is committed, no later change of corosync.conf would reach this host."""
-        expected = unchanged(self.store.tree, CONFIGURATION)
-        loaded = (await self.store.connection.engine.configuration()).config_version
+        expected, loaded = unchanged(self.store.tree, CONFIGURATION), await self._loaded_version()
         self._unloaded = local.source if loaded == committed.config_version else b""
         if loaded != local.config_version or not all((reported := self._reported()).values()):
             return

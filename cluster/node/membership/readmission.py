@@ -26,7 +26,6 @@ from cluster.node.membership.member_queries import MemberQueries, Responses
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
-from cluster.replica.phases import Phase
 
 FIRST_LOOK_S, LATER_S = 3.0, 5.0
 POLL_S = 3.0
@@ -232,6 +231,5 @@ class Readmission:
         try:
             replace_configuration(path, versions.text_of(document).encode(), committed)
         except OSError as error:
-            if self._local_store.replica.phase is Phase.FAILED:  # the store's recovery starts corosync again
-                await self._local_store.stop_engine()  # it would keep the nodes that it does not know out of the ring
+            await self._local_store.stop_if_failed()  # corosync would keep nodes that it does not know out of the ring
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

@@ -137,10 +137,7 @@ class Removed(NodeService):
         return any(replica.node_id in one.votes for one in replica.machine.electorates())
 
     async def _end(self) -> None:
-        lost = EngineLost(self.sentence)
-        log.warning("%s", lost.reason)
-        await self._local_store.stop_engine()
-        self._local_store.driver.on_engine_event(lost)
-        self._local_store.engine_event.emit(lost)
+        log.warning("%s", self.sentence)
+        await self._local_store.stop_engine(self.sentence)
         if not self.sentence:  # the removal was undone while corosync was stopping
             self._local_store.connection.connect_in_background()

@@ -33,6 +33,7 @@ from cluster.replica.effects import Committed
 from cluster.replica.electorate import is_majority
 from cluster.replica.events import ViewLost
 from cluster.replica.machine import CONFIGURATION, DurableState
+from cluster.replica.phases import Phase
 from cluster.replica.replica import Replica
 from cluster.replica.tree import Tree
 from cluster.store import disk as store
@@ -43,6 +44,7 @@ from cluster.store.mark import Mark
 TRIM_EVERY_S = 600.0
 RESTART_STOP_S = 2.0  # corosync cannot exit cleanly without a working ring
 WRITABLE_TIMEOUT_S = 10.0
+STOPPED = Message("corosync was stopped.")
 
 log = logging.getLogger(__name__)
 _parsed = lru_cache(maxsize=4)(conf.parse)  # needed at every commit, and rarely changes
@@ -209,10 +211,20 @@ class LocalStore(NodeService):
         await self.connection.disconnect(stop_service=False)
         self._on_engine_event(EngineLost(reason))
 
-    async def stop_engine(self) -> None:
+    async def stop_engine(self, reason: str = STOPPED) -> None:
         """Waits for `reopen`, whose new connection would start corosync again."""
         async with self._reopening:
-            await self.connection.disconnect(stop_service=True)
+            await self._stop_engine(reason)
+
+    async def stop_if_failed(self) -> None:
+        """The store's recovery starts corosync again."""
+        async with self._reopening:
+            if self.replica.phase is Phase.FAILED:
+                await self._stop_engine(STOPPED)
+
+    async def _stop_engine(self, reason: str) -> None:
+        await self.connection.disconnect(stop_service=True)
+        self._on_engine_event(EngineLost(reason))
 
     async def restart_engine(self) -> None:
         """corosync reads new addresses only when it starts. A suspended one starts with `resume`."""

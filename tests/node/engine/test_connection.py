@@ -70,3 +70,19 @@ async def test_a_stop_while_the_store_is_reopened_leaves_the_engine_stopped(tmp_
         store = node.daemon.local_store
         await asyncio.gather(store.reopen(), store.stop_engine())
         assert store.connection.idle
+
+
+async def test_a_failed_node_that_stops_its_engine_shows_no_members(tmp_path):
+    async with member(tmp_path / "alpha") as node:
+        store = node.daemon.local_store
+        store.fail("The disk is full.", damaged=False)
+        await store.stop_if_failed()
+        assert store.connection.idle and not node.daemon.board.members
+
+
+async def test_a_node_that_has_just_recovered_does_not_stop_its_engine(tmp_path):
+    async with member(tmp_path / "alpha") as node:
+        store = node.daemon.local_store
+        store.fail("The disk is full.", damaged=False)
+        await asyncio.gather(store.reopen(), store.stop_if_failed())
+        assert not store.connection.idle

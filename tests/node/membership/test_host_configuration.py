@@ -65,3 +65,23 @@ async def test_a_new_address_that_is_committed_right_after_the_start_restarts_co
     service.on_commit()
     await service._reconcile()
     assert readmission.install.await_count == 1
+
+
+@pytest.mark.parametrize(("committed", "restarts"), [(JOINED, 1), (MISTYPED, 0)])
+async def test_a_corosync_that_runs_with_an_unknown_earlier_file_is_restarted_once(committed, restarts):
+    engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
+    store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
+    store.replica, store.engine_document, store.own_copy = Fake(writable=False), lambda: committed, lambda: committed
+
+    def restart(_document):
+        engine.configuration.return_value = LoadedConfig(committed.config_version)
+        service.on_start()
+
+    readmission = Fake(install=AsyncMock(side_effect=restart), is_usable=lambda document: document is not MISTYPED)
+    service = HostConfiguration(Fake(engine="loopback"), store, None, readmission, None, None, lambda: False)
+    service.on_start()
+    await service._reconcile()
+    assert readmission.install.await_count == restarts
+    for _ in range(LAGGING_POLLS + 2):
+        await service._reconcile()
+    assert readmission.install.await_count == restarts

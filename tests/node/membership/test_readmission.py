@@ -12,7 +12,6 @@ from cluster.membership import versions
 from cluster.node.membership.member_queries import Responses
 from cluster.node.membership.readmission import OFFER_EVERY, Readmission
 from cluster.node.options import Options
-from cluster.replica.phases import Phase
 from tests.corosync.test_conf import GOLDEN
 
 BASE = conf.parse(GOLDEN)
@@ -153,11 +152,10 @@ async def test_a_file_that_does_not_list_this_node_is_not_adopted(alpha):
     assert alpha.options.configuration.read_text() == text_of(5)
 
 
-@pytest.mark.parametrize(("phase", "stops"), [(Phase.FAILED, 1), (Phase.READ_ONLY, 0)])
-async def test_a_failed_node_that_cannot_update_its_file_stops_corosync(tmp_path, phase, stops):
+async def test_a_failed_node_that_cannot_update_its_file_stops_corosync(tmp_path):
     alpha = Alpha(tmp_path)
-    alpha.replica.phase, alpha._local_store.stop_engine = phase, AsyncMock()
+    alpha._local_store.stop_if_failed = AsyncMock()
     (tmp_path / ".corosync.conf.new").mkdir()
     with pytest.raises(Unavailable, match="cannot be written"):
         await alpha.install(conf.parse(text_of(6)))
-    assert (alpha._local_store.stop_engine.await_count, alpha.restarts) == (stops, 0)
+    assert (alpha._local_store.stop_if_failed.await_count, alpha.restarts) == (1, 0)
