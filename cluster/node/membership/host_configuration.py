@@ -42,13 +42,16 @@ class HostConfiguration(NodeService):
     board: Board
     busy: Callable[[], bool]
     _running: conf.Document | None = None  # what corosync runs with, or can reload; None if unknown
-    _expected_version: int = 0  # of `_running` at the start, until corosync has confirmed it
+    _expected_version: int = 0  # of the host's file at the start, until corosync has been asked
+    _former: conf.Document | None = None  # `_running` before the start
     _outdated: bytes = b""  # a newer file that a committed change has not reached
     _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
     _lagging_polls: int = 0
 
     def on_start(self) -> None:
+        if not self._expected_version:
+            self._former = self._running
         self._running = self.store.own_copy()
         self._expected_version = self._running.config_version if self._running else 0
 
@@ -88,7 +91,7 @@ class HostConfiguration(NodeService):
         elif local.config_version > committed.config_version:
             if store.replica.writable:
                 await self._commit(committed, local)
-        elif local == committed and await self._needs_restart(local, lagging_polls + 1) and self._is_plausible(local):
+        elif local == committed and await self._needs_restart(local, lagging_polls + 1):
             log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
             await self.readmission.install(None)
 
@@ -112,16 +115,22 @@ class HostConfiguration(NodeService):
 
     async def _needs_restart(self, local: conf.Document, polls: int) -> bool:
         if self._expected_version and (loaded := await self._loaded_version()):
-            if loaded < self._expected_version:  # corosync was running already, with a file that has been replaced
-                self._running = None
+            if loaded < self._expected_version:  # corosync was running already
+                self._running = self._former
             self._expected_version = 0
-        if self._running is None or (self._running is not local and versions.needs_restart(self._running, local)):
-            return True
+        if self._running is None:
+            if (loaded := await self._loaded_version()) != local.config_version:
+                return 0 < loaded < local.config_version and self._has_lagged(polls) and self._is_plausible(local)
+        elif self._running is not local and versions.needs_restart(self._running, local):
+            return self._is_plausible(local)
         self._running = local
         # corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
         is_lagging = not self.store.replica.writable and 0 < await self._loaded_version() < local.config_version
-        self._lagging_polls = polls % LAGGING_POLLS if is_lagging else 0
-        return is_lagging and polls == LAGGING_POLLS
+        return is_lagging and self._has_lagged(polls)
+
+    def _has_lagged(self, polls: int) -> bool:
+        self._lagging_polls = polls % LAGGING_POLLS
+        return polls == LAGGING_POLLS
 
     def _is_plausible(self, local: conf.Document) -> bool:
         """Whether the hosts have the file's addresses. A typo must not stop the cluster."""

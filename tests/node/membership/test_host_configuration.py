@@ -8,6 +8,7 @@ import pytest
 from cluster.corosync import conf
 from cluster.corosync.conf.link_edits import set_link
 from cluster.engine.base import LoadedConfig
+from cluster.membership import versions
 from cluster.model import Link, Node
 from cluster.node.membership.host_configuration import LAGGING_POLLS, HostConfiguration
 from cluster.replica.tree import Tree
@@ -67,21 +68,59 @@ async def test_a_new_address_that_is_committed_right_after_the_start_restarts_co
     assert readmission.install.await_count == 1
 
 
-@pytest.mark.parametrize(("committed", "restarts"), [(JOINED, 1), (MISTYPED, 0)])
-async def test_a_corosync_that_runs_with_an_unknown_earlier_file_is_restarted_once(committed, restarts):
-    engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
-    store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
-    store.replica, store.engine_document, store.own_copy = Fake(writable=False), lambda: committed, lambda: committed
+class Host:
+    """A daemon that starts while corosync runs with `RUNNING`, and finds `file` on its disk and in its store."""
 
-    def restart(_document):
-        engine.configuration.return_value = LoadedConfig(committed.config_version)
-        service.on_start()
+    def __init__(self, file, *, writable=True):
+        self.file, self.loaded, self.restarts, self.addresses = file, RUNNING, 0, ["10.0.0.1"]
+        engine = Fake(configuration=AsyncMock(side_effect=lambda: LoadedConfig(self.loaded.config_version)))
+        store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
+        store.replica = Fake(writable=writable, members=(1,))
+        store.engine_document = store.own_copy = lambda: self.file
+        readmission = Fake(install=self.restart, is_usable=lambda file: versions.is_usable(file, 1, self.addresses))
+        board = Fake(card=lambda _node_id: self)
+        self.service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, board, lambda: False)
+        self.service.on_start()
 
-    readmission = Fake(install=AsyncMock(side_effect=restart), is_usable=lambda document: document is not MISTYPED)
-    service = HostConfiguration(Fake(engine="loopback"), store, None, readmission, None, None, lambda: False)
-    service.on_start()
-    await service._reconcile()
-    assert readmission.install.await_count == restarts
-    for _ in range(LAGGING_POLLS + 2):
-        await service._reconcile()
-    assert readmission.install.await_count == restarts
+    async def restart(self, _document):
+        self.loaded, self.restarts = self.file, self.restarts + 1
+        self.service.on_start()
+
+    def commit(self, file):
+        self.file = file
+        self.service.on_commit()
+
+    async def restarts_after(self, polls):
+        for _ in range(polls):
+            await self.service._reconcile()
+        return self.restarts
+
+
+@pytest.mark.parametrize(("file", "restarts"), [(JOINED, 1), (MISTYPED, 0)])
+async def test_a_corosync_with_an_unknown_earlier_file_is_restarted_once_a_reload_has_failed(file, restarts):
+    host = Host(file)
+    assert await host.restarts_after(LAGGING_POLLS - 1) == 0
+    assert await host.restarts_after(3 * LAGGING_POLLS) == restarts
+
+
+async def test_a_corosync_that_reloads_after_the_daemon_has_started_keeps_running():
+    host = Host(JOINED)
+    await host.restarts_after(3)
+    host.loaded = JOINED
+    assert await host.restarts_after(3 * LAGGING_POLLS) == 0
+
+
+async def test_a_new_address_is_applied_although_the_store_is_reopened_first():
+    host = Host(RUNNING)
+    await host.restarts_after(1)
+    host.addresses.append("10.9.9.9")
+    host.commit(MISTYPED)
+    host.service.on_start()
+    assert await host.restarts_after(2) == 1
+
+
+async def test_a_missing_address_does_not_keep_a_lagging_corosync_from_restarting():
+    host = Host(RUNNING, writable=False)
+    host.addresses.clear()
+    host.commit(JOINED)
+    assert await host.restarts_after(3 * LAGGING_POLLS) == 1
