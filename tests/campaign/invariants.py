@@ -70,9 +70,9 @@ def majority_writes(world):
         candidates = [host for host in candidates if host in world.members]
         if not can_write(candidates):
             return True
-        return (world.is_majority(accepted) and set(world.healthy) & set(candidates) <= set(accepted)) or Missing(
-            errors
-        )
+        # A withdrawn node first watches the repaired links for a while. Invariant 2 bounds that.
+        due = {host for host in world.healthy if not (host.is_on and host.path(f"{OWN_STATE}/withdrawn").exists())}
+        return (world.is_majority(accepted) and due & set(candidates) <= set(accepted)) or Missing(errors)
 
     world.require(1, "the healthy majority accepts writes", accepts, WRITABLE_S)
 
