@@ -20,8 +20,13 @@ KEY_BYTES, KEY_BYTES_MIN, KEY_BYTES_MAX = 256, 128, 4096  # corosync accepts 102
 
 def is_rotating(tree: Tree) -> bool:
     """Whether a new key is stored that corosync does not use yet."""
+    return bool(tree.read(KEY_NEXT)) or is_activating(tree)
+
+
+def is_activating(tree: Tree) -> bool:
+    """Whether only the reload is left."""
     key = tree.read(KEY)
-    return bool(tree.read(KEY_NEXT)) or (key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode())
+    return key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode()
 
 
 def older_keys(data: bytes | None) -> list[bytes]:

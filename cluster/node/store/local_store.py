@@ -17,6 +17,7 @@ from cluster.corosync import conf
 from cluster.engine.base import Engine, EngineEvent, EngineLost
 from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import QuireError, Unavailable
+from cluster.membership.keys import is_activating
 from cluster.message import Message
 from cluster.model import Node
 from cluster.node.engine.configuration import ActiveConfiguration
@@ -74,7 +75,7 @@ class LocalStore(NodeService):
         self.suspension = ""  # why the engine is kept disconnected
         self.opened: Signal[[Disk, Replica]] = Signal()
         self.committed: Signal[[tuple[Committed, ...], bool]] = Signal()  # True: the whole tree may have changed
-        self.configured: Signal[[]] = Signal()  # `engine_document` may have changed
+        self.configured: Signal[[]] = Signal()  # the host must have `engine_document` for the next reload
         self.phase_changed: Signal[[]] = Signal()
         self.engine_starting: Signal[[]] = Signal()
         self.engine_event: Signal[[EngineEvent]] = Signal()
@@ -320,7 +321,8 @@ class LocalStore(NodeService):
         return self._own_configuration.read_bytes() if self._own_configuration.exists() else None
 
     def _on_commit(self, changes: tuple[Committed, ...], whole: bool) -> None:
-        if whole or CONFIGURATION in changed_paths(changes):
+        # A host whose corosync.conf cannot be reloaded would keep the old key, and leave the ring.
+        if whole or CONFIGURATION in changed_paths(changes) or is_activating(self.tree):
             self.configured.emit()
         self.committed.emit(changes, whole)
 

@@ -17,8 +17,11 @@ from cluster.control.store_requests import StoreCheck, StoreRead, StoreRestore
 from cluster.control.task_requests import TaskStatus
 from cluster.engine import wire
 from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, QuireError
+from cluster.membership.keys import KEY
 from cluster.membership.links import trial
 from cluster.node.engine.configuration import ActiveConfiguration
+from cluster.node.engine.corosync_files import REPLACED
+from cluster.node.store.applied import applied_everywhere
 from cluster.replica.operations import Remove, Rename, Write
 from cluster.replica.tree import AnyOperation
 from cluster.store.mount.results import errno_of
@@ -171,3 +174,13 @@ async def test_no_other_change_is_committed_while_a_link_change_could_revert_it(
         with pytest.raises(Conflict, match="link change"):
             await node.ask(AddNode("beta", links={0: "127.0.0.2"}, apiversion=1))
         assert await text_of(node) == text
+
+
+async def test_an_unfinished_edit_is_set_aside_before_the_reload_for_a_new_key(tmp_path: Path) -> None:
+    async with member(tmp_path / "alpha") as node:
+        store, path = node.daemon.local_store, node.daemon.options.configuration
+        committed = path.read_text()
+        await store.driver.propose([Write(KEY, bytes(range(256)))], user="root@pam", door="node")
+        path.write_text(edited := f"{committed}logging {{\n")
+        assert await applied_everywhere(store.driver)
+        assert (path.read_text(), path.with_name(REPLACED).read_text()) == (committed, edited)
