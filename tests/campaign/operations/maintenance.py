@@ -7,6 +7,11 @@ from tests.campaign.operations.table import administrator, operation
 from tests.campaign.world import DISTURBED_TASK_S, TASK_S, NotApplicable, Unfinished
 
 
+def is_in_maintenance(reader, node):
+    """Raises OSError while the reader, which may be rebooting, has no mount."""
+    return any(each.name == "maintenance" for each in reader.path(f"{MOUNT}/nodes/{node}").iterdir())
+
+
 @operation("maintenance-mode")
 def maintenance_mode(world):
     host = world.pick(set(world.healthy) - world.witnesses)
@@ -16,7 +21,7 @@ def maintenance_mode(world):
     world.may_move(world.guests())
 
     def end():
-        if host in world.members and host.path(f"{MOUNT}/local/maintenance").exists():
+        if host in world.members and is_in_maintenance(host, host.node):
             world.finish(host, host.delete("/nodes/localhost/maintenance"))
 
     with world.completed_by(f"{host} exits maintenance mode", end):
@@ -53,7 +58,7 @@ def rolling_update(world):
         if (update := world.members[0].get("/cluster/updates/rolling")) and update["state"] not in ("done", "canceled"):
             world.members[0].put("/cluster/updates/rolling", command="cancel")
         for host in world.members:
-            if host.path(f"{MOUNT}/local/maintenance").exists():
+            if is_in_maintenance(world.members[0], world.name_of(host)):
                 world.finish(host, host.delete("/nodes/localhost/maintenance"))
 
     with world.completed_by("the rolling update is canceled", cancel):
