@@ -155,6 +155,7 @@ def test_the_whole_life_of_a_witness(site: Site) -> None:
     site.beta.enter = site.lab.enter("beta")
     site.beta.start_again()
     eventually("beta is back", lambda: votes_as_corosync_counts(site.beta) == (1, 2, 3), 90)
+    eventually("beta writes", lambda: _write(site.beta, "returned").returncode == 0, SETTLES_S)
 
     site.end_qnetd()
     eventually("it is gone", lambda: not told(site.alpha)["connected"], SETTLES_S)

@@ -14,6 +14,7 @@ import msgspec
 from cluster import codec
 from cluster.control.link_requests import ExpectedPlan, SetExpected
 from cluster.errors import QuireError, Unavailable
+from cluster.membership.keys import is_rotating
 from cluster.membership.votes import expected_votes
 from cluster.membership.votes.expected_votes import plan_expected
 from cluster.message import Message
@@ -99,15 +100,18 @@ class Expected(NodeService):
             await self.check()
 
     async def check(self) -> None:
-        if self.lowered is not None and (time.monotonic() > self._deadline_s or self._all_online()):
+        if self.lowered is not None and (time.monotonic() > self._deadline_s or self._is_whole()):
             try:
                 await self.restore()
             except QuireError as error:
                 log.warning("The expected votes could not be restored yet: %s", error.message)
 
-    def _all_online(self) -> bool:
-        document = self._local_store.document()
-        return document is None or all(node.node_id in self._board.members for node in document.nodes())
+    def _is_whole(self) -> bool:
+        """During a key rotation, the reload would split off a node that has returned with the other key."""
+        if (document := self._local_store.document()) is None:
+            return True
+        all_online = all(node.node_id in self._board.members for node in document.nodes())
+        return all_online and not is_rotating(self._local_store.tree)
 
     def _read(self) -> LoweredVotes | None:
         try:
