@@ -47,19 +47,46 @@ def test_a_repair_with_a_typo_is_refused_or_can_be_repeated(life):
     assert not world.followed
 
 
-def test_a_join_survives_an_edit_of_corosync_conf(life):
-    world = life.world
-    world.contact, host = membership.contact(world), world.spare()
+@contextlib.contextmanager
+def delayed_join(world):
+    """The body runs when the new node is listed, but its corosync receives nothing yet."""
+    host = world.spare()
     network = world.lab.netns(host.name)
     nft(network, ["table ip late { chain in { type filter hook input priority 0; meta l4proto udp drop; }; }"])
     with ThreadPoolExecutor(1) as threads:
         joining = threads.submit(membership.join_with, world, host)
         eventually("the node has its corosync.conf", lambda: host.is_clustered, 60)
-        advice.edit_configuration(world.contact, lambda text: text)
-        world.contact.command("corosync-cfgtool", "-R")
+        yield host
         nft(network, ["delete table ip late"])
         joining.result()
     invariants.settle(world)
+
+
+def test_a_join_survives_a_writable_member_that_has_missed_the_reload(life):
+    world = life.world
+    ids = {row["name"]: int(row["nodeid"]) for row in world.members[0].get("/cluster/config/nodes")}
+    # The member with the highest ID must pass the token to the new node, so the ring stalls.
+    world.contact, _, late = sorted(world.members, key=lambda host: ids[host.name])
+    with contextlib.ExitStack() as partition:
+        partition.enter_context(conditions.impairing(world, late))
+        partition.enter_context(conditions.web_port_cut(world, late))  # or readmission would restart its corosync
+        partition.callback(faults.heal, world.lab)
+        faults.cut(world.lab, [late.name], conditions.others(world, late))
+        invariants.check_now(world)
+        with delayed_join(world) as host:
+            partition.close()
+            world.require(2, "it has the new file", lambda: host.name in late.path(advice.CONF).read_text(), 60)
+            assert late.loaded_version() < world.contact.loaded_version()
+    life.run("remove")
+    world.followed.clear()
+
+
+def test_a_join_survives_an_edit_of_corosync_conf(life):
+    world = life.world
+    world.contact = membership.contact(world)
+    with delayed_join(world):
+        advice.edit_configuration(world.contact, lambda text: text)
+        world.contact.command("corosync-cfgtool", "-R")
     life.run("remove")  # the next test then joins a node under the name of a removed one
     world.followed.clear()
 

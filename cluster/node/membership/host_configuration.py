@@ -21,6 +21,7 @@ from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.status.board import Board
+from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
@@ -47,6 +48,7 @@ class HostConfiguration(NodeService):
     _outdated: bytes = b""  # a newer file that a committed change has not reached
     _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
+    _last_loaded: int = 0  # the version that corosync last reported
     _lagging_polls: int = 0
 
     def on_start(self) -> None:
@@ -124,9 +126,16 @@ class HostConfiguration(NodeService):
         elif self._running is not local and versions.needs_restart(self._running, local):
             return self._is_plausible(local)
         self._running = local
-        # corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
-        is_lagging = not self.store.replica.writable and 0 < await self._loaded_version() < local.config_version
-        return is_lagging and self._has_lagged(polls)
+        return await self._is_stalled(local, polls)
+
+    async def _is_stalled(self, local: conf.Document, polls: int) -> bool:
+        """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
+
+        It then reports no membership change, so the store may look writable. Only a write shows the stall."""
+        if self._last_loaded != local.config_version:
+            self._last_loaded = await self._loaded_version()
+        is_overdue = 0 < self._last_loaded < local.config_version and self._has_lagged(polls)
+        return is_overdue and not await applied_everywhere(self.store.driver)
 
     def _has_lagged(self, polls: int) -> bool:
         self._lagging_polls = polls % LAGGING_POLLS

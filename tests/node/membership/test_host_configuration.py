@@ -10,12 +10,18 @@ from cluster.corosync.conf.link_edits import set_link
 from cluster.engine.base import LoadedConfig
 from cluster.membership import versions
 from cluster.model import Link, Node
+from cluster.node.membership import host_configuration
 from cluster.node.membership.host_configuration import LAGGING_POLLS, HostConfiguration
 from cluster.replica.tree import Tree
 
 ALPHA, BETA = (Node(name, number, 1, (Link(0, f"10.0.0.{number}"),)) for number, name in ((1, "alpha"), (2, "beta")))
 RUNNING = conf.new("office", ALPHA)
 JOINED, MISTYPED = conf.add_node(RUNNING, BETA), conf.with_version(set_link(RUNNING, 0, {"alpha": "10.9.9.9"}), 5)
+
+
+@pytest.fixture(autouse=True)
+def writes_follow_the_fake_driver(monkeypatch):
+    monkeypatch.setattr(host_configuration, "applied_everywhere", AsyncMock(side_effect=lambda driver: driver.writable))
 
 
 @pytest.mark.parametrize(
@@ -29,6 +35,7 @@ async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(
         lambda: committed,
         lambda: committed,
     )
+    store.driver = store.replica
     readmission = Fake(install=AsyncMock(), is_usable=lambda document: document is not MISTYPED)
     service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, None, lambda: False, RUNNING)
     for _ in range(LAGGING_POLLS + 2):
@@ -75,7 +82,7 @@ class Host:
         self.file, self.loaded, self.restarts, self.addresses = file, RUNNING, 0, ["10.0.0.1"]
         engine = Fake(configuration=AsyncMock(side_effect=lambda: LoadedConfig(self.loaded.config_version)))
         store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
-        store.replica = Fake(writable=writable, members=(1,))
+        store.replica = store.driver = Fake(writable=writable, members=(1,))
         store.engine_document = store.own_copy = lambda: self.file
         readmission = Fake(install=self.restart, is_usable=lambda file: versions.is_usable(file, 1, self.addresses))
         board = Fake(card=lambda _node_id: self)
