@@ -21,13 +21,12 @@ from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
 from cluster.node.options import Options
 from cluster.node.status.board import Board
-from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
 
-POLL_S = 1.0
+POLL_S, WRITE_S = 1.0, 5.0
 LAGGING_POLLS = int(GRACE_S / POLL_S) + 3  # `ConfigReloader` has tried a reload by then
 
 log = logging.getLogger(__name__)
@@ -60,6 +59,8 @@ class HostConfiguration(NodeService):
     def on_commit(self) -> None:
         if (local := self.store.own_copy()) is None:
             return
+        if local.source != self._outdated:
+            self._lagging_polls = 0  # each version gets its own time for a reload
         self._outdated, committed = local.source, self.store.engine_document()
         if committed is not None and local.config_version > committed.config_version and self.store.is_listed:
             try:
@@ -123,6 +124,8 @@ class HostConfiguration(NodeService):
         if self._running is None:
             if (loaded := await self._loaded_version()) != local.config_version:
                 return 0 < loaded < local.config_version and self._has_lagged(polls) and self._is_plausible(local)
+            if polls > 1 and not self.store.replica.writable:  # it has just reloaded, which applies no new port
+                return self._is_plausible(local)
         elif self._running is not local and versions.needs_restart(self._running, local):
             return self._is_plausible(local)
         self._running = local
@@ -134,8 +137,13 @@ class HostConfiguration(NodeService):
         It then reports no membership change, so the store may look writable. Only a write shows the stall."""
         if self._last_loaded != local.config_version:
             self._last_loaded = await self._loaded_version()
-        is_overdue = 0 < self._last_loaded < local.config_version and self._has_lagged(polls)
-        return is_overdue and not await applied_everywhere(self.store.driver)
+        if not (0 < self._last_loaded < local.config_version and self._has_lagged(polls)):
+            return False
+        try:
+            await self.store.driver.propose((), user="root@pam", door="node", timeout_s=WRITE_S)
+        except QuireError:
+            return await self._loaded_version() == self._last_loaded and not self.busy()
+        return False
 
     def _has_lagged(self, polls: int) -> bool:
         self._lagging_polls = polls % LAGGING_POLLS

@@ -8,9 +8,9 @@ import pytest
 from cluster.corosync import conf
 from cluster.corosync.conf.link_edits import set_link
 from cluster.engine.base import LoadedConfig
+from cluster.errors import Unavailable
 from cluster.membership import versions
 from cluster.model import Link, Node
-from cluster.node.membership import host_configuration
 from cluster.node.membership.host_configuration import LAGGING_POLLS, HostConfiguration
 from cluster.replica.tree import Tree
 
@@ -19,9 +19,8 @@ RUNNING = conf.new("office", ALPHA)
 JOINED, MISTYPED = conf.add_node(RUNNING, BETA), conf.with_version(set_link(RUNNING, 0, {"alpha": "10.9.9.9"}), 5)
 
 
-@pytest.fixture(autouse=True)
-def writes_follow_the_fake_driver(monkeypatch):
-    monkeypatch.setattr(host_configuration, "applied_everywhere", AsyncMock(side_effect=lambda driver: driver.writable))
+def driver(writable):
+    return Fake(propose=AsyncMock(side_effect=None if writable else Unavailable("timed out")))
 
 
 @pytest.mark.parametrize(
@@ -35,7 +34,7 @@ async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(
         lambda: committed,
         lambda: committed,
     )
-    store.driver = store.replica
+    store.driver = driver(writable)
     readmission = Fake(install=AsyncMock(), is_usable=lambda document: document is not MISTYPED)
     service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, None, lambda: False, RUNNING)
     for _ in range(LAGGING_POLLS + 2):
@@ -82,7 +81,7 @@ class Host:
         self.file, self.loaded, self.restarts, self.addresses = file, RUNNING, 0, ["10.0.0.1"]
         engine = Fake(configuration=AsyncMock(side_effect=lambda: LoadedConfig(self.loaded.config_version)))
         store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
-        store.replica = store.driver = Fake(writable=writable, members=(1,))
+        store.replica, store.driver = Fake(writable=writable, members=(1,)), driver(writable)
         store.engine_document = store.own_copy = lambda: self.file
         readmission = Fake(install=self.restart, is_usable=lambda file: versions.is_usable(file, 1, self.addresses))
         board = Fake(card=lambda _node_id: self)
@@ -110,11 +109,20 @@ async def test_a_corosync_with_an_unknown_earlier_file_is_restarted_once_a_reloa
     assert await host.restarts_after(3 * LAGGING_POLLS) == restarts
 
 
-async def test_a_corosync_that_reloads_after_the_daemon_has_started_keeps_running():
-    host = Host(JOINED)
+@pytest.mark.parametrize(("writable", "restarts"), [(True, 0), (False, 1)])
+async def test_a_corosync_that_reloads_after_the_daemon_has_started_restarts_only_without_quorum(writable, restarts):
+    host = Host(JOINED, writable=writable)
     await host.restarts_after(3)
     host.loaded = JOINED
-    assert await host.restarts_after(3 * LAGGING_POLLS) == 0
+    assert await host.restarts_after(3 * LAGGING_POLLS) == restarts
+
+
+async def test_each_version_gets_its_own_time_for_a_reload():
+    host = Host(RUNNING, writable=False)
+    for version in (5, 6):
+        host.commit(conf.parse(conf.render(conf.with_version(JOINED, version))))
+        assert await host.restarts_after(LAGGING_POLLS - 1) == 0
+    assert await host.restarts_after(1) == 1
 
 
 async def test_a_new_address_is_applied_although_the_store_is_reopened_first():
