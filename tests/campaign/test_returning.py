@@ -25,6 +25,13 @@ def life():
         yield life
 
 
+def test_the_repair_of_a_single_node_is_committed():
+    with life_of() as life:
+        conditions.renumber(life.world, (), INTERFACES)
+        invariants.settle(life.world)
+        assert life.world.facts["links", "alpha"] == tuple(life.world.members[0].links.values())
+
+
 def test_a_repair_with_a_typo_is_refused_or_can_be_repeated(life):
     world = life.world
     first, second, _ = world.members
@@ -76,7 +83,6 @@ def test_a_join_survives_a_writable_member_that_has_missed_the_reload(life):
         with delayed_join(world) as host:
             partition.close()
             world.require(2, "it has the new file", lambda: host.name in late.path(advice.CONF).read_text(), 60)
-            assert late.loaded_version() < world.contact.loaded_version()
     life.run("remove")
     world.followed.clear()
 

@@ -16,6 +16,7 @@ from cluster.membership.links import trial
 from cluster.node.engine.configuration_check import ConfigurationCheck
 from cluster.node.engine.corosync_files import REPLACED, keep_copy, kept_copy, replace_configuration
 from cluster.node.engine.reloading import GRACE_S
+from cluster.node.host.interfaces import local_addresses
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
@@ -105,7 +106,10 @@ class HostConfiguration(NodeService):
         """The addresses that the online nodes have."""
         if self.options.engine != "corosync":  # every loopback address exists
             return {}
-        return {each: self.board.card(each).addresses for each in self.store.replica.members}
+        members = self.store.replica.members
+        if len(members) == 1:  # the only node of a cluster has no links to report on
+            return {members[0]: local_addresses()}
+        return {each: self.board.card(each).addresses for each in members}
 
     async def _replace_rejected(self, committed: conf.Document, local: conf.Document) -> None:
         """Without quorum too, because the same typo may be on every host."""

@@ -81,10 +81,10 @@ class Host:
         self.file, self.loaded, self.restarts, self.addresses = file, RUNNING, 0, ["10.0.0.1"]
         engine = Fake(configuration=AsyncMock(side_effect=lambda: LoadedConfig(self.loaded.config_version)))
         store = Fake(is_open=True, clustered=True, tree=Tree(), connection=Fake(connected=True, engine=engine))
-        store.replica, store.driver = Fake(writable=writable, members=(1,)), driver(writable)
+        store.replica, store.driver = Fake(writable=writable, members=(1, 2)), driver(writable)
         store.engine_document = store.own_copy = lambda: self.file
         readmission = Fake(install=self.restart, is_usable=lambda file: versions.is_usable(file, 1, self.addresses))
-        board = Fake(card=lambda _node_id: self)
+        board = Fake(card=lambda node_id: self if node_id == 1 else Fake(addresses=()))
         self.service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, board, lambda: False)
         self.service.on_start()
 
