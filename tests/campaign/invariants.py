@@ -20,6 +20,7 @@ from tests.campaign.node import running_copies
 from tests.campaign.world import ANY, Missing, Violation
 
 WRITABLE_S, RETURN_S, FAILOVER_S = 30.0, 60.0, 90.0
+QDEVICE_SYNC_S = 30.0  # corosync holds a new ring this long for a member whose corosync-qdevice does not answer
 STORE = "/quire/store/file"
 
 
@@ -74,7 +75,8 @@ def majority_writes(world):
         due = {host for host in world.healthy if not (host.is_on and host.path(f"{OWN_STATE}/withdrawn").exists())}
         return (world.is_majority(accepted) and due & set(candidates) <= set(accepted)) or Missing(errors)
 
-    world.require(1, "the healthy majority accepts writes", accepts, WRITABLE_S)
+    has_qdevice = ("corosync", "model") in world.facts
+    world.require(1, "the healthy majority accepts writes", accepts, WRITABLE_S + has_qdevice * QDEVICE_SYNC_S)
 
 
 def no_guest_ran_twice(world):
