@@ -84,7 +84,9 @@ def copy_corosync_files(world, host):
     if host not in world.members:
         leave(world, host)
         return
-    source = next(each for each in world.members if each.path(KEY).read_bytes() not in world.revoked_keys)
+    source = next((each for each in world.members if each.path(KEY).read_bytes() not in world.revoked_keys), None)
+    if source is None:  # they have met on the former key, and finish the rotation by themselves
+        return
     for path in (KEY, CONF):
         host.path(path).write_bytes(source.path(path).read_bytes())
     host.send(signal.SIGTERM, "corosync ")
