@@ -102,7 +102,7 @@ def join_as_witness(world):
 @operation("join-with-import")
 def join_with_import(world):
     world.contact, host, vmid = contact(world), world.spare(), world.number()
-    world.task(host, "/nodes/localhost/qemu", vmid=vmid, memory=32, scsi0="local:0.001")
+    world.task(host, "/nodes/localhost/qemu", vmid=vmid, memory=32, scsi0="local:0.001,format=qcow2")
     yield host
     join_with(world, host, {("guest", vmid): host.name}, **{"import": 1})
 
