@@ -229,15 +229,16 @@ class LocalStore(NodeService):
 
     async def restart_engine(self) -> None:
         """corosync reads new addresses only when it starts. A suspended one starts with `resume`."""
-        if self.suspension:
-            return
-        connection = self.connection
-        await connection.disconnect(stop_service=False)
-        self._on_engine_event(EngineLost(Message("corosync is restarting.")))
-        try:
-            await connection.service.stop(RESTART_STOP_S)
-        finally:
-            connection.connect_in_background()
+        async with self._reopening:  # or this would kill the corosync that a new connection starts
+            if self.suspension:
+                return
+            connection = self.connection
+            await connection.disconnect(stop_service=False)
+            self._on_engine_event(EngineLost(Message("corosync is restarting.")))
+            try:
+                await connection.service.stop(RESTART_STOP_S)
+            finally:
+                connection.connect_in_background()
 
     def resume(self) -> None:
         self.suspension = ""

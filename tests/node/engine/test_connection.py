@@ -86,3 +86,21 @@ async def test_a_node_that_has_just_recovered_does_not_stop_its_engine(tmp_path)
         store.fail("The disk is full.", damaged=False)
         await asyncio.gather(store.reopen(), store.stop_if_failed())
         assert not store.connection.idle
+
+
+async def test_the_store_is_not_reopened_while_a_restart_stops_the_engine(tmp_path, monkeypatch):
+    """The stop would kill the corosync that the new connection starts."""
+    async with member(tmp_path / "alpha") as node:
+        store, reopening = node.daemon.local_store, []
+        connection = store.connection
+
+        async def stop(_timeout_s):
+            reopening.append(asyncio.create_task(store.reopen()))
+            await asyncio.wait(reopening, timeout=0.5)
+            assert store.connection is connection
+
+        with monkeypatch.context() as patch:
+            patch.setattr(connection.service, "stop", stop)
+            await store.restart_engine()
+        await reopening[0]
+        assert store.connection is not connection
