@@ -95,7 +95,9 @@ class HostConfiguration(NodeService):
         elif local.config_version > committed.config_version:
             if store.replica.writable:
                 await self._commit(committed, local)
-        elif local == committed and await self._needs_restart(local, lagging_polls + 1):
+        elif local != committed:
+            await self._replace_adopted(committed, local)
+        elif await self._needs_restart(local, lagging_polls + 1):
             log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
             await self.readmission.install(None)
 
@@ -118,6 +120,13 @@ class HostConfiguration(NodeService):
         self._checked = local.source
         wanted = versions.following_quorum(committed, local)
         if wanted is not None and await self.check.is_only_rejected(local, wanted) and self.store.own_copy() == local:
+            await self.readmission.install(wanted)
+
+    async def _replace_adopted(self, committed: conf.Document, local: conf.Document) -> None:
+        """A member may have been outdated. No reload would correct its content, because the version is the same."""
+        if local.config_version < committed.config_version or local.source != self.readmission.installed:
+            return
+        if self.store.replica.writable and (wanted := versions.following_quorum(committed, local)):
             await self.readmission.install(wanted)
 
     async def _needs_restart(self, local: conf.Document, polls: int) -> bool:

@@ -54,7 +54,8 @@ class Readmission:
         self.admitted = False  # readmitted, but the local store does not show that yet
         self._in_doubt = False  # read-only at the last poll
         self._polls = 0
-        self._admission: Admission | None = None  # the latest one
+        self._doubted: Admission | None = None  # the latest one, if it was older than this node's store
+        self.installed = b""  # the corosync.conf that `install` last wrote
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
@@ -201,8 +202,9 @@ class Readmission:
     async def readmit(self, admission: Admission) -> None:
         """Adopts what a member with quorum has."""
         key, committed = admission.corosync_authkey.encode("latin-1"), versions.parse_or_none(admission.corosync_conf)
-        own, earlier, self._admission = self._local_store.document(), self._admission, admission
-        if own and committed and committed.config_version < own.config_version and admission != earlier:
+        own, doubted = self._local_store.document(), self._doubted
+        self._doubted = admission if own and committed and committed.config_version < own.config_version else None
+        if self._doubted not in (None, doubted):
             return  # a member that has hung takes a moment to notice that it is outdated, so ask again
         has_other_key = key != corosync_key(self._options.authkey)
         local = self._local_store.own_copy()
@@ -228,8 +230,9 @@ class Readmission:
 
     async def _write(self, document: Document) -> None:
         path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)
+        self.installed = versions.text_of(document).encode()
         try:
-            replace_configuration(path, versions.text_of(document).encode(), committed)
+            replace_configuration(path, self.installed, committed)
         except OSError as error:
             await self._local_store.stop_if_failed()  # corosync would keep nodes that it does not know out of the ring
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

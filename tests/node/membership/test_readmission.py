@@ -9,9 +9,11 @@ from cluster.control.membership_requests import Admission, MembershipStatus
 from cluster.corosync import conf
 from cluster.errors import Unavailable
 from cluster.membership import versions
+from cluster.node.membership.host_configuration import HostConfiguration
 from cluster.node.membership.member_queries import Responses
 from cluster.node.membership.readmission import OFFER_EVERY, Readmission
 from cluster.node.options import Options
+from cluster.replica.tree import Tree
 from tests.corosync.test_conf import GOLDEN
 
 BASE = conf.parse(GOLDEN)
@@ -159,3 +161,30 @@ async def test_a_failed_node_that_cannot_update_its_file_stops_corosync(tmp_path
     with pytest.raises(Unavailable, match="cannot be written"):
         await alpha.install(conf.parse(text_of(6)))
     assert (alpha._local_store.stop_if_failed.await_count, alpha.restarts) == (1, 0)
+
+
+async def test_an_admission_from_before_a_commit_does_not_confirm_an_outdated_one(alpha):
+    """The member hung during the commit, and repeats what it said before."""
+    before = Admission(text_of(4, OTHER), "now")
+    alpha.options.configuration.write_text(before.corosync_conf)
+    await alpha.readmit(before)
+    alpha.options.configuration.write_text(text_of(5))
+    alpha._local_store.document = lambda: conf.parse(text_of(5))
+    await alpha.readmit(before)
+    assert (alpha.options.configuration.read_text(), alpha.restarts) == (text_of(5), 0)
+
+
+@pytest.mark.parametrize("is_edited", [False, True])
+async def test_an_adopted_file_gives_way_to_the_commit_of_the_same_version_but_an_edit_does_not(alpha, is_edited):
+    store, edit = alpha._local_store, "# in progress\n" + text_of(5, OTHER)
+    store.document, store.connection, store.tree = (
+        lambda: conf.parse(text_of(5)),
+        SimpleNamespace(connected=True),
+        Tree(),
+    )
+    for _ in range(2):
+        await alpha.readmit(Admission(text_of(4, OTHER), "now"))
+    if is_edited:
+        alpha.options.configuration.write_text(edit)
+    await HostConfiguration(alpha.options, store, None, alpha, None, None, lambda: False)._reconcile()
+    assert (alpha.options.configuration.read_text(), alpha.restarts) == ((edit, 1) if is_edited else (text_of(5), 2))
