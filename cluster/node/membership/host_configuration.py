@@ -124,9 +124,10 @@ class HostConfiguration(NodeService):
 
     async def _replace_adopted(self, committed: conf.Document, local: conf.Document) -> None:
         """A member may have been outdated. No reload would correct its content, because the version is the same."""
-        if local.config_version < committed.config_version or local.source != self.readmission.installed:
+        if local.config_version < committed.config_version or local.source != self.readmission.adopted:
             return
-        if self.store.replica.writable and (wanted := versions.following_quorum(committed, local)):
+        wanted = versions.following_quorum(committed, local)
+        if wanted is not None and self.store.replica.writable and self._is_plausible(wanted):
             await self.readmission.install(wanted)
 
     async def _needs_restart(self, local: conf.Document, polls: int) -> bool:

@@ -55,7 +55,7 @@ class Readmission:
         self._in_doubt = False  # read-only at the last poll
         self._polls = 0
         self._doubted: Admission | None = None  # the latest one, if it was older than this node's store
-        self.installed = b""  # the corosync.conf that `install` last wrote
+        self.adopted = b""  # the corosync.conf that was last taken from a member with quorum
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
@@ -219,6 +219,8 @@ class Readmission:
         self.admitted = self._is_out()
         log.warning("This node was readmitted with the cluster's current configuration.")
         await self.install(wanted)
+        if wanted is not None:
+            self.adopted = versions.text_of(wanted).encode()
 
     async def install(self, document: Document | None) -> None:
         """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
@@ -230,9 +232,9 @@ class Readmission:
 
     async def _write(self, document: Document) -> None:
         path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)
-        self.installed = versions.text_of(document).encode()
         try:
-            replace_configuration(path, self.installed, committed)
+            unedited = self.adopted if path.exists() and path.read_bytes() == self.adopted else committed
+            replace_configuration(path, versions.text_of(document).encode(), unedited)
         except OSError as error:
             await self._local_store.stop_if_failed()  # corosync would keep nodes that it does not know out of the ring
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

@@ -7,6 +7,7 @@ import pytest
 
 from cluster.control.membership_requests import Admission, MembershipStatus
 from cluster.corosync import conf
+from cluster.engine.base import LoadedConfig
 from cluster.errors import Unavailable
 from cluster.membership import versions
 from cluster.node.membership.host_configuration import HostConfiguration
@@ -174,17 +175,43 @@ async def test_an_admission_from_before_a_commit_does_not_confirm_an_outdated_on
     assert (alpha.options.configuration.read_text(), alpha.restarts) == (text_of(5), 0)
 
 
-@pytest.mark.parametrize("is_edited", [False, True])
-async def test_an_adopted_file_gives_way_to_the_commit_of_the_same_version_but_an_edit_does_not(alpha, is_edited):
-    store, edit = alpha._local_store, "# in progress\n" + text_of(5, OTHER)
-    store.document, store.connection, store.tree = (
-        lambda: conf.parse(text_of(5)),
-        SimpleNamespace(connected=True),
-        Tree(),
-    )
+def reconciler(alpha):
+    """For a store that has committed version 5."""
+    store = alpha._local_store
+    store.document, store.tree = lambda: conf.parse(text_of(5)), Tree()
+    engine = SimpleNamespace(configuration=AsyncMock(return_value=LoadedConfig(5)))
+    store.connection = SimpleNamespace(connected=True, engine=engine)
+    return HostConfiguration(alpha.options, store, None, alpha, None, None, lambda: False)._reconcile
+
+
+async def adopt_outdated(alpha):
     for _ in range(2):
         await alpha.readmit(Admission(text_of(4, OTHER), "now"))
-    if is_edited:
-        alpha.options.configuration.write_text(edit)
-    await HostConfiguration(alpha.options, store, None, alpha, None, None, lambda: False)._reconcile()
-    assert (alpha.options.configuration.read_text(), alpha.restarts) == ((edit, 1) if is_edited else (text_of(5), 2))
+
+
+async def test_an_adopted_file_gives_way_to_the_commit_of_the_same_version(alpha):
+    reconcile, edit = reconciler(alpha), "# in progress\n" + text_of(5)
+    alpha.options.configuration.write_text(edit)
+    await adopt_outdated(alpha)
+    obstacle = alpha.options.configuration.with_name(".corosync.conf.new")
+    obstacle.mkdir()
+    alpha._local_store.stop_if_failed = AsyncMock()
+    with pytest.raises(Unavailable):
+        await reconcile()
+    obstacle.rmdir()
+    await reconcile()
+    await reconcile()
+    assert (alpha.options.configuration.read_text(), alpha.restarts) == (text_of(5), 2)
+    assert alpha.options.configuration.with_name("corosync.conf.replaced").read_text() == edit
+
+
+@pytest.mark.parametrize("origin", ["edit", "repair"])
+async def test_an_administrators_file_with_the_committed_version_stays(alpha, origin):
+    reconcile, own = reconciler(alpha), text_of(5, conf.rename_cluster(BASE, "own"))
+    await adopt_outdated(alpha)
+    if origin == "edit":
+        alpha.options.configuration.write_text(own)
+    else:
+        await alpha.install(conf.parse(own))
+    await reconcile()
+    assert alpha.options.configuration.read_text() == own
