@@ -21,7 +21,8 @@ def maintenance_mode(world):
     world.may_move(world.guests())
 
     def end():
-        if host in world.members and is_in_maintenance(host, host.node):
+        # After the write, the host has applied a request that it could not confirm.
+        if host in world.members and invariants.write(world, host) and is_in_maintenance(host, host.node):
             world.finish(host, host.delete("/nodes/localhost/maintenance"))
 
     with world.completed_by(f"{host} exits maintenance mode", end):
