@@ -1,5 +1,6 @@
 """Operations on keys, users, tokens and the store as a whole."""
 
+from demo.places import MOUNT
 from tests.campaign import facts, invariants
 from tests.campaign.advice import KEY
 from tests.campaign.operations.table import administrator, operation
@@ -20,7 +21,8 @@ def rotate_keys(world):
     actor, name = administrator(world), f"join{world.number()}"
 
     def is_idle():
-        return "in progress" not in actor.get("/cluster/config/rotate-keys")["obstacle"]
+        is_due = actor.path(f"{MOUNT}/priv/corosync.key.due").exists()
+        return not is_due and "in progress" not in actor.get("/cluster/config/rotate-keys")["obstacle"]
 
     if world.is_calm:  # a removal's rotation may have waited for a node that has only just returned
         world.require(6, "the earlier key rotation ends", is_idle, 60)
