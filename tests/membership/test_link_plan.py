@@ -9,6 +9,7 @@ from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import LinkSpec, parse_link_spec, plan_links, way_back
+from cluster.membership.versions import repaired
 from cluster.model import Link, LinkState, Node
 from cluster.replica.operations import Mkdir, Write
 from cluster.replica.tree import Tree
@@ -68,11 +69,20 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
     back = way_back(stand, plan.fallback)
     versions = [document.config_version for document in (stand, *back)]
     assert versions == sorted(set(versions)) and conf.render(back[-1]) == conf.render(plan.fallback)
+    trial = link_trial.Trial("id", "root@pam", 0, 60, conf.render(plan.fallback), conf.render(plan.steps[-1].document))
+    assert [link_trial.is_on_trial(trial, each) for each in (stand, *back)] == [True] * len(back) + [False]
     for earlier, later in zip((stand, *back), back, strict=False):
         alike = [(one.links, other.links) for one, other in zip(earlier.nodes(), later.nodes(), strict=True)]
         for had, has in alike:
             known = {link.number: link.address for link in had}
             assert has and all(known.get(link.number, link.address) == link.address for link in has)
+
+
+def test_a_node_that_missed_the_confirmation_does_not_revert_a_later_repair() -> None:
+    plan = plan_links(cluster(), [moved(1, 21)])
+    wanted = plan.steps[-1].document
+    trial = link_trial.Trial("id", "root@pam", 0, 60, conf.render(plan.fallback), conf.render(wanted))
+    assert not link_trial.is_on_trial(trial, repaired(wanted, [moved(0, 30)]))
 
 
 @pytest.mark.parametrize(

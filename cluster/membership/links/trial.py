@@ -72,6 +72,16 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
         raise Conflict(Message("The links are still being changed. Confirm the change once that is done."))
 
 
+def is_on_trial(trial: Trial, local: conf.Document) -> bool:
+    """Whether a host's file is still to be reverted. One with other addresses comes from a later change or repair."""
+    wanted, fallback = conf.parse(trial.wanted), conf.parse(trial.fallback)
+    return local.config_version < fallback.config_version and _addresses(local) <= _addresses(wanted, fallback)
+
+
+def _addresses(*documents: conf.Document) -> set[tuple[int, str]]:
+    return {(node.node_id, link.address) for each in documents for node in each.nodes() for link in node.links}
+
+
 def check_none(tree: Tree) -> None:
     if decode(tree.read(PATH)) is not None:
         raise Conflict(PENDING)

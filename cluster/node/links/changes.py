@@ -132,7 +132,7 @@ class LinkChanges(NodeService):
     async def _go_back_alone(self, trial: Trial) -> None:
         """The store is reverted later, once it is writable."""
         path, local, fallback = self._options.configuration, self._local_store.own_copy(), conf.parse(trial.fallback)
-        if local is None or local.config_version >= fallback.config_version:
+        if local is None or not link_trial.is_on_trial(trial, local):
             return
         log.warning("The link change was not confirmed and this node has no quorum; reverting locally.")
         for document in way_back(local, fallback):
