@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from demo.places import MOUNT
 from demo.visitor import Refused, eventually
 from lab import faults
 from lab.kernel import nft
@@ -168,6 +169,30 @@ def test_half_of_the_votes_stay_while_the_rest_cannot_write(life):
         disk.fail()
         with pytest.raises(Refused, match=r"remaining nodes|would have no quorum"):
             actor.run_tool("pvecm", "delnode", heavy.name)
+    invariants.settle(world)
+
+
+def test_a_node_that_loses_power_before_its_vote_is_dropped_can_still_give_it(life):
+    world = life.world
+    actor, absent, leaver = sorted(world.members, key=lambda host: -world.facts["votes", host.name])
+    pattern = rf"  node {{\n    name: {leaver}\n[^}}]*}}\n"
+    world.entries[leaver] = re.search(pattern, leaver.path(advice.CONF).read_text())[0]
+    with conditions.impairing(world, absent, leaver):
+        with conditions.faulty_disk(world, leaver) as disk, ThreadPoolExecutor(1) as threads:
+            world.power_off(absent)
+            world.require(1, "the two nodes accept a write", lambda: invariants.write(world, leaver), 60)
+            disk.slow_down(2000)
+            edit = threads.submit(advice.edit_configuration, actor, lambda text: re.sub(pattern, "", text))
+            stored = actor.path(f"{MOUNT}/corosync.conf")
+            eventually("the edit is committed", lambda: not re.search(pattern, stored.read_text()), 60)
+            world.power_off(leaver)
+            edit.result()
+        advice.await_banner(world, actor, ("no-quorum",))
+        actor.command("corosync-cfgtool", "-R")
+        world.boot(leaver)
+        world.require(1, "the vote is dropped", lambda: invariants.write(world, actor), 60)
+        world.boot(absent)
+    advice.ACTIONS["not-listed"](world, leaver)
     invariants.settle(world)
 
 

@@ -1,7 +1,7 @@
 """Stops corosync and shows a notice while this node is not listed in the cluster.
 
 A removed node stays out until it leaves or the removal is undone. A node that was only omitted from corosync.conf
-rejoins as soon as it is listed again. Either stays while the rest cannot drop its vote without it."""
+rejoins as soon as it is listed again. Either stays until the rest has dropped its vote."""
 
 from __future__ import annotations
 

@@ -31,7 +31,6 @@ from cluster.node.store.driver import Driver, Histories
 from cluster.node.store.opening import STANDALONE_NODE_ID, open_blank, open_store
 from cluster.node.store.operations import changed_paths
 from cluster.replica.effects import Committed
-from cluster.replica.electorate import is_majority
 from cluster.replica.events import ViewLost
 from cluster.replica.machine import CONFIGURATION, DurableState
 from cluster.replica.phases import Phase
@@ -125,9 +124,9 @@ class LocalStore(NodeService):
             return None
 
     def departing(self) -> tuple[Node, ...]:
-        """The nodes that are no longer listed, while the rest cannot drop their votes without them."""
+        """The nodes that are no longer listed, until their votes are dropped, for which they may be needed."""
         electorate, listed = self.replica.machine.electorate, {node.node_id for node in self.nodes()}
-        if is_majority(electorate, listed) or not listed:
+        if electorate.keys() <= listed or not listed:
             return ()
         local = self.own_copy()
         known = {node.node_id: node for node in (*removed_entries(self.tree), *(local.nodes() if local else ()))}
