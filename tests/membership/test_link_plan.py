@@ -78,11 +78,12 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
             assert has and all(known.get(link.number, link.address) == link.address for link in has)
 
 
-def test_a_node_that_missed_the_confirmation_does_not_revert_a_later_repair() -> None:
+@pytest.mark.parametrize("repair", [moved(0, 30), moved(0, 1)])
+def test_a_node_that_missed_the_confirmation_does_not_revert_a_later_repair(repair) -> None:
     plan = plan_links(cluster(), [moved(1, 21)])
     wanted = plan.steps[-1].document
     trial = link_trial.Trial("id", "root@pam", 0, 60, conf.render(plan.fallback), conf.render(wanted))
-    assert not link_trial.is_on_trial(trial, repaired(wanted, [moved(0, 30)]))
+    assert not link_trial.is_on_trial(trial, repaired(wanted, [repair]))
 
 
 @pytest.mark.parametrize(

@@ -12,6 +12,7 @@ from msgspec.structs import replace
 from cluster import codec
 from cluster.corosync import conf
 from cluster.errors import Conflict, InvalidInput
+from cluster.membership.versions import addresses_in
 from cluster.message import Message
 from cluster.replica.operations import AnyOperation
 from cluster.replica.tree import Tree
@@ -75,11 +76,8 @@ def check_whole(trial: Trial, configuration: bytes) -> None:
 def is_on_trial(trial: Trial, local: conf.Document) -> bool:
     """Whether a host's file is still to be reverted. One with other addresses comes from a later change or repair."""
     wanted, fallback = conf.parse(trial.wanted), conf.parse(trial.fallback)
-    return local.config_version < fallback.config_version and _addresses(local) <= _addresses(wanted, fallback)
-
-
-def _addresses(*documents: conf.Document) -> set[tuple[int, str]]:
-    return {(node.node_id, link.address) for each in documents for node in each.nodes() for link in node.links}
+    known = addresses_in(wanted).items() | addresses_in(fallback).items()
+    return local.config_version < fallback.config_version and addresses_in(local).items() <= known
 
 
 def check_none(tree: Tree) -> None:
