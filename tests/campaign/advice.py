@@ -104,7 +104,7 @@ def set_addresses(world, host):
     others = [each for each in world.members if each not in moved]
     with world.promising({("links", each.name): links[each] for each in moved}):
         if world.is_majority(others):
-            others[0].run_tool("pvecm", "links", "set", *options(moved))
+            world.pick(others).run_tool("pvecm", "links", "set", *options(moved))
             return
         for each in world.members:
             try:

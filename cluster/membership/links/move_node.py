@@ -78,15 +78,16 @@ async def move_node(host: Host, additions: Additions, clock: Clock, move: Move, 
         stone, _ = tombstone.made(former, user, clock.unix_s(), fingerprint, {}, left=False)
         stone = await with_earlier(host, stone)
         between = conf.render(without).encode()
-        await _commit(host, stone, stored.digest, between)
+        await host.commit_removal(between, stored.digest, former.node_id, _recording(stone))
+        await host.activate_configuration()
         log(f"{move.steps[0]}: OK")
-        await _commit(host, msgspec.structs.replace(stone, reinstated=True), digest_of(between), changed)
+        reinstatement = _recording(msgspec.structs.replace(stone, reinstated=True))
+        await host.store_clean(reinstatement.beside(CONFIGURATION, digest_of(between), changed))
+        await host.activate_configuration()
         log(f"{move.steps[1]}: OK")
         log(f"{node.name} rejoins automatically once it has the address and reaches a member.")
         await host.cluster_log(f"addresses of node {node.name} changed by {user}")
 
 
-async def _commit(host: Host, stone: tombstone.Tombstone, digest: str, configuration: bytes) -> None:
-    tree_change = TreeChange(written={tombstone.stone_path(stone.name): tombstone.write(stone)})
-    await host.store_clean(tree_change.beside(CONFIGURATION, digest, configuration))
-    await host.activate_configuration()
+def _recording(stone: tombstone.Tombstone) -> TreeChange:
+    return TreeChange(written={tombstone.stone_path(stone.name): tombstone.write(stone)})
