@@ -95,6 +95,8 @@ class HostConfiguration(NodeService):
         elif local.config_version > committed.config_version:
             if store.replica.writable:
                 await self._commit(committed, local)
+            elif not versions.has_same_members(committed, local) and self._is_outdated(local):
+                await self._update_members(committed, local, lagging_polls + 1)
         elif local != committed:
             await self._replace_adopted(committed, local)
         elif await self._needs_restart(local, lagging_polls + 1):
@@ -168,14 +170,25 @@ class HostConfiguration(NodeService):
         reported = {each: addresses for each, addresses in self._reported().items() if addresses}
         return self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local)
 
+    def _is_outdated(self, local: conf.Document) -> bool:
+        return local.source in (self._outdated, kept_copy(self.options.configuration))
+
+    async def _update_members(self, committed: conf.Document, local: conf.Document, polls: int) -> None:
+        """Quorum may never return while this corosync does not know a member that the others know.
+
+        The file may instead be ahead of a store that is still catching up."""
+        is_ahead = bool(self.store.replica.machine.uncommitted_writes(CONFIGURATION))
+        if self.store.is_listed and not is_ahead and self._has_lagged(polls):
+            merged = versions.to_commit(committed, local, {}, is_trusted=False)
+            await self.readmission.install(conf.with_version(merged, local.config_version))
+
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
         """Until it is committed, no later change of corosync.conf would reach this host."""
         expected, loaded = unchanged(self.store.tree, CONFIGURATION), await self._loaded_version()
         self._unloaded = local.source if loaded == committed.config_version else b""
         if loaded != local.config_version or not all((reported := self._reported()).values()):
             return
-        is_outdated = local.source in (self._outdated, kept_copy(self.options.configuration))
-        is_trusted = not is_outdated and not (await self.check.validate(local.source)).errors
+        is_trusted = not self._is_outdated(local) and not (await self.check.validate(local.source)).errors
         wanted = versions.to_commit(committed, local, reported, is_trusted=is_trusted)
         if wanted is not local:
             keep_copy(self.options.configuration)

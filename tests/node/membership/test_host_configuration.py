@@ -60,6 +60,24 @@ async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(t
     assert list(conf.parse(write.data).link_numbers()) == ([0] if missed_a_commit else [0, 1])
 
 
+@pytest.mark.parametrize(("missed_a_commit", "pending", "updates"), [(False, [], 0), (True, [b"x"], 0), (True, [], 1)])
+async def test_a_newer_host_file_gets_a_missed_member_without_quorum(tmp_path, missed_a_commit, pending, updates):
+    files = [conf.parse(conf.render(conf.with_version(set_link(RUNNING, 0, {"alpha": "10.0.0.9"}), 50)))]
+    options = Fake(engine="loopback", configuration=tmp_path / "corosync.conf")
+    options.configuration.write_bytes(files[0].source)
+    store = Fake(is_open=True, is_listed=True, clustered=True, tree=Tree(), replica=Fake(writable=False))
+    store.connection, store.engine_document, store.own_copy = Fake(connected=True), lambda: JOINED, lambda: files[-1]
+    store.replica.machine = Fake(uncommitted_writes=lambda path: pending)
+    readmission = Fake(install=AsyncMock(side_effect=files.append))
+    before, rebooted = (HostConfiguration(options, store, None, readmission, None, None, lambda: False) for _ in "12")
+    if missed_a_commit:
+        before.on_commit()
+    for _ in range(3 * LAGGING_POLLS):
+        await rebooted._reconcile()
+    assert len(files) == 1 + updates and files[-1].config_version == 50
+    assert list(versions.addresses_in(files[-1]).values()) == ["10.0.0.9", *["10.0.0.2"] * updates]
+
+
 async def test_a_new_address_that_is_committed_right_after_the_start_restarts_corosync():
     files = [RUNNING]
     engine = Fake(configuration=AsyncMock(return_value=LoadedConfig(RUNNING.config_version)))
