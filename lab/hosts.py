@@ -16,6 +16,7 @@ import shutil
 import signal
 import subprocess
 import sys
+import time
 import uuid
 from collections.abc import Iterable, Mapping, Sequence
 from pathlib import Path
@@ -29,6 +30,7 @@ MANAGEMENT_NETWORK = "10.78"  # 10.78.<a free number>.<node>, and .254 for this 
 ALWAYS_PRIVATE = ("/var/lib/corosync",)
 ROOT = Path(__file__).resolve().parent.parent
 NAME = re.compile(r"[A-Za-z0-9_.]{1,40}")  # no dash: it parts the lab's name from the node's in a namespace's name
+SPAWN_LOOKS = 10  # a process's environment is empty while it executes another program
 
 
 class NetworkTaken(LabError):
@@ -231,7 +233,10 @@ class Lab:
                 timeout=30,
                 check=True,
             )
-        pid = min(processes.tagged(tag), default=0)
+        for _ in range(SPAWN_LOOKS):
+            if pid := min(processes.tagged(tag), default=0):
+                break
+            time.sleep(0.02)
         until(lambda: not processes.command(pid).startswith("setsid --fork "), 10, f"{argv[0]} does not begin")
         return pid
 

@@ -82,8 +82,9 @@ def tagged(tag: str) -> list[int]:
 
 
 def send(pid: int, number: signal.Signals) -> None:
-    with contextlib.suppress(ProcessLookupError):
-        os.kill(pid, number)
+    if pid:  # 0 stands for a process that has ended, but would signal the caller's whole process group
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
 
 
 def wait_gone(wanted: Iterable[int], timeout_s: float) -> list[int]:

@@ -114,7 +114,7 @@ def test_a_nodes_processes_are_its_own_and_have_no_parent_outside(lab: Lab) -> N
         parent = int(Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()[1])
         assert parent == lab.init_pid("alpha")
     finally:
-        os.kill(pid, signal.SIGKILL)
+        processes.send(pid, signal.SIGKILL)
     with pytest.raises(LabError, match="no program"):
         lab.spawn("alpha", ["no-such-program"])
 
