@@ -145,7 +145,8 @@ def main():
     from cluster.node.guests.lifecycle import deleted
 
     # Both take minutes in production, which no step lasts.
-    deleted.LOOK_EVERY_S, add_node.PENDING_S = TRASH_POLL_S, PENDING_JOIN_S
+    deleted.LOOK_EVERY_S = TRASH_POLL_S
+    add_node.PENDING_S = float(os.environ.get("CAMPAIGN_PENDING_JOIN_S", PENDING_JOIN_S))
     runpy.run_path(f"{checkout}/manage.py", run_name="__main__")
 
 

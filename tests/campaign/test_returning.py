@@ -7,6 +7,7 @@ from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
+from cluster.membership.join.add_node import PENDING_S
 from demo.places import MOUNT
 from demo.visitor import Refused, eventually
 from lab import faults
@@ -21,9 +22,11 @@ pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
 
 @pytest.fixture(scope="module")
 def life():
-    with life_of() as life:
-        life.run_all(["join", "join"])
-        yield life
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setenv("CAMPAIGN_PENDING_JOIN_S", str(PENDING_S))  # a delayed join can outlast the campaign's deadline
+        with life_of() as life:
+            life.run_all(["join", "join"])
+            yield life
 
 
 def test_the_repair_of_a_single_node_is_committed():

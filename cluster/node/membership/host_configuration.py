@@ -6,6 +6,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import time
 from collections.abc import Callable, Collection
 from dataclasses import dataclass
 
@@ -28,7 +29,7 @@ from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
 
 POLL_S, WRITE_S = 1.0, 5.0
-LAGGING_POLLS = int(GRACE_S / POLL_S) + 3  # `ConfigReloader` has tried a reload by then
+LAGGING_S = GRACE_S + 2 * POLL_S  # `ConfigReloader` has tried a reload by then
 
 log = logging.getLogger(__name__)
 
@@ -49,7 +50,8 @@ class HostConfiguration(NodeService):
     _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
     _last_loaded: int = 0  # the version that corosync last reported
-    _lagging_polls: int = 0
+    _lagging_since_s: float | None = None
+    clock_s: Callable[[], float] = time.monotonic
 
     def on_start(self) -> None:
         if not self._expected_version:
@@ -61,7 +63,7 @@ class HostConfiguration(NodeService):
         if (local := self.store.own_copy()) is None:
             return
         if local.source != self._outdated:
-            self._lagging_polls = 0  # each version gets its own time for a reload
+            self._lagging_since_s = None  # each version gets its own time for a reload
         self._outdated, committed = local.source, self.store.engine_document()
         if committed is not None and local.config_version > committed.config_version and self.store.is_listed:
             try:
@@ -83,8 +85,8 @@ class HostConfiguration(NodeService):
                 log.warning("This host's corosync.conf still differs from the cluster's: %s", error)
 
     async def _reconcile(self) -> None:
-        store, lagging_polls = self.store, self._lagging_polls
-        self._lagging_polls = 0  # only consecutive polls count
+        store, since_s = self.store, self._lagging_since_s
+        self._lagging_since_s = None  # only an uninterrupted lag counts
         if not (store.is_open and store.clustered) or self.busy():
             return
         committed, local = store.engine_document(), store.own_copy()
@@ -96,10 +98,10 @@ class HostConfiguration(NodeService):
             if store.replica.writable:
                 await self._commit(committed, local)
             elif not versions.has_same_members(committed, local) and self._is_outdated(local):
-                await self._update_members(committed, local, lagging_polls + 1)
+                await self._update_members(committed, local, since_s)
         elif local != committed:
             await self._replace_adopted(committed, local)
-        elif await self._needs_restart(local, lagging_polls + 1):
+        elif await self._needs_restart(local, since_s):
             log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
             await self.readmission.install(None)
 
@@ -132,38 +134,41 @@ class HostConfiguration(NodeService):
         if wanted is not None and self.store.replica.writable and self._is_plausible(wanted):
             await self.readmission.install(wanted)
 
-    async def _needs_restart(self, local: conf.Document, polls: int) -> bool:
+    async def _needs_restart(self, local: conf.Document, since_s: float | None) -> bool:
         if self._expected_version and (loaded := await self._loaded_version()):
             if loaded < self._expected_version:  # corosync was running already
                 self._running = self._former
             self._expected_version = 0
         if self._running is None:
             if (loaded := await self._loaded_version()) != local.config_version:
-                return 0 < loaded < local.config_version and self._has_lagged(polls) and self._is_plausible(local)
-            if polls > 1 and not self.store.replica.writable:  # it has just reloaded, which applies no new port
+                return 0 < loaded < local.config_version and self._has_lagged(since_s) and self._is_plausible(local)
+            if since_s is not None and not self.store.replica.writable:  # it has reloaded, which applies no new port
                 return self._is_plausible(local)
         elif self._running is not local and versions.needs_restart(self._running, local):
             return self._is_plausible(local)
         self._running = local
-        return await self._is_stalled(local, polls)
+        return await self._is_stalled(local, since_s)
 
-    async def _is_stalled(self, local: conf.Document, polls: int) -> bool:
+    async def _is_stalled(self, local: conf.Document, since_s: float | None) -> bool:
         """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
 
         It then reports no membership change, so the store may look writable. Only a write shows the stall."""
         if self._last_loaded != local.config_version:
-            self._last_loaded = await self._loaded_version()
-        if not (0 < self._last_loaded < local.config_version and self._has_lagged(polls)):
+            self._last_loaded = await self._loaded_version() or self._last_loaded  # a stalled corosync may not respond
+        if not (0 < self._last_loaded < local.config_version and self._has_lagged(since_s)):
             return False
         try:
             await self.store.driver.propose((), user="root@pam", door="node", timeout_s=WRITE_S)
         except QuireError:
-            return await self._loaded_version() == self._last_loaded and not self.busy()
+            return await self._loaded_version() in (0, self._last_loaded) and not self.busy()
         return False
 
-    def _has_lagged(self, polls: int) -> bool:
-        self._lagging_polls = polls % LAGGING_POLLS
-        return polls == LAGGING_POLLS
+    def _has_lagged(self, since_s: float | None) -> bool:
+        """After True, the time starts again."""
+        start_s = self.clock_s() if since_s is None else since_s
+        has_lagged = self.clock_s() - start_s >= LAGGING_S
+        self._lagging_since_s = None if has_lagged else start_s
+        return has_lagged
 
     def _is_plausible(self, local: conf.Document) -> bool:
         """Whether the hosts have the file's addresses. A typo must not stop the cluster."""
@@ -173,12 +178,12 @@ class HostConfiguration(NodeService):
     def _is_outdated(self, local: conf.Document) -> bool:
         return local.source in (self._outdated, kept_copy(self.options.configuration))
 
-    async def _update_members(self, committed: conf.Document, local: conf.Document, polls: int) -> None:
+    async def _update_members(self, committed: conf.Document, local: conf.Document, since_s: float | None) -> None:
         """Quorum may never return while this corosync does not know a member that the others know.
 
         The file may instead be ahead of a store that is still catching up."""
         is_ahead = bool(self.store.replica.machine.uncommitted_writes(CONFIGURATION))
-        if self.store.is_listed and not is_ahead and self._has_lagged(polls):
+        if self.store.is_listed and not is_ahead and self._has_lagged(since_s):
             merged = versions.to_commit(committed, local, {}, is_trusted=False)
             await self.readmission.install(conf.with_version(merged, local.config_version))
 

@@ -11,12 +11,20 @@ from cluster.engine.base import LoadedConfig
 from cluster.errors import Unavailable
 from cluster.membership import versions
 from cluster.model import Link, Node
-from cluster.node.membership.host_configuration import LAGGING_POLLS, HostConfiguration
+from cluster.node.membership.host_configuration import LAGGING_S, POLL_S, HostConfiguration
 from cluster.replica.tree import Tree
 
 ALPHA, BETA = (Node(name, number, 1, (Link(0, f"10.0.0.{number}"),)) for number, name in ((1, "alpha"), (2, "beta")))
 RUNNING = conf.new("office", ALPHA)
 JOINED, MISTYPED = conf.add_node(RUNNING, BETA), conf.with_version(set_link(RUNNING, 0, {"alpha": "10.9.9.9"}), 5)
+LAGGING_POLLS = int(LAGGING_S / POLL_S) + 1
+
+
+async def poll(service, times, every_s=POLL_S):
+    for _ in range(times):
+        now_s = service.clock_s() + every_s
+        service.clock_s = lambda now_s=round(now_s): now_s
+        await service._reconcile()
 
 
 def driver(writable):
@@ -37,8 +45,7 @@ async def test_only_a_read_only_node_restarts_and_never_with_a_mistyped_address(
     store.driver = driver(writable)
     readmission = Fake(install=AsyncMock(), is_usable=lambda document: document is not MISTYPED)
     service = HostConfiguration(Fake(engine="corosync"), store, None, readmission, None, None, lambda: False, RUNNING)
-    for _ in range(LAGGING_POLLS + 2):
-        await service._reconcile()
+    await poll(service, LAGGING_POLLS + 2)
     assert readmission.install.await_count == restarts
 
 
@@ -72,8 +79,7 @@ async def test_a_newer_host_file_gets_a_missed_member_without_quorum(tmp_path, m
     before, rebooted = (HostConfiguration(options, store, None, readmission, None, None, lambda: False) for _ in "12")
     if missed_a_commit:
         before.on_commit()
-    for _ in range(3 * LAGGING_POLLS):
-        await rebooted._reconcile()
+    await poll(rebooted, 3 * LAGGING_POLLS)
     assert len(files) == 1 + updates and files[-1].config_version == 50
     assert list(versions.addresses_in(files[-1]).values()) == ["10.0.0.9", *["10.0.0.2"] * updates]
 
@@ -114,9 +120,8 @@ class Host:
         self.file = file
         self.service.on_commit()
 
-    async def restarts_after(self, polls):
-        for _ in range(polls):
-            await self.service._reconcile()
+    async def restarts_after(self, polls, every_s=POLL_S):
+        await poll(self.service, polls, every_s)
         return self.restarts
 
 
@@ -157,3 +162,13 @@ async def test_a_missing_address_does_not_keep_a_lagging_corosync_from_restartin
     host.addresses.clear()
     host.commit(JOINED)
     assert await host.restarts_after(3 * LAGGING_POLLS) == 1
+
+
+async def test_a_corosync_that_responds_slowly_or_only_sometimes_is_restarted_no_later():
+    host = Host(RUNNING, writable=False)
+    await host.restarts_after(1)
+    host.commit(JOINED)
+    for _ in range(2):
+        for host.loaded in (RUNNING, LoadedConfig()):
+            await host.restarts_after(1, every_s=LAGGING_S / 3)
+    assert host.restarts == 1
