@@ -89,15 +89,14 @@ async def until_key_rotated(host: Host, nodes: Sequence[Node], clock: Clock, tim
         await clock.sleep(POLL_S)
 
 
+async def is_key_activating(host: Host) -> bool:
+    key, active = await host.store_read(KEY), await host.store_read(KEY_ACTIVE)
+    return key is not None and (active is None or active.data != digest_of(key.data).encode())
+
+
 async def _key_changes(host: Host, nodes: Sequence[Node]) -> bool:
-    due, staged, key, active = [await host.store_read(path) for path in (KEY_DUE, KEY_NEXT, KEY, KEY_ACTIVE)]
-    if (
-        due is None
-        and staged is None
-        and (key is None or (active is not None and active.data == digest_of(key.data).encode()))
-    ):
-        return False
-    return {node.name for node in nodes} <= await host.online_nodes()
+    is_due = await host.store_read(KEY_DUE) or await host.store_read(KEY_NEXT) or await is_key_activating(host)
+    return bool(is_due) and {node.name for node in nodes} <= await host.online_nodes()
 
 
 def why_not_quorate(status: EngineStatus, nodes: Sequence[Node], own_name: str) -> str:

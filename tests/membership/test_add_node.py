@@ -5,7 +5,17 @@ import asyncio
 import pytest
 
 from cluster.corosync import conf
-from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, NoQuorum, NotInCluster, OutcomeUnknown, QuireError
+from cluster.errors import (
+    Busy,
+    Conflict,
+    Forbidden,
+    InvalidInput,
+    NoQuorum,
+    NotInCluster,
+    OutcomeUnknown,
+    Queued,
+    QuireError,
+)
 from cluster.membership.join import add_node
 from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE
 from cluster.model import Link, Node, Revision, StoreState
@@ -142,6 +152,22 @@ async def test_a_key_that_cannot_be_changed_while_a_node_is_away_keeps_nobody_ou
     begun_s = world.clock.now_s
     await world.additions["alpha"].add("delta", {0: "10.0.0.4"})
     assert world.clock.now_s == begun_s
+
+
+@pytest.mark.parametrize("is_split_already", [False, True])
+async def test_a_join_waits_while_the_switch_to_a_new_key_splits_the_ring(world, monkeypatch, is_split_already):
+    await world.three_nodes()
+    world.alpha.disk.store.files[KEY], sleep = b"n" * 256, world.clock.sleep
+    world.beta.engine_runs = world.gamma.engine_runs = not is_split_already
+
+    async def split(seconds):
+        world.beta.engine_runs = world.gamma.engine_runs = False
+        await sleep(seconds)
+
+    monkeypatch.setattr(world.clock, "sleep", split)
+    with pytest.raises(Queued, match="new corosync key") as caught:
+        await world.additions["alpha"].add("delta", {0: "10.0.0.4"})
+    assert "place" in caught.value.fields and document(world).node("delta") is None
 
 
 async def test_a_stand_alone_node_adds_nobody(world):

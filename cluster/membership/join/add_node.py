@@ -20,6 +20,7 @@ from cluster.errors import (
     Forbidden,
     InvalidInput,
     NoQuorum,
+    Queued,
     QuireError,
     TokenRefused,
     TokenUsedUp,
@@ -87,6 +88,8 @@ class Additions:
             await waiting.settled(self._host, self._clock, STARTING_S)  # it may just be creating its cluster
         async with self.in_turn():
             await self._settle_pending()
+            if not dry_run:
+                await self._check_no_key_switch()
             await self._check_quorum()
             await self._check_no_other_change()
             document, digest = await self._document()
@@ -115,6 +118,7 @@ class Additions:
             if dry_run:
                 return AddedNode("", changed.decode(), "", "", warnings)
             await waiting.until_key_rotated(self._host, document.nodes(), self._clock)
+            await self._check_no_key_switch()
             if old and await self._host.store_read(KEY_DUE):
                 warnings += ("The corosync key of the old installation stays valid until all nodes are online.",)
             key = await self._host.read_local_key()
@@ -198,6 +202,11 @@ class Additions:
         state = await self._host.store_state()
         if not state.writable:
             raise NoQuorum(f"The cluster cannot add a node now: {state.reason or 'it has no quorum'}")
+
+    async def _check_no_key_switch(self) -> None:
+        """Each corosync switches keys without waiting for the others, which can split the ring for some seconds."""
+        if not (await self._host.store_state()).writable and await waiting.is_key_activating(self._host):
+            raise Queued("The nodes are switching to a new corosync key.", fields={"place": "1"})
 
     async def _check_no_other_change(self) -> None:
         if await is_link_change_pending(self._host):
