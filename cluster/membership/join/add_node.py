@@ -205,8 +205,10 @@ class Additions:
 
     async def _check_no_key_switch(self) -> None:
         """Each corosync switches keys without waiting for the others, which can split the ring for some seconds."""
-        if not (await self._host.store_state()).writable and await waiting.is_key_activating(self._host):
-            raise Queued("The nodes are switching to a new corosync key.", fields={"place": "1"})
+        state = await self._host.store_state()
+        if not state.writable and await waiting.is_key_activating(self._host):
+            reason = state.reason or "there is no quorum"
+            raise Queued(f"The switch to a new corosync key is not complete: {reason}", fields={"place": "1"})
 
     async def _check_no_other_change(self) -> None:
         if await is_link_change_pending(self._host):

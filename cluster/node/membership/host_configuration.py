@@ -56,7 +56,7 @@ class HostConfiguration(NodeService):
     def on_start(self) -> None:
         if not self._expected_version:
             self._former = self._running
-        self._running = self.store.own_copy()
+        self._running, self._last_loaded = self.store.own_copy(), 0
         self._expected_version = self._running.config_version if self._running else 0
 
     def on_commit(self) -> None:
@@ -172,8 +172,11 @@ class HostConfiguration(NodeService):
 
     def _is_plausible(self, local: conf.Document) -> bool:
         """Whether the hosts have the file's addresses. A typo must not stop the cluster."""
-        reported = {each: addresses for each, addresses in self._reported().items() if addresses}
-        return self.readmission.is_usable(local) and versions.plausible(local, reported) == versions.addresses_in(local)
+        valid = versions.plausible(local, self._known_addresses())
+        return self.readmission.is_usable(local) and valid == versions.addresses_in(local)
+
+    def _known_addresses(self) -> dict[int, Collection[str]]:
+        return {each: addresses for each, addresses in self._reported().items() if addresses}
 
     def _is_outdated(self, local: conf.Document) -> bool:
         return local.source in (self._outdated, kept_copy(self.options.configuration))
@@ -182,10 +185,13 @@ class HostConfiguration(NodeService):
         """Quorum may never return while this corosync does not know a member that the others know.
 
         The file may instead be ahead of a store that is still catching up."""
-        is_ahead = bool(self.store.replica.machine.uncommitted_writes(CONFIGURATION))
-        if self.store.is_listed and not is_ahead and self._has_lagged(since_s):
-            merged = versions.to_commit(committed, local, {}, is_trusted=False)
-            await self.readmission.install(conf.with_version(merged, local.config_version))
+        if not self.store.is_listed or self.store.replica.machine.uncommitted_writes(CONFIGURATION):
+            return
+        offered = self.readmission.offered()
+        if self._has_lagged(since_s) and offered and versions.newest(committed, *offered) is committed:
+            merged = versions.to_commit(committed, local, self._known_addresses(), is_trusted=False)
+            if self._is_plausible(merged):
+                await self.readmission.install(conf.with_version(merged, local.config_version))
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
         """Until it is committed, no later change of corosync.conf would reach this host."""

@@ -106,6 +106,12 @@ class Readmission:
         text = versions.text_of(committed) if committed is not None else ""
         return MembershipStatus(configuration=text, version=local.config_version if local is not None else 0)
 
+    def offered(self) -> list[Document]:
+        """The committed corosync.conf of each member that last responded, while this node is read-only."""
+        statuses = self._responses.statuses.values()
+        texts = (each.admission.corosync_conf if each.admission else each.configuration for each in statuses)
+        return [document for text in texts if (document := versions.parse_or_none(text))]
+
     def on_offer(self, offer: MembershipStatus) -> None:
         """From a node that has the cluster's key. It is considered at the next poll."""
         if self._in_doubt:

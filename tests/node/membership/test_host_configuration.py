@@ -67,21 +67,38 @@ async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(t
     assert list(conf.parse(write.data).link_numbers()) == ([0] if missed_a_commit else [0, 1])
 
 
-@pytest.mark.parametrize(("missed_a_commit", "pending", "updates"), [(False, [], 0), (True, [b"x"], 0), (True, [], 1)])
-async def test_a_newer_host_file_gets_a_missed_member_without_quorum(tmp_path, missed_a_commit, pending, updates):
+@pytest.mark.parametrize(
+    ("missed_a_commit", "pending", "offered", "address", "result"),
+    [
+        (True, [], [JOINED], "10.0.0.9", ["10.0.0.9", "10.0.0.2"]),
+        (True, [], [RUNNING], "10.0.0.1", ["10.0.0.1", "10.0.0.2"]),  # the edited address is a typo
+        (True, [], [JOINED], "10.0.0.7", ["10.0.0.9"]),  # the host has neither address
+        (False, [], [JOINED], "10.0.0.9", ["10.0.0.9"]),
+        (True, [b"x"], [JOINED], "10.0.0.9", ["10.0.0.9"]),
+        (True, [], [JOINED, conf.with_version(RUNNING, 50)], "10.0.0.9", ["10.0.0.9"]),  # the store is outdated
+        (True, [], [], "10.0.0.9", ["10.0.0.9"]),
+    ],
+)
+async def test_a_newer_host_file_gets_a_missed_member_without_quorum(
+    tmp_path, missed_a_commit, pending, offered, address, result
+):
     files = [conf.parse(conf.render(conf.with_version(set_link(RUNNING, 0, {"alpha": "10.0.0.9"}), 50)))]
-    options = Fake(engine="loopback", configuration=tmp_path / "corosync.conf")
+    options = Fake(engine="corosync", configuration=tmp_path / "corosync.conf")
     options.configuration.write_bytes(files[0].source)
-    store = Fake(is_open=True, is_listed=True, clustered=True, tree=Tree(), replica=Fake(writable=False))
+    store = Fake(
+        is_open=True, is_listed=True, clustered=True, tree=Tree(), replica=Fake(writable=False, members=(1, 3))
+    )
     store.connection, store.engine_document, store.own_copy = Fake(connected=True), lambda: JOINED, lambda: files[-1]
     store.replica.machine = Fake(uncommitted_writes=lambda path: pending)
-    readmission = Fake(install=AsyncMock(side_effect=files.append))
-    before, rebooted = (HostConfiguration(options, store, None, readmission, None, None, lambda: False) for _ in "12")
+    readmission = Fake(install=AsyncMock(side_effect=files.append), offered=lambda: offered)
+    readmission.is_usable = lambda file: versions.is_usable(file, 1, [address])
+    board = Fake(card=lambda node_id: Fake(addresses=[address] if node_id == 1 else ()))
+    before, rebooted = (HostConfiguration(options, store, None, readmission, None, board, lambda: False) for _ in "12")
     if missed_a_commit:
         before.on_commit()
     await poll(rebooted, 3 * LAGGING_POLLS)
-    assert len(files) == 1 + updates and files[-1].config_version == 50
-    assert list(versions.addresses_in(files[-1]).values()) == ["10.0.0.9", *["10.0.0.2"] * updates]
+    assert len(files) == len(result) and files[-1].config_version == 50
+    assert list(versions.addresses_in(files[-1]).values()) == result
 
 
 async def test_a_new_address_that_is_committed_right_after_the_start_restarts_corosync():
@@ -172,3 +189,12 @@ async def test_a_corosync_that_responds_slowly_or_only_sometimes_is_restarted_no
         for host.loaded in (RUNNING, LoadedConfig()):
             await host.restarts_after(1, every_s=LAGGING_S / 3)
     assert host.restarts == 1
+
+
+async def test_a_restarted_corosync_that_does_not_respond_is_not_restarted_again():
+    host = Host(RUNNING, writable=False)
+    await host.restarts_after(1)
+    host.commit(JOINED)
+    assert await host.restarts_after(LAGGING_POLLS) == 1
+    host.loaded = LoadedConfig()
+    assert await host.restarts_after(3 * LAGGING_POLLS) == 1
