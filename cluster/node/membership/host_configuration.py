@@ -21,6 +21,7 @@ from cluster.node.host.interfaces import local_addresses
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
+from cluster.node.membership.stalled_ring import accepts_write
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
@@ -28,7 +29,7 @@ from cluster.replica.machine import CONFIGURATION
 from cluster.replica.operations import Write
 from cluster.replication.records import unchanged
 
-POLL_S, WRITE_S = 1.0, 5.0
+POLL_S = 1.0
 LAGGING_S = GRACE_S + 2 * POLL_S  # `ConfigReloader` has tried a reload by then
 
 log = logging.getLogger(__name__)
@@ -75,6 +76,11 @@ class HostConfiguration(NodeService):
                 log.warning("This host's edited corosync.conf cannot be replaced: %s", error)
         if self._running is not None and not versions.needs_restart(self._running, local):
             self._running = local
+
+    def can_restart(self) -> bool:
+        """Whether corosync would start again with this host's file."""
+        local = self.store.own_copy() if self.store.is_open and not self.busy() else None
+        return local is not None and self._is_plausible(local)
 
     async def watch(self) -> None:
         while True:
@@ -157,11 +163,9 @@ class HostConfiguration(NodeService):
             self._last_loaded = await self._loaded_version() or self._last_loaded  # a stalled corosync may not respond
         if not (0 < self._last_loaded < local.config_version and self._has_lagged(since_s)):
             return False
-        try:
-            await self.store.driver.propose((), user="root@pam", door="node", timeout_s=WRITE_S)
-        except QuireError:
-            return await self._loaded_version() in (0, self._last_loaded) and not self.busy()
-        return False
+        if await accepts_write(self.store):
+            return False
+        return await self._loaded_version() in (0, self._last_loaded) and not self.busy()
 
     def _has_lagged(self, since_s: float | None) -> bool:
         """After True, the time starts again."""

@@ -10,11 +10,13 @@ from cluster.node.membership.departures import Departures
 from cluster.node.membership.expected_votes import Expected
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.host_configuration import HostConfiguration
+from cluster.node.membership.stalled_ring import StalledRing
 from cluster.node.membership.witness import Witness
 from cluster.node.membership.workflows import Workflows
 from cluster.node.options import Options
 from cluster.node.partitions.exchange import Exchange
 from cluster.node.partitions.healing import PartitionHealing
+from cluster.node.status.messages import Sampled
 from cluster.node.wiring.protection import ProtectionServices
 
 
@@ -58,5 +60,7 @@ class MembershipServices(ProtectionServices):
         self.host_configuration = HostConfiguration(options, store, host, readmission, self.check, board, busy)
         store.configured.connect(self.host_configuration.on_commit)
         store.engine_starting.connect(self.host_configuration.on_start)
+        self.stalled_ring = StalledRing(store, self.host_configuration.can_restart)
+        board.subscribe(Sampled, lambda _node_id, _message: self.stalled_ring.on_message())
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

@@ -51,6 +51,7 @@ class Services(InstallationServices):
             self.departures,
             self.link_changes,
             self.host_configuration,
+            self.stalled_ring,
             self.expected,
             self.witness,
             self.renaming,

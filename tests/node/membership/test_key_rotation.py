@@ -12,11 +12,11 @@ import pytest
 from cluster.control.membership_requests import PeerStanding
 from cluster.control.proof import proof
 from cluster.corosync import conf
-from cluster.engine.base import LoadedConfig
+from cluster.engine.base import EngineStatus, LoadedConfig
 from cluster.errors import StoreRefusal, Unauthenticated
 from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_FORMER
 from cluster.membership.removal import tombstone
-from cluster.model import Link, Node
+from cluster.model import Link, Node, Quorum
 from cluster.node.certificates import certificate_authority, own_files
 from cluster.node.certificates.own_files import OwnFiles
 from cluster.node.engine import reloading
@@ -105,6 +105,9 @@ class LocalStore:
     async def configuration(self) -> LoadedConfig:
         return LoadedConfig(self._office.loaded_version)
 
+    async def status(self) -> EngineStatus:
+        return EngineStatus(running=True, quorum=self._office.quorum)
+
     engine_document = document
 
     def departing(self) -> tuple[Node, ...]:
@@ -116,6 +119,7 @@ class Office:
 
     def __init__(self, folder: Any) -> None:
         self.tree, self.writable, self.phase = Tree(), True, Phase.READ_ONLY
+        self.quorum: Quorum | None = Quorum(False, 3, 1, 2)
         self.behind: tuple[int, ...] = ()  # who is in the ring and has not got the store yet
         self.members = [Member(self, node, folder / node.name) for node in NODES]
         self.here, self.loaded_version = self.members[:2], 0
@@ -387,3 +391,20 @@ async def test_a_node_whose_store_has_failed_stays_in_the_ring(office):
     for now_s[0] in (0.0, key_rotation.PATIENCE_S):
         await seeker._seek()
     assert alpha.engine_key == office.tree.read(KEY) != OLD
+
+
+@pytest.mark.parametrize("quorum", [Quorum(True, 3, 2, 2), None])
+async def test_a_ring_that_is_only_slow_to_settle_keeps_its_key(office, quorum):
+    """A reload would reach all members, and split them by the key that each has on its disk."""
+    office.remove_gamma()
+    alpha = office.here[0]
+    await alpha.key._lead()
+    office.reload()
+    now_s, office.writable, office.quorum = [0.0], False, quorum
+    seeker = KeyRotation(alpha.disk, alpha.local_store, lambda: False, lambda: now_s[0])
+    for now_s[0] in (0.0, key_rotation.PATIENCE_S, 30.0):
+        await seeker._seek()
+        assert alpha.engine_key == office.tree.read(KEY) != OLD
+    now_s[0] = 60.0  # another member of the ring may be unable to write
+    await seeker._seek()
+    assert alpha.engine_key == OLD
