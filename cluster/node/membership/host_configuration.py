@@ -80,7 +80,7 @@ class HostConfiguration(NodeService):
     def can_restart(self) -> bool:
         """Whether corosync would start again with this host's file."""
         local = self.store.own_copy() if self.store.is_open and not self.busy() else None
-        return local is not None and self._is_plausible(local)
+        return local is not None and local.source != self._unloaded and self._is_plausible(local)
 
     async def watch(self) -> None:
         while True:
@@ -192,9 +192,10 @@ class HostConfiguration(NodeService):
         if not self.store.is_listed or self.store.replica.machine.uncommitted_writes(CONFIGURATION):
             return
         offered = self.readmission.offered()
-        if self._has_lagged(since_s) and offered and versions.newest(committed, *offered) is committed:
-            merged = versions.to_commit(committed, local, self._known_addresses(), is_trusted=False)
-            if self._is_plausible(merged):
+        newest = versions.newest(committed, *offered) or committed
+        if self._has_lagged(since_s) and offered and newest.config_version < local.config_version:
+            merged = versions.to_commit(newest, local, self._known_addresses(), is_trusted=False)
+            if not versions.has_same_members(merged, local) and self._is_plausible(merged):
                 await self.readmission.install(conf.with_version(merged, local.config_version))
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:

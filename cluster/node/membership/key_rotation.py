@@ -32,6 +32,7 @@ from cluster.membership.keys import (
 from cluster.membership.removal import tombstone
 from cluster.node.engine.corosync_files import replace_key
 from cluster.node.engine.reloading import is_lagging
+from cluster.node.membership.stalled_ring import settling_s
 from cluster.node.store.applied import applied_everywhere
 from cluster.node.store.local_store import LocalStore
 from cluster.replica.machine import CONFIGURATION
@@ -44,7 +45,6 @@ HEARD_S = 1.0  # a member that is finishing a workflow installs the key at a lat
 # How long to wait for quorum before trying the other key, and how long to keep each. The times differ so that two nodes
 # that alternate will meet.
 PATIENCE_S, FORMER_S, NEW_S = 3.0, 20.0, 10.0
-SETTLING_S = 35.0  # added unless corosync reports no quorum; a new ring may wait 30 s for the QDevice
 NOT_SEEKING = (Phase.ACTIVE, Phase.FAILED)  # no key helps a store that has failed
 
 log = logging.getLogger(__name__)
@@ -166,7 +166,9 @@ class KeyRotation:
             return
         if self._try_at_s is None:
             self._try_at_s, self._tries_former = now_s + PATIENCE_S, present == former
-        if now_s < self._try_at_s or (now_s < self._try_at_s + SETTLING_S and not await self._lacks_quorum()):
+        if now_s < self._try_at_s or await self._may_settle(now_s - self._try_at_s):
+            return
+        if self._local_store.replica.writable or self._authkey.read_bytes() != present:  # meanwhile
             return
         self._tries_former, self._has_tried = not self._tries_former, True
         self._try_at_s = now_s + (FORMER_S if self._tries_former else NEW_S)
@@ -175,10 +177,10 @@ class KeyRotation:
         await self._reload_with(chosen)  # `install` restores the new key afterwards, unless it is only staged
         log.warning("No quorum during the key rotation: trying the %s key.", "former" if self._tries_former else "new")
 
-    async def _lacks_quorum(self) -> bool:
-        """Otherwise the ring may have all members, and a reload would split it by the key that each has on disk."""
+    async def _may_settle(self, waited_s: float) -> bool:
+        """The ring may have all members, and a reload would split it by the key that each has on disk."""
         quorum = (await self._local_store.connection.engine.status()).quorum
-        return quorum is not None and not quorum.quorate and not self._local_store.replica.writable
+        return (quorum is None or quorum.quorate) and waited_s < settling_s(self._local_store.document())
 
     def _newest(self, path: str) -> bytes | None:
         """After a power cut, the last changes are in the log, but not in the tree until there is quorum."""

@@ -76,6 +76,8 @@ async def test_a_newer_host_file_does_not_revert_a_later_commit_after_a_reboot(t
         (False, [], [JOINED], "10.0.0.9", ["10.0.0.9"]),
         (True, [b"x"], [JOINED], "10.0.0.9", ["10.0.0.9"]),
         (True, [], [JOINED, conf.with_version(RUNNING, 50)], "10.0.0.9", ["10.0.0.9"]),  # the store is outdated
+        (True, [], [conf.with_version(JOINED, 9)], "10.0.0.9", ["10.0.0.9", "10.0.0.2"]),
+        (True, [], [conf.with_version(RUNNING, 9)], "10.0.0.9", ["10.0.0.9"]),  # the member has left again
         (True, [], [], "10.0.0.9", ["10.0.0.9"]),
     ],
 )
