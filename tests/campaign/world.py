@@ -48,6 +48,7 @@ class World:
         self.backups, self.storages, self.entries, self.witnesses = {}, {}, {}, set()
         self.separate = set()  # hosts with a cluster of their own
         self.unfinished = {}  # how to complete each operation that was interrupted
+        self.restarting = set()  # VMs that the recovery of a live migration may start after it has unlocked them
         self.is_unsettled = False  # an operation has failed or is still running, so the facts may be outdated
         self.followed = Counter()  # advice IDs
         self.switching = threading.RLock()  # a condition strikes from another thread, and not during a reboot

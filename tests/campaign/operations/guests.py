@@ -38,6 +38,7 @@ def guest(world, storage=None, *, ha=False, running=None):
         and world.allowed.get(("ha", vmid), {None}) == {ha or None}
         and world.allowed.get(("replication", vmid), {None}) == {None}
         and running in (None, is_running(world, vmid))
+        and (running or vmid not in world.restarting)
     ]
     if fitting:
         vmid = world.pick(fitting)
@@ -97,9 +98,12 @@ def migrating(storage, **kind):
         world.pick(others)
         yield host
         target, online = subject(world, others), int(is_running(world, vmid))
+        if online:
+            world.restarting.add(vmid)
         with world.promising({("guest", vmid): target.name}):
             world.task(host, f"{path(vmid)}/migrate", target=world.name_of(target), online=online)
         if online:
+            world.restarting.discard(vmid)
             expect_copies(world, vmid, target)
 
     return migrate
