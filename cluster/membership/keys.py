@@ -25,8 +25,11 @@ def is_rotating(tree: Tree) -> bool:
 
 def is_activating(tree: Tree) -> bool:
     """Whether only the reload is left."""
-    key = tree.read(KEY)
-    return key is not None and tree.read(KEY_ACTIVE) != digest_of(key).encode()
+    return is_inactive(tree.read(KEY), tree.read(KEY_ACTIVE))
+
+
+def is_inactive(key: bytes | None, active_digest: bytes | None) -> bool:
+    return key is not None and active_digest != digest_of(key).encode()
 
 
 def older_keys(data: bytes | None) -> list[bytes]:

@@ -7,12 +7,11 @@ from collections.abc import Awaitable, Callable, Sequence
 from cluster.engine.base import EngineStatus
 from cluster.errors import Conflict, Unavailable
 from cluster.membership.host import Host
-from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_NEXT
+from cluster.membership.keys import KEY, KEY_ACTIVE, KEY_DUE, KEY_NEXT, is_inactive
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.steps import Run
 from cluster.message import Message
 from cluster.model import Node, StoreState
-from cluster.replica.operations import digest_of
 
 POLL_S = 0.1
 FAST_POLL_S, FAST_POLL_FOR_S = 0.02, 5.0  # a healthy node is ready within this time
@@ -91,7 +90,7 @@ async def until_key_rotated(host: Host, nodes: Sequence[Node], clock: Clock, tim
 
 async def is_key_activating(host: Host) -> bool:
     key, active = await host.store_read(KEY), await host.store_read(KEY_ACTIVE)
-    return key is not None and (active is None or active.data != digest_of(key.data).encode())
+    return is_inactive(key.data if key else None, active.data if active else None)
 
 
 async def _key_changes(host: Host, nodes: Sequence[Node]) -> bool:
