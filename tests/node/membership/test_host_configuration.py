@@ -22,8 +22,8 @@ LAGGING_POLLS = int(LAGGING_S / POLL_S) + 1
 
 async def poll(service, times, every_s=POLL_S):
     for _ in range(times):
-        now_s = service.clock_s() + every_s
-        service.clock_s = lambda now_s=round(now_s): now_s
+        now_s = round(service.clock_s() + every_s)
+        service.clock_s = lambda now_s=now_s: now_s
         await service._reconcile()
 
 
