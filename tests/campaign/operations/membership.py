@@ -10,6 +10,7 @@ from lab import processes
 from tests.campaign import facts
 from tests.campaign.advice import KEY, edit_configuration
 from tests.campaign.hosts import PASSWORD, QDEVICE
+from tests.campaign.invariants import WRITABLE_S, write
 from tests.campaign.operations.table import administrator, operation, subject
 from tests.campaign.world import NotApplicable
 
@@ -195,6 +196,8 @@ def rename_node(world):
     name = f"node{world.number()}" if old == host.name else host.name
     with world.promising({("member", host.name): name}):
         actor.run_tool("pvecm", "rename", "node", old, name)
+    if world.is_calm:  # the task announces this restart, during which the node has no vote
+        world.require(8, f"{host} writes as {name}", lambda: host.node == name and write(world, host), WRITABLE_S)
 
 
 @operation("rename-cluster")
