@@ -17,6 +17,7 @@ from demo import containers
 from demo.machines import furnish
 from demo.visitor import Visit, eventually, visit
 from tests import node_logs
+from tests.cheap import EXHAUSTIVE
 from tests.forked_demo import forked_visit
 from tests.places import own_network
 from tests.scenarios.evidence import ask
@@ -93,7 +94,7 @@ def shared_office() -> Iterator[Office]:
     """Three nodes on real corosync, each with a disk of its own, for all the tests that leave them whole."""
     from tests.scenarios.office import office_of
 
-    with office_of(disk_mib=64) as here:
+    with office_of(disk_mib=256 if EXHAUSTIVE else 64) as here:
         yield here
 
 
