@@ -94,7 +94,7 @@ def shared_office() -> Iterator[Office]:
     """Three nodes on real corosync, each with a disk of its own, for all the tests that leave them whole."""
     from tests.scenarios.office import office_of
 
-    with office_of(disk_mib=256 if EXHAUSTIVE else 64) as here:
+    with office_of(disk_mib=128 if EXHAUSTIVE else 64) as here:
         yield here
 
 

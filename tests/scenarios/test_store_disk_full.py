@@ -9,6 +9,7 @@ there is room again, the node is back by itself.
 from __future__ import annotations
 
 import errno
+import shutil
 import time
 from collections.abc import Callable
 from typing import Any
@@ -39,6 +40,12 @@ def fill(office: Office, name: str) -> None:
         assert "No space left" in said
 
 
+def fill_nearly(office: Office, name: str) -> None:
+    """Leaves at most 60 MiB, whatever the size of the disk."""
+    surplus = shutil.disk_usage(office.lab.path(name, OWN_STATE)).free - (60 << 20)
+    office.lab.path(name, f"{BALLAST}-1M").write_bytes(bytes(max(surplus, 0)))
+
+
 def make_room(office: Office, name: str) -> None:
     for block in ("1M", "4k"):
         office.lab.path(name, f"{BALLAST}-{block}").unlink(missing_ok=True)
@@ -49,9 +56,10 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
     office: Office, victims: list[str], tell: Callable[[str], None]
 ) -> None:
     others = [name for name in NAMES if name not in victims]
-    before = disk_finding(office, victims[0])
-    assert before["severity"] == "warning" and "MiB free. Free up space" in before["sentence"]
     try:
+        fill_nearly(office, victims[0])
+        before = disk_finding(office, victims[0])
+        assert before["severity"] == "warning" and "MiB free. Free up space" in before["sentence"]
         with Load(office.nodes, size=50_000, pause_s=0.01) as filling:
             time.sleep(0.5)
             for name in victims:
