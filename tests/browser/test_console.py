@@ -81,7 +81,7 @@ def test_the_guests_page_embeds_the_console_and_keeps_it_through_live_updates(si
     page.locator("#guest-heading").get_by_role("link", name="Console", exact=True).click()
     console = page.frame_locator("iframe")
     console.get_by_role("link", name="Serial").click()
-    expect(console.get_by_role("status")).to_have_text("Connected")
+    expect(console.get_by_label("Terminal input")).to_be_focused()  # "Connected" may still be the screen's status
     here["alpha"].put(f"{MACHINE}/config", tags="shop")
     expect(page.locator("#guest-heading")).to_contain_text("shop")
     page.keyboard.type("still here")

@@ -95,6 +95,7 @@ def test_a_full_disk_is_told_at_once_and_over_when_there_is_room(
 def test_a_member_boots_with_a_full_disk(office: Office) -> None:
     alpha, gamma = office["alpha"], office["gamma"]
     office.cut_power(["gamma"])
+    eventually("alpha notices the power cut", lambda: "gamma" not in alpha.online(), FULL_S)
     office.lab.start("gamma")
     gamma.enter = office.lab.enter("gamma")
     for ring_id in office.lab.path("gamma", "/var/lib/corosync").glob("ringid_*"):
