@@ -62,6 +62,7 @@ class Links:
         trial = link_trial.decode(self.files[link_trial.PATH])
         assert trial is not None
         link_trial.check_whole(trial, self.files[CONFIGURATION])
+        self.files[CONFIGURATION] = link_trial.confirmed(trial, self.files[CONFIGURATION])
         del self.files[link_trial.PATH]
 
     async def go_back(self) -> None:

@@ -14,7 +14,7 @@ from cluster.errors import Conflict, InvalidInput, NoQuorum, Unavailable
 from cluster.membership.configuration import CHANGED_MEANWHILE, NO_QUORUM, read_configuration
 from cluster.membership.host import BaseHost
 from cluster.membership.links.plan import LinkPlan, LinkStep
-from cluster.membership.links.trial import Trial
+from cluster.membership.links.trial import Trial, confirmed
 from cluster.membership.workflow.clock import Clock
 from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import Run, Step, TaskLog, UndoStep, Workflow, run
@@ -144,8 +144,9 @@ class _Changing:
         return True
 
     async def _is_wanted(self) -> bool:
-        stored = await self._host.store_read(CONFIGURATION)
-        return stored is not None and stored.data.decode() == self._trial.wanted
+        """Release 0.4.0 may confirm without a new version."""
+        stored, wanted = await self._host.store_read(CONFIGURATION), self._trial.wanted.encode()
+        return stored is not None and stored.data in (wanted, confirmed(self._trial, wanted))
 
     async def _confirm(self, run: Run) -> str:
         if await self._host.trial() is not None:

@@ -80,6 +80,18 @@ def is_on_trial(trial: Trial, local: conf.Document) -> bool:
     return local.config_version < fallback.config_version and addresses_in(local).items() <= known
 
 
+def confirmed(trial: Trial, configuration: bytes) -> bytes:
+    """A node that misses the confirmation reverts on its own, and the higher version of its file must not win later."""
+    return conf.render(
+        conf.raise_version(conf.parse(configuration), conf.parse(trial.fallback).config_version)
+    ).encode()
+
+
+def is_fallback(tree: Tree, local: conf.Document) -> bool:
+    trial = decode(tree.read(PATH))
+    return trial is not None and local.source == trial.fallback.encode()
+
+
 def check_none(tree: Tree) -> None:
     if decode(tree.read(PATH)) is not None:
         raise Conflict(PENDING)

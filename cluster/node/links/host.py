@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Mapping, Sequence
 
@@ -52,14 +53,11 @@ class NodeLinkHost(ChangingHost):
         operations: list[AnyOperation] = [Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)]
         if (trial := link_trial.decode(data)) is not None:
             link_trial.check_whole(trial, current)
-            if len(self._local_store.replica.members) < len(self._local_store.nodes()):
-                # A missing node reverts on its own, and the higher version of its file must not win later.
-                final = conf.raise_version(conf.parse(current), conf.parse(trial.fallback).config_version)
-                operations += [
-                    Expect(CONFIGURATION, digest_of(current)),
-                    Write(CONFIGURATION, conf.render(final).encode()),
-                ]
+            final = link_trial.confirmed(trial, current)
+            operations += [Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, final)]
         await self._commit(operations)
+        with contextlib.suppress(Unavailable):  # only the version is new, and `ConfigReloader` retries
+            await self._host.activate_configuration()
         await self.cluster_log("the change of links is confirmed")
 
     async def go_back(self) -> None:
