@@ -59,15 +59,17 @@ class CorosyncService:
     def log_path(self) -> Path:
         return self._state_dir / "corosync.log"
 
-    async def is_running(self) -> bool:
-        return self._running_pid() is not None
+    def running_pid(self) -> int | None:
+        if self._child is not None and self._child.poll() is not None:
+            self._child = None
+        return lock_holder(LOCK)
 
     async def start(self) -> None:
         """Start it unless it runs, and wait until it answers.
 
         One that was killed may hold its lock for a while, on a busy host for long: it counts as running until it lets
         go, and then another is started."""
-        if self._running_pid() is not None:
+        if self.running_pid() is not None:
             log.info("Corosync runs already.")
             with suppress(_Ended):
                 await self._wait_for_answer()
@@ -88,11 +90,11 @@ class CorosyncService:
                 log.warning("%s Killing corosync.", error.message)
                 asked_s = 0.0
         for how, patience_s in ((signal.SIGTERM, asked_s), (signal.SIGKILL, KILL_TIMEOUT_S)):
-            if (pid := self._running_pid()) is not None:
+            if (pid := self.running_pid()) is not None:
                 with suppress(ProcessLookupError):
                     os.kill(pid, how)
             await self._wait_until_gone(patience_s)
-        if (pid := self._running_pid()) is not None:
+        if (pid := self.running_pid()) is not None:
             raise Unavailable(f"corosync (process {pid}) is still running after it was killed")
 
     async def reload(self) -> None:
@@ -129,11 +131,6 @@ class CorosyncService:
         folders = ("/etc/systemd/system", "/run/systemd/system", "/lib/systemd/system", "/usr/lib/systemd/system")
         return any(Path(folder, UNIT).exists() for folder in folders)
 
-    def _running_pid(self) -> int | None:
-        if self._child is not None and self._child.poll() is not None:
-            self._child = None
-        return lock_holder(LOCK)
-
     async def _start_unit(self) -> None:
         status, said = await run(["systemctl", "start", UNIT], START_TIMEOUT_S)
         if status != 0:
@@ -167,7 +164,7 @@ class CorosyncService:
             if self._child is not None and (status := self._child.poll()) is not None:
                 self._child = None
                 raise _Ended(f"corosync exited immediately with status {status}: {self._last_words()}")
-            if self._child is None and self._running_pid() is None:
+            if self._child is None and self.running_pid() is None:
                 raise _Ended(f"corosync exited before it responded: {self._last_words()}")
             if loop.time() > deadline_s:
                 await self._give_up()
@@ -183,7 +180,7 @@ class CorosyncService:
     async def _wait_until_gone(self, timeout_s: float) -> None:
         loop = asyncio.get_running_loop()
         deadline_s = loop.time() + timeout_s
-        while self._running_pid() is not None or self._child is not None:
+        while self.running_pid() is not None or self._child is not None:
             if loop.time() > deadline_s:
                 return
             await asyncio.sleep(PAUSE_S)

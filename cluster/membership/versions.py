@@ -56,6 +56,19 @@ def following_peers(committed: conf.Document | None, version: int, local: conf.D
     return base if base is not local else None
 
 
+def with_missed_members(
+    committed: conf.Document, local: conf.Document, offered: conf.Document | None, is_outdated: bool
+) -> conf.Document | None:
+    """The committed file whose members a host's newer file lacks, or None. `offered` is the newest file of the peers.
+
+    The host's file may be a commit that its store does not have yet. So its own changes of the members stay, unless it
+    `is_outdated`: a commit has passed it by, or it has its members from a file that was offered earlier."""
+    known = newest(committed, offered) if offered is not None else None
+    if known is None or known.config_version > local.config_version or has_same_members(known, local):
+        return None
+    return known if is_outdated or has_same_members(committed, local) else None
+
+
 def is_usable(document: conf.Document, node_id: int, own_addresses: Collection[str]) -> bool:
     """Whether this host could run corosync with the file."""
     node = entry_of(document, node_id)

@@ -23,6 +23,7 @@ from tests.campaign.world import NotApplicable
 from tests.store import failing
 
 MINUTE_S, HOUR_S, DAY_S = 60, 3600, 86400
+HUNG_S = 120
 CONDITIONS = {}
 
 
@@ -561,6 +562,32 @@ def with_host_file(change):
 
 condition("unfinished-edit", exclusive=True, harmless=True)(with_host_file(lambda text: f"{text}logging {{\n"))
 condition("unloaded-edit", exclusive=True, harmless=True)(with_host_file(with_higher_version))
+
+
+@condition("corosync-hung", exclusive=True, harmless=True)
+def corosync_hung(world, host, is_edited=False):
+    """corosync hangs until it is restarted. Meanwhile, the daemon restarts or the host's file is edited."""
+    yield
+    invariants.settle(world)
+    if host not in world.members:
+        return
+    path, boot, note = host.path(advice.CONF), world.lab.init_pid(host.name), "# in progress\n"
+    world.until(lambda: False, 1.5)  # the node asks corosync for its version once a second
+    with impairing(world, host):
+        hung = set(host.send(signal.SIGSTOP, "corosync "))
+        if is_edited:
+            path.write_text(note + with_higher_version(path.read_text()))
+        else:
+            host.restart_daemon(signal.SIGKILL)
+        world.require(2, "corosync is restarted", lambda: not hung & set(host.pids("corosync ")), HUNG_S)
+        world.await_daemons(host)
+    if world.lab.init_pid(host.name) == boot:
+        world.require(2, "the edit is not loaded", lambda: note not in path.read_text(), 0)
+
+
+@condition("corosync-hung-and-edited", exclusive=True, harmless=True)
+def corosync_hung_and_edited(world, host):
+    yield from corosync_hung(world, host, is_edited=True)
 
 
 @condition("port-changed-by-hand", exclusive=True, harmless=True)

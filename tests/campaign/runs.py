@@ -9,7 +9,8 @@ from tests.campaign.operations import OPERATIONS
 from tests.campaign.operations.guests import GUESTS_MAX
 
 GRID_NODES, LIFE_STEPS, OVERLAP_MAX = 3, 30, 2
-SLOW = {"rolling-update", "half-lost", "majority-lost"}  # rare in lives, because each takes as long as ten others
+# Rare in lives, because each takes as long as ten others.
+SLOW = {"rolling-update", "half-lost", "majority-lost", "corosync-hung", "corosync-hung-and-edited"}
 OUTSIDE = ("create", "export-and-import", "rescue")
 # These operations take a node out before their condition begins, and these conditions need three running members.
 LARGER, NEED_THREE = {"replace": 5, "remove-and-undo": 4}, ("not-listed", "repaired-by-mistake", "partial-partition")

@@ -39,15 +39,15 @@ def test_it_starts_answers_is_found_by_another_and_stops(hosts: Lab, state: Path
 
     async def work() -> None:
         mine, other = CorosyncService(STANDARD_CONF, state), CorosyncService(STANDARD_CONF, state / "other")
-        assert not await mine.is_running()
+        assert not mine.running_pid()
         await mine.start()
         pid = lock_holder(LOCK)
-        assert await mine.is_running() and await other.is_running()
+        assert mine.running_pid() and other.running_pid()
         await other.start()
         assert lock_holder(LOCK) == pid, "a corosync that runs is not started twice"
         await mine.reload()
         await other.stop()
-        assert not await mine.is_running()
+        assert not mine.running_pid()
         await mine.stop()
 
     on_alpha(hosts, work)
@@ -63,7 +63,7 @@ def test_a_configuration_that_corosync_refuses_is_told_in_its_words(hosts: Lab, 
         service = CorosyncService(conf, state)
         with pytest.raises(Unavailable, match=r"exited immediately with status \d+: .*No interfaces defined"):
             await service.start()
-        assert not await service.is_running()
+        assert not service.running_pid()
 
     on_alpha(hosts, work)
 
@@ -120,7 +120,7 @@ def test_it_outlives_the_process_that_started_it(hosts: Lab, state: Path) -> Non
 
     async def adopt_and_stop() -> None:
         service = CorosyncService(STANDARD_CONF, state)
-        assert await service.is_running()
+        assert service.running_pid()
         await service.start()
         await service.stop()
 
@@ -174,7 +174,7 @@ def test_one_that_does_not_listen_is_killed(hosts: Lab, state: Path, monkeypatch
         assert pid is not None
         os.kill(pid, signal.SIGSTOP)
         await service.stop()
-        assert not await service.is_running()
+        assert not service.running_pid()
 
     on_alpha(hosts, work)
 
@@ -198,7 +198,7 @@ def test_one_that_does_not_listen_to_systemd_either_is_killed(
         monkeypatch.setenv("PATH", str(state), prepend=os.pathsep)
         os.kill(pid, signal.SIGSTOP)
         await service.stop()
-        assert not await service.is_running()
+        assert not service.running_pid()
 
     on_alpha(hosts, work)
 

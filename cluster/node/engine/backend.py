@@ -29,7 +29,7 @@ class Backend(Protocol):
 
     async def stop(self, timeout_s: float | None = None) -> None: ...
 
-    async def is_running(self) -> bool: ...
+    def running_pid(self) -> int | None: ...
 
     async def end_member(self, node_id: int) -> bool:
         """Shut down another member's engine, if supported. Returns whether it was a member."""
@@ -59,8 +59,8 @@ class CorosyncBackend:
     async def stop(self, timeout_s: float | None = None) -> None:
         await self._service.stop(timeout_s)
 
-    async def is_running(self) -> bool:
-        return await self._service.is_running()
+    def running_pid(self) -> int | None:
+        return self._service.running_pid()
 
     async def end_member(self, node_id: int) -> bool:
         def kill() -> None:
@@ -105,8 +105,8 @@ class LoopbackBackend:
     async def stop(self, timeout_s: float | None = None) -> None:
         return
 
-    async def is_running(self) -> bool:
-        return False
+    def running_pid(self) -> int | None:
+        return None
 
     async def end_member(self, node_id: int) -> bool:
         return False

@@ -26,6 +26,8 @@ class Service(Protocol):
 
     async def stop(self, timeout_s: float | None = None) -> None: ...
 
+    def running_pid(self) -> int | None: ...
+
 
 class NoService:
     """For an engine that depends on no process."""
@@ -35,6 +37,9 @@ class NoService:
 
     async def stop(self, timeout_s: float | None = None) -> None:
         return
+
+    def running_pid(self) -> int | None:
+        return None
 
 
 class Connection:

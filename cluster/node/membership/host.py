@@ -108,7 +108,7 @@ class NodeHost:
     async def engine_status(self) -> EngineStatus:
         if self._local_store.clustered:
             return await self._local_store.connection.engine.status()
-        return EngineStatus(running=await self._backend.is_running())
+        return EngineStatus(running=self._backend.running_pid() is not None)
 
     async def store_state(self) -> StoreState:
         return store_state(self._local_store.replica, self._local_store.document(), self._board)

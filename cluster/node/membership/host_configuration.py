@@ -21,7 +21,6 @@ from cluster.node.host.interfaces import local_addresses
 from cluster.node.lifecycle import NodeService
 from cluster.node.membership.host import NodeHost
 from cluster.node.membership.readmission import Readmission
-from cluster.node.membership.stalled_ring import accepts_write
 from cluster.node.options import Options
 from cluster.node.status.board import Board
 from cluster.node.store.local_store import LocalStore
@@ -48,17 +47,24 @@ class HostConfiguration(NodeService):
     _expected_version: int = 0  # of the host's file at the start, until corosync has been asked
     _former: conf.Document | None = None  # `_running` before the start
     _outdated: bytes = b""  # a newer file that a committed change has not reached
-    _unloaded: bytes = b""  # a newer file that an administrator is still editing
     _checked: bytes = b""
-    _last_loaded: int = 0  # the version that corosync last reported
+    _loaded: int = 0  # the version that corosync last reported; 0 if unknown
+    _pid: int | None = None  # of that corosync
     _lagging_since_s: float | None = None
     clock_s: Callable[[], float] = time.monotonic
 
     def on_start(self) -> None:
+        if self._loaded and self._pid is not None and self._pid == self.store.connection.service.running_pid():
+            return  # only the connection was lost
         if not self._expected_version:
             self._former = self._running
-        self._running, self._last_loaded = self.store.own_copy(), 0
+        self._running, self._loaded = self.store.own_copy(), 0
         self._expected_version = self._running.config_version if self._running else 0
+
+    def _notice_new_process(self) -> None:
+        """An administrator may restart corosync during one attempt to connect."""
+        if self._loaded and self._pid != self.store.connection.service.running_pid():
+            self.on_start()
 
     def on_commit(self) -> None:
         if (local := self.store.own_copy()) is None:
@@ -69,7 +75,7 @@ class HostConfiguration(NodeService):
         if committed is not None and local.config_version > committed.config_version and self.store.is_listed:
             try:
                 keep_copy(self.options.configuration)  # marks it as outdated after a reboot too
-                if local.source == self._unloaded:  # the reload that follows a commit must not load the unfinished edit
+                if self._is_unfinished(committed, local):  # the reload that follows a commit must not load it
                     replace_configuration(self.options.configuration, versions.text_of(committed).encode())
                     local = committed
             except OSError as error:
@@ -77,10 +83,33 @@ class HostConfiguration(NodeService):
         if self._running is not None and not versions.needs_restart(self._running, local):
             self._running = local
 
-    def can_restart(self) -> bool:
-        """Whether corosync would start again with this host's file."""
-        local = self.store.own_copy() if self.store.is_open and not self.busy() else None
-        return local is not None and local.source != self._unloaded and self._is_plausible(local)
+    def missed_version(self) -> int:
+        """The committed version that corosync could reload but has not, or 0."""
+        local = self._running
+        if local is None or self._expected_version or not 0 < self._loaded < local.config_version:
+            return 0
+        return local.config_version if local == self.store.engine_document() else 0
+
+    async def restart(self, reason: str) -> None:
+        """Restarts corosync, unless it would not start again. An unfinished edit is replaced, and kept as a copy."""
+        if not self.store.is_open or self.busy():
+            return
+        self._notice_new_process()
+        committed, local = self.store.engine_document(), self.store.own_copy()
+        replacement = committed if committed is not None and self._is_unfinished(committed, local) else None
+        if (wanted := replacement or local) is not None and (self.missed_version() or self._is_plausible(wanted)):
+            log.warning("Restarting corosync, which %s.", reason)
+            await self.readmission.install(replacement)
+
+    def _is_unfinished(self, committed: conf.Document, local: conf.Document | None) -> bool:
+        """Whether the host's file is an administrator's edit that corosync has not loaded."""
+        if not 0 < self._loaded <= committed.config_version:
+            return False
+        if local is None:
+            return True
+        is_edited = local.config_version > committed.config_version or local not in (committed, self._running)
+        pending = self.store.replica.machine.uncommitted_writes(CONFIGURATION)
+        return is_edited and local.source not in (self.readmission.written, *pending)
 
     async def watch(self) -> None:
         while True:
@@ -91,6 +120,7 @@ class HostConfiguration(NodeService):
                 log.warning("This host's corosync.conf still differs from the cluster's: %s", error)
 
     async def _reconcile(self) -> None:
+        await self._read_loaded_version()
         store, since_s = self.store, self._lagging_since_s
         self._lagging_since_s = None  # only an uninterrupted lag counts
         if not (store.is_open and store.clustered) or self.busy():
@@ -98,21 +128,32 @@ class HostConfiguration(NodeService):
         committed, local = store.engine_document(), store.own_copy()
         if committed is None or local is None or store.tree.find(trial.PATH):  # a link change has its own rollback
             return
-        if not store.connection.connected:
-            await self._replace_rejected(committed, local)
+        if not store.connection.connected and await self._replace_rejected(committed, local):
+            return
+        if local.config_version > committed.config_version and not store.replica.writable:
+            await self._update_members(committed, local, since_s)
+        elif not store.connection.connected:
+            return
         elif local.config_version > committed.config_version:
-            if store.replica.writable:
-                await self._commit(committed, local)
-            elif not versions.has_same_members(committed, local) and self._is_outdated(local):
-                await self._update_members(committed, local, since_s)
+            await self._commit(committed, local)
         elif local != committed:
             await self._replace_adopted(committed, local)
-        elif await self._needs_restart(local, since_s):
+        elif self._needs_restart(local, since_s):
             log.warning("Restarting corosync, which cannot reload version %d of corosync.conf.", local.config_version)
             await self.readmission.install(None)
 
-    async def _loaded_version(self) -> int:
-        return (await self.store.connection.engine.configuration()).config_version
+    async def _read_loaded_version(self) -> None:
+        """Keeps the last answer, because a stalled corosync may not respond."""
+        store = self.store
+        if not (store.is_open and store.clustered) or store.connection.idle or store.tree.find(trial.PATH):
+            self._loaded = 0  # the rollback of a link change writes newer files, which are not edits
+            return
+        self._notice_new_process()
+        connection, local = store.connection, store.own_copy()
+        if connection.connected and not self.busy() and local is not None and local.config_version != self._loaded:
+            pid = connection.service.running_pid()
+            if loaded := (await connection.engine.configuration()).config_version:
+                self._loaded, self._pid = loaded, pid
 
     def _reported(self) -> dict[int, Collection[str]]:
         """The addresses that the online nodes have."""
@@ -123,14 +164,15 @@ class HostConfiguration(NodeService):
             return {members[0]: local_addresses()}
         return {each: self.board.card(each).addresses for each in members}
 
-    async def _replace_rejected(self, committed: conf.Document, local: conf.Document) -> None:
-        """Without quorum too, because the same typo may be on every host."""
+    async def _replace_rejected(self, committed: conf.Document, local: conf.Document) -> bool:
+        """Without quorum too, because the same typo may be on every host. Returns whether it has checked the file."""
         if local.root == committed.root or local.source == self._checked or not self.store.is_listed:
-            return
+            return False
         self._checked = local.source
         wanted = versions.following_quorum(committed, local)
         if wanted is not None and await self.check.is_only_rejected(local, wanted) and self.store.own_copy() == local:
             await self.readmission.install(wanted)
+        return True
 
     async def _replace_adopted(self, committed: conf.Document, local: conf.Document) -> None:
         """A member may have been outdated. No reload would correct its content, because the version is the same."""
@@ -140,32 +182,21 @@ class HostConfiguration(NodeService):
         if wanted is not None and self.store.replica.writable and self._is_plausible(wanted):
             await self.readmission.install(wanted)
 
-    async def _needs_restart(self, local: conf.Document, since_s: float | None) -> bool:
-        if self._expected_version and (loaded := await self._loaded_version()):
-            if loaded < self._expected_version:  # corosync was running already
+    def _needs_restart(self, local: conf.Document, since_s: float | None) -> bool:
+        if self._expected_version and self._loaded:
+            if self._loaded < self._expected_version:  # corosync was running already
                 self._running = self._former
             self._expected_version = 0
         if self._running is None:
-            if (loaded := await self._loaded_version()) != local.config_version:
-                return 0 < loaded < local.config_version and self._has_lagged(since_s) and self._is_plausible(local)
+            if self._loaded != local.config_version:
+                is_lagging = 0 < self._loaded < local.config_version
+                return is_lagging and self._has_lagged(since_s) and self._is_plausible(local)
             if since_s is not None and not self.store.replica.writable:  # it has reloaded, which applies no new port
                 return self._is_plausible(local)
         elif self._running is not local and versions.needs_restart(self._running, local):
             return self._is_plausible(local)
         self._running = local
-        return await self._is_stalled(local, since_s)
-
-    async def _is_stalled(self, local: conf.Document, since_s: float | None) -> bool:
-        """corosync reloads only in a stable ring, and no ring is stable while it does not know one of the members.
-
-        It then reports no membership change, so the store may look writable. Only a write shows the stall."""
-        if self._last_loaded != local.config_version:
-            self._last_loaded = await self._loaded_version() or self._last_loaded  # a stalled corosync may not respond
-        if not (0 < self._last_loaded < local.config_version and self._has_lagged(since_s)):
-            return False
-        if await accepts_write(self.store):
-            return False
-        return await self._loaded_version() in (0, self._last_loaded) and not self.busy()
+        return False
 
     def _has_lagged(self, since_s: float | None) -> bool:
         """After True, the time starts again."""
@@ -186,23 +217,20 @@ class HostConfiguration(NodeService):
         return local.source in (self._outdated, kept_copy(self.options.configuration))
 
     async def _update_members(self, committed: conf.Document, local: conf.Document, since_s: float | None) -> None:
-        """Quorum may never return while this corosync does not know a member that the others know.
-
-        The file may instead be ahead of a store that is still catching up."""
-        if not self.store.is_listed or self.store.replica.machine.uncommitted_writes(CONFIGURATION):
+        """Quorum may never return while this corosync does not know a member that the others know."""
+        is_outdated = self._is_outdated(local) or local.source == self.readmission.adopted
+        newest = versions.with_missed_members(committed, local, self.readmission.offered, is_outdated)
+        if newest is None or not self.store.is_listed or self.store.replica.machine.uncommitted_writes(CONFIGURATION):
             return
-        offered = self.readmission.offered()
-        newest = versions.newest(committed, *offered) or committed
-        if self._has_lagged(since_s) and offered and newest.config_version < local.config_version:
+        if self._has_lagged(since_s):
             merged = versions.to_commit(newest, local, self._known_addresses(), is_trusted=False)
-            if not versions.has_same_members(merged, local) and self._is_plausible(merged):
-                await self.readmission.install(conf.with_version(merged, local.config_version))
+            if self._is_plausible(merged):
+                await self.readmission.adopt(conf.with_version(merged, local.config_version))
 
     async def _commit(self, committed: conf.Document, local: conf.Document) -> None:
         """Until it is committed, no later change of corosync.conf would reach this host."""
-        expected, loaded = unchanged(self.store.tree, CONFIGURATION), await self._loaded_version()
-        self._unloaded = local.source if loaded == committed.config_version else b""
-        if loaded != local.config_version or not all((reported := self._reported()).values()):
+        expected = unchanged(self.store.tree, CONFIGURATION)
+        if self._loaded != local.config_version or not all((reported := self._reported()).values()):
             return
         is_trusted = not self._is_outdated(local) and not (await self.check.validate(local.source)).errors
         wanted = versions.to_commit(committed, local, reported, is_trusted=is_trusted)

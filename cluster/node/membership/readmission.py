@@ -17,6 +17,7 @@ from cluster.control.membership_requests import Admission, MembershipStatus, Rem
 from cluster.corosync.conf import Document
 from cluster.errors import QuireError, Unavailable
 from cluster.membership import versions
+from cluster.membership.links import trial
 from cluster.membership.workflow.journal import read_record, replace_durably
 from cluster.message import Message, joined, listed
 from cluster.node.access.keys import corosync_key
@@ -55,7 +56,9 @@ class Readmission:
         self._in_doubt = False  # read-only at the last poll
         self._polls = 0
         self._doubted: Admission | None = None  # the latest one, if it was older than this node's store
-        self.adopted = b""  # the corosync.conf that was last taken from a member with quorum
+        self.adopted = b""  # the corosync.conf that was last taken from a member
+        self.written = b""  # the one that was last installed, from any source
+        self.offered: Document | None = None  # the members' newest committed file, while this node is read-only
         self._responses = Responses()
         self._offers: deque[MembershipStatus] = deque(maxlen=OFFERS_MAX)
         self._installing = asyncio.Lock()
@@ -98,19 +101,16 @@ class Readmission:
         self._notice = None
 
     def offer(self) -> MembershipStatus:
-        """After a power cut, the last commit may be in the host's file and in the log, but not in the tree yet."""
+        """After a power cut, the last commit may be in the host's file and in the log, but not in the tree yet.
+
+        The fallback of a link change is committed content too. A node that took only its version would never revert."""
         store = self._local_store
         local, committed = store.own_copy(), store.engine_document()
-        if local is not None and local.source in store.replica.machine.uncommitted_writes(CONFIGURATION):
+        pending = store.replica.machine.uncommitted_writes(CONFIGURATION)
+        if local is not None and (local.source in pending or trial.is_fallback(store.tree, local)):
             committed = local
         text = versions.text_of(committed) if committed is not None else ""
         return MembershipStatus(configuration=text, version=local.config_version if local is not None else 0)
-
-    def offered(self) -> list[Document]:
-        """The committed corosync.conf of each member that last responded, while this node is read-only."""
-        statuses = self._responses.statuses.values()
-        texts = (each.admission.corosync_conf if each.admission else each.configuration for each in statuses)
-        return [document for text in texts if (document := versions.parse_or_none(text))]
 
     def on_offer(self, offer: MembershipStatus) -> None:
         """From a node that has the cluster's key. It is considered at the next poll."""
@@ -148,7 +148,7 @@ class Readmission:
         is_member = store.is_open and store.clustered and not self._busy()
         was_in_doubt, self._in_doubt = self._in_doubt, is_member and not store.replica.writable
         if not self._in_doubt:
-            self._responses = Responses()
+            self._responses, self.offered = Responses(), None
             self._offers.clear()
         if (is_member and self.notice is not None) or (was_in_doubt and self._in_doubt):
             await self._look(LATER_S)
@@ -183,7 +183,8 @@ class Readmission:
                 return
         if self._local_store.replica.writable or self.notice is not None:
             return
-        files = filter(None, (versions.parse_or_none(each.configuration) for each in offers))
+        files = [file for each in offers if (file := versions.parse_or_none(each.configuration))]
+        self.offered = versions.newest(self.offered, *files)
         committed, version = (
             versions.newest(*filter(self.is_usable, files)),
             max((x.version for x in offers), default=0),
@@ -210,6 +211,7 @@ class Readmission:
         key, committed = admission.corosync_authkey.encode("latin-1"), versions.parse_or_none(admission.corosync_conf)
         own, doubted = self._local_store.document(), self._doubted
         self._doubted = admission if own and committed and committed.config_version < own.config_version else None
+        self.offered = versions.newest(self.offered, committed)
         if self._doubted not in (None, doubted):
             return  # a member that has hung takes a moment to notice that it is outdated, so ask again
         has_other_key = key != corosync_key(self._options.authkey)
@@ -224,9 +226,13 @@ class Readmission:
         self.forget()
         self.admitted = self._is_out()
         log.warning("This node was readmitted with the cluster's current configuration.")
-        await self.install(wanted)
-        if wanted is not None:
-            self.adopted = versions.text_of(wanted).encode()
+        await self.adopt(wanted)
+
+    async def adopt(self, document: Document | None) -> None:
+        """`install` for a member's file, which gives way to a commit with the same version."""
+        await self.install(document)
+        if document is not None:
+            self.adopted = versions.text_of(document).encode()
 
     async def install(self, document: Document | None) -> None:
         """Replaces this host's corosync.conf, if one is given, and restarts corosync. Raises Unavailable."""
@@ -238,9 +244,10 @@ class Readmission:
 
     async def _write(self, document: Document) -> None:
         path, committed = self._options.configuration, self._local_store.tree.read(CONFIGURATION)
+        self.written = versions.text_of(document).encode()
         try:
             unedited = self.adopted if path.exists() and path.read_bytes() == self.adopted else committed
-            replace_configuration(path, versions.text_of(document).encode(), unedited)
+            replace_configuration(path, self.written, unedited)
         except OSError as error:
             await self._local_store.stop_if_failed()  # corosync would keep nodes that it does not know out of the ring
             raise Unavailable(f"{path} cannot be written: {error.strerror}.") from None

@@ -119,7 +119,7 @@ class PartitionHealing(NodeService):
             self.on_version(highest)
         policy.step(electorate.needed(votes))
         # An administrator or systemd may start corosync again.
-        if policy.is_active and (not self.store.suspension or await self.backend.is_running()):
+        if policy.is_active and (not self.store.suspension or self.backend.running_pid() is not None):
             await self._withdraw()
         elif self.store.suspension and not policy.is_active:
             self._rejoin()

@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import logging
+import os
 import random
 import time
 from collections.abc import Collection, Coroutine
@@ -107,8 +108,8 @@ class World:
         for peer in self.peers:
             await peer.die(with_host=False)
 
-    async def is_running(self) -> bool:
-        return bool(self._running)
+    def running_pid(self) -> int | None:
+        return os.getpid() if self._running else None
 
     async def end_member(self, node_id: int) -> bool:
         for peer in self.peers:

@@ -60,7 +60,7 @@ class MembershipServices(ProtectionServices):
         self.host_configuration = HostConfiguration(options, store, host, readmission, self.check, board, busy)
         store.configured.connect(self.host_configuration.on_commit)
         store.engine_starting.connect(self.host_configuration.on_start)
-        self.stalled_ring = StalledRing(store, self.host_configuration.can_restart)
+        self.stalled_ring = StalledRing(store, self.host_configuration)
         board.subscribe(Sampled, lambda _node_id, _message: self.stalled_ring.on_message())
         link_host = NodeLinkHost(host, store, board, on_loopback=options.engine != "corosync")
         self.link_changes = LinkChanges(options, store, board, link_host, self.workflows, self.tasks, self.refresh.soon)

@@ -10,6 +10,8 @@ from cluster.corosync import conf
 from cluster.engine.base import LoadedConfig
 from cluster.errors import Unavailable
 from cluster.membership import versions
+from cluster.membership.links import trial
+from cluster.node.engine.connection import NoService
 from cluster.node.membership.host_configuration import HostConfiguration
 from cluster.node.membership.member_queries import Responses
 from cluster.node.membership.readmission import OFFER_EVERY, Readmission
@@ -146,6 +148,19 @@ async def test_without_quorum_only_newer_commits_and_the_highest_version_are_ado
         alpha.on_offer(offer)
     await alpha.looks(False, False)
     assert (alpha.options.configuration.read_text(), alpha.restarts) == (expected, expected != text_of(5))
+    assert alpha.offered.config_version == committed
+
+
+@pytest.mark.parametrize(("fallback", "offered"), [(text_of(5), 5), (text_of(9), BASE.config_version)])
+def test_a_node_that_has_reverted_a_link_change_offers_the_fallback(alpha, fallback, offered):
+    alpha._local_store.tree.read = lambda _path: trial.encode(trial.Trial("id", "root@pam", 0, 20, fallback, ""))
+    assert conf.parse(alpha.offer().configuration).config_version == offered
+
+
+async def test_an_admission_supersedes_an_earlier_offer(alpha):
+    alpha.offered = conf.parse(text_of(6, OTHER))
+    await alpha.readmit(Admission(text_of(7), "now"))
+    assert alpha.offered.config_version == 7
 
 
 async def test_a_file_that_does_not_list_this_node_is_not_adopted(alpha):
@@ -180,7 +195,7 @@ def reconciler(alpha):
     store = alpha._local_store
     store.document, store.tree = lambda: conf.parse(text_of(5)), Tree()
     engine = SimpleNamespace(configuration=AsyncMock(return_value=LoadedConfig(5)))
-    store.connection = SimpleNamespace(connected=True, engine=engine)
+    store.connection = SimpleNamespace(connected=True, idle=False, engine=engine, service=NoService())
     return HostConfiguration(alpha.options, store, None, alpha, None, None, lambda: False)._reconcile
 
 
