@@ -61,8 +61,8 @@ class Links:
     def confirm_now(self) -> None:
         trial = link_trial.decode(self.files[link_trial.PATH])
         assert trial is not None
-        link_trial.check_whole(trial, self.files[CONFIGURATION])
-        self.files[CONFIGURATION] = link_trial.confirmed(trial, self.files[CONFIGURATION])
+        link_trial.check_whole(trial, conf.parse(self.files[CONFIGURATION]).config_version)
+        self.files[CONFIGURATION] = link_trial.confirmed(trial)
         del self.files[link_trial.PATH]
 
     async def go_back(self) -> None:

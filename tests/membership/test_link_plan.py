@@ -71,6 +71,9 @@ def test_from_wherever_a_change_stands_there_is_a_way_back_to_one_and_the_same_f
     assert versions == sorted(set(versions)) and conf.render(back[-1]) == conf.render(plan.fallback)
     trial = link_trial.Trial("id", "root@pam", 0, 60, conf.render(plan.fallback), conf.render(plan.steps[-1].document))
     assert [link_trial.is_on_trial(trial, each) for each in (stand, *back)] == [True] * len(back) + [False]
+    for version in versions[1:]:
+        with pytest.raises(Conflict, match="being reverted"):
+            link_trial.check_whole(trial, version)
     for earlier, later in zip((stand, *back), back, strict=False):
         alike = [(one.links, other.links) for one, other in zip(earlier.nodes(), later.nodes(), strict=True)]
         for had, has in alike:

@@ -144,9 +144,8 @@ class _Changing:
         return True
 
     async def _is_wanted(self) -> bool:
-        """Release 0.4.0 may confirm without a new version."""
-        stored, wanted = await self._host.store_read(CONFIGURATION), self._trial.wanted.encode()
-        return stored is not None and stored.data in (wanted, confirmed(self._trial, wanted))
+        stored = await self._host.store_read(CONFIGURATION)
+        return stored is not None and stored.data in (self._trial.wanted.encode(), confirmed(self._trial))
 
     async def _confirm(self, run: Run) -> str:
         if await self._host.trial() is not None:

@@ -66,11 +66,14 @@ def lasts_s(confirm_s: int, steps: int) -> int:
     return left_s
 
 
-def check_whole(trial: Trial, configuration: bytes) -> None:
+def check_whole(trial: Trial, version: int) -> None:
     """Raises Conflict while steps remain, because a link that was removed to change its addresses would stay
-    removed."""
-    if conf.parse(configuration).config_version < conf.parse(trial.wanted).config_version:
+    removed, and once a revert has begun. `version` is the highest one of corosync.conf that this node has."""
+    wanted = conf.parse(trial.wanted).config_version
+    if version < wanted:
         raise Conflict(Message("The links are still being changed. Confirm the change once that is done."))
+    if version > wanted:
+        raise Conflict(Message("The link change is already being reverted."))
 
 
 def is_on_trial(trial: Trial, local: conf.Document) -> bool:
@@ -80,11 +83,9 @@ def is_on_trial(trial: Trial, local: conf.Document) -> bool:
     return local.config_version < fallback.config_version and addresses_in(local).items() <= known
 
 
-def confirmed(trial: Trial, configuration: bytes) -> bytes:
+def confirmed(trial: Trial) -> bytes:
     """A node that misses the confirmation reverts on its own, and the higher version of its file must not win later."""
-    return conf.render(
-        conf.raise_version(conf.parse(configuration), conf.parse(trial.fallback).config_version)
-    ).encode()
+    return conf.render(conf.raise_version(conf.parse(trial.wanted), conf.parse(trial.fallback).config_version)).encode()
 
 
 def is_fallback(tree: Tree, local: conf.Document) -> bool:

@@ -9,6 +9,8 @@ from collections.abc import Mapping, Sequence
 
 from cluster.corosync import conf
 from cluster.errors import NotFound, Unavailable
+from cluster.health.releases import CONFIRMS_LINKS_BY_VERSION
+from cluster.membership import versions
 from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import way_back
@@ -46,15 +48,17 @@ class NodeLinkHost(ChangingHost):
         return link_trial.decode(self._local_store.tree.read(link_trial.PATH))
 
     async def confirm(self) -> None:
-        data = self._local_store.tree.read(link_trial.PATH)
+        store, older = self._local_store, await self._host.members_before(CONFIRMS_LINKS_BY_VERSION)
+        data = store.tree.read(link_trial.PATH)
         if data is None:
             raise NotFound(Message("No link change is pending."))
-        current = self._local_store.tree.read(CONFIGURATION) or b""
         operations: list[AnyOperation] = [Expect(link_trial.PATH, digest_of(data)), Remove(link_trial.PATH)]
         if (trial := link_trial.decode(data)) is not None:
-            link_trial.check_whole(trial, current)
-            final = link_trial.confirmed(trial, current)
-            operations += [Expect(CONFIGURATION, digest_of(current)), Write(CONFIGURATION, final)]
+            newest = versions.newest(store.document(), store.own_copy())
+            link_trial.check_whole(trial, newest.config_version if newest else 0)
+            operations.append(Expect(CONFIGURATION, digest_of(trial.wanted.encode())))
+            if not older or len(store.replica.members) < len(store.nodes()):
+                operations.append(Write(CONFIGURATION, link_trial.confirmed(trial)))
         await self._commit(operations)
         with contextlib.suppress(Unavailable):  # only the version is new, and `ConfigReloader` retries
             await self._host.activate_configuration()

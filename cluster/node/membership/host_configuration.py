@@ -67,6 +67,7 @@ class HostConfiguration(NodeService):
             self.on_start()
 
     def on_commit(self) -> None:
+        self._notice_new_process()
         if (local := self.store.own_copy()) is None:
             return
         if local.source != self._outdated:
