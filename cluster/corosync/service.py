@@ -78,7 +78,11 @@ class CorosyncService:
             await self._start_unit()
         else:
             self._start_child()
-        await self._wait_for_answer()
+        try:
+            await self._wait_for_answer()
+        except Unavailable:
+            await self._give_up()
+            raise
 
     async def stop(self, timeout_s: float | None = None) -> None:
         """Stop it in order; after a while, end it. One that does not run is stopped."""
@@ -167,12 +171,11 @@ class CorosyncService:
             if self._child is None and self.running_pid() is None:
                 raise _Ended(f"corosync exited before it responded: {self._last_words()}")
             if loop.time() > deadline_s:
-                await self._give_up()
                 raise Unavailable(f"corosync does not answer after {START_TIMEOUT_S:g} s: {self._last_words()}")
             await asyncio.sleep(PAUSE_S)
 
     async def _give_up(self) -> None:
-        """A corosync that we started and that does not answer is not left behind; one we found is not ours to end."""
+        """Ends a child that has never answered. A corosync that hangs later is restarted by `StalledRing`."""
         if self._child is not None:
             self._child.kill()
             await self._wait_until_gone(KILL_TIMEOUT_S)
