@@ -247,3 +247,10 @@ def test_a_node_with_a_full_disk_takes_its_new_name(life):
     world.boot(host)
     assert host.node == "renamed" and host.log.read_text().count("was renamed to") == 1
     invariants.settle(world)
+
+
+@pytest.mark.exhaustive
+def test_a_node_passes_on_its_higher_version_although_no_store_has_saved_its_rename():
+    with life_of() as life:
+        steps = ("join@962", "rename-node+invalid-edit@599", "-invalid-edit@134")
+        assert [life.run(step) for step in steps] == [OK] * len(steps)

@@ -23,6 +23,7 @@ from cluster.node.certificates import certificate_authority, custom, first_start
 from cluster.node.membership import reachability
 from cluster.node.options import Options
 from cluster.node.store.local_store import LocalStore
+from cluster.replica.operations import Rename
 
 CERTIFICATES_MAX = 3
 
@@ -122,8 +123,11 @@ class MemberQueries:
         return msgspec.convert(status, MembershipStatus)
 
     def _own_certificates(self) -> list[bytes]:
-        """The certificates that the members may have for this node: uncommitted, current and archived."""
-        name, tree = self.options.name, self.store.tree
+        """The certificates that the members may have for this node: uncommitted, current and archived.
+
+        After a power cut, this node's rename may be only in the log, and the certificate under the former name."""
+        name, tree, machine = self.options.name, self.store.tree, self.store.replica.machine
         path = first_start.certificate_paths(name)[0]
-        kept = filter(None, (tree.read(path), tree.read(tombstone.archived(path, name))))
-        return [*self.store.replica.machine.uncommitted_writes(path), *kept][:CERTIFICATES_MAX]
+        moves = (each for each in machine.uncommitted_operations() if isinstance(each, Rename))
+        paths = (*(each.source for each in moves if each.target == path), path, tombstone.archived(path, name))
+        return [*machine.uncommitted_writes(path), *filter(None, map(tree.read, paths))][:CERTIFICATES_MAX]
