@@ -13,7 +13,8 @@ from cluster.control.blocking import BlockingClient
 from cluster.control.replication_requests import ReplicationJobs
 from demo.visitor import ROOT
 from tests.datacenter import test_launcher_services as launcher
-from tests.datacenter.served import Served, eventually
+from tests.datacenter.served import Served
+from tests.waiting import wait_until
 
 state = launcher.state
 
@@ -53,7 +54,7 @@ def test_a_node_imports_none_of_its_own_code_after_preloading(command: str, stat
     arguments = [sys.executable, "-v", *command.split(), "--web", *launcher.node_options(state)]
     with launcher.running(arguments, log) as process:
         node = Served(process, state, launcher.PORT)
-        eventually(lambda: launcher.answers(node), 40)
+        wait_until(lambda: launcher.answers(node))
         assert node.request("GET", "/")[0].status == 200
         at_start = imported(log)
         preload(state)
@@ -76,7 +77,7 @@ def test_the_daemon_imports_a_subsystem_for_its_first_request(state):
     on_demand = {replication, "cluster.node.devices.handlers", "datacenter.api.table"}
     log, socket = state / "log", state / "alpha/control.sock"
     with launcher.running([sys.executable, "-v", "-m", "quire", "node", *launcher.node_options(state)], log):
-        eventually(socket.exists, 40)
+        wait_until(socket.exists)
         assert on_demand & imported(log) == set()
         assert BlockingClient(socket).call(ReplicationJobs("root@pam")) == []
         assert on_demand & imported(log) == {replication}

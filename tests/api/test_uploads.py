@@ -11,8 +11,9 @@ import pytest
 from requests import Request
 
 from tests.api.fake_node import CSRF, ROOT, TICKETS, UPID
-from tests.datacenter.served import Served, all_of, eventually, serving
+from tests.datacenter.served import Served, all_of, serving
 from tests.places import own_port
+from tests.waiting import wait_until
 
 PATH = "/api2/json/nodes/alpha/storage/{}/upload"
 SIGNED_IN = {"Cookie": "PVEAuthCookie=" + quote(next(iter(TICKETS)), safe=""), "CSRFPreventionToken": CSRF[ROOT]}
@@ -80,7 +81,7 @@ def test_what_comes_only_in_part_is_not_kept(server: Served) -> None:
         line.recv(1000)
         line.sendall(body[: len(body) // 2])
         assert len(waiting(server)) == 1
-    eventually(lambda: waiting(server) == [])
+    wait_until(lambda: waiting(server) == [])
 
 
 def test_a_body_without_a_file_is_said_so(server: Served) -> None:

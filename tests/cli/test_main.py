@@ -11,7 +11,7 @@ from pathlib import Path
 import pytest
 
 from tests.cli.node import ROOT, UPID, Task, command, environment, node, pvecm
-from tests.control.sockets import until
+from tests.waiting import until
 
 
 async def test_apiver_prints_one_number(tmp_path: Path) -> None:
@@ -99,7 +99,7 @@ async def test_leaving_leaves_the_task_running_and_says_its_name(tmp_path: Path)
         process = await asyncio.create_subprocess_exec(
             *heeding, *command("create", "demo"), stderr=asyncio.subprocess.PIPE, cwd=ROOT, env=environment(socket)
         )
-        await until(lambda: task.looks > 0, 20)
+        await until(lambda: task.looks > 0)
         process.send_signal(signal.SIGINT)
         _, err = await asyncio.wait_for(process.communicate(), 20)
     assert process.returncode == 130

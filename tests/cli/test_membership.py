@@ -15,8 +15,8 @@ from cluster.control.pinned import PORT
 from cluster.errors import Conflict, InvalidInput, OutcomeUnknown
 from cluster.secret import Secret
 from tests.cli.node import UPID, Task, answering, command, environment, node, pvecm
-from tests.control.sockets import until
 from tests.control.tls import api, certificate, tls_server
+from tests.waiting import until
 
 PASSWORD = "correct horse battery staple"
 FINGERPRINT = certificate()[1]
@@ -184,7 +184,7 @@ async def test_the_password_is_in_no_argument_and_no_environment(tmp_path: Path)
         )
         assert process.stdin is not None
         process.stdin.write(f"{PASSWORD}\n".encode())
-        await until(lambda: bool(task.asked), 20)
+        await until(lambda: bool(task.asked))
         about = Path(f"/proc/{process.pid}")
         seen = (about / "cmdline").read_bytes() + (about / "environ").read_bytes()
         task.ends("it failed")

@@ -74,13 +74,6 @@ async def raw_client(path: Path) -> AsyncIterator[RawClient]:
         await asyncio.sleep(0)
 
 
-async def until(condition: Callable[[], bool], timeout_s: float = 5.0) -> None:
-    """Poll with a deadline."""
-    async with asyncio.timeout(timeout_s):
-        while not condition():  # noqa: ASYNC110 - the condition is not ours to signal
-            await asyncio.sleep(0.005)
-
-
 def as_user(uid: int, act: Callable[[], object]) -> str:
     """What `act` returns, or how it fails, in a child process of another user. Blocks; needs root."""
     reading, writing = os.pipe()

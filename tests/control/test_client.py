@@ -23,7 +23,8 @@ from cluster.errors import (
     StoreRefusal,
     Unavailable,
 )
-from tests.control.sockets import serving, until
+from tests.control.sockets import serving
+from tests.waiting import until
 
 Ask = Callable[..., Awaitable[Any]]
 

@@ -23,7 +23,8 @@ from cluster.control.framing import FRAME_SIZE_MAX, frame
 from cluster.control.request import Request
 from cluster.control.server import CONNECTIONS_MAX, ControlServer
 from cluster.errors import Conflict, NotFound, StoreRefusal
-from tests.control.sockets import admit_all, as_user, raw_client, serving, until
+from tests.control.sockets import admit_all, as_user, raw_client, serving
+from tests.waiting import until
 
 SOMEBODY = 65534
 PR_SET_DUMPABLE, CLONE_NEWUSER = 4, 0x10000000

@@ -11,7 +11,8 @@ import pytest
 from cluster.control import conversation, status_requests
 from cluster.control.client import Client
 from cluster.errors import NotInCluster
-from tests.control.sockets import raw_client, serving, until
+from tests.control.sockets import raw_client, serving
+from tests.waiting import until
 
 
 @pytest.fixture

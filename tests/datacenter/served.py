@@ -10,7 +10,6 @@ import socket
 import ssl
 import subprocess
 import sys
-import time
 from collections.abc import Iterator
 from contextlib import contextmanager
 from dataclasses import dataclass
@@ -127,11 +126,3 @@ def all_of(line: socket.socket) -> bytes:
         if not part:
             return received
         received += part
-
-
-def eventually(holds: object, timeout_s: float = TIMEOUT_S) -> None:
-    assert callable(holds)
-    deadline = time.monotonic() + timeout_s
-    while not holds():
-        assert time.monotonic() < deadline, "it did not come true in time"
-        time.sleep(0.02)

@@ -15,6 +15,7 @@ from datacenter.access import tickets
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
+from tests.waiting import until
 
 PLACE, MANY = "/datacenter/machines", "/datacenter/machines/many"
 EVERY = "100.101.102"
@@ -82,9 +83,7 @@ async def test_a_guest_that_fails_is_named_and_does_not_stop_the_others(node: Al
     answer = await root.post(f"{MANY}/remove", vmids=EVERY)
     said = text(answer)
     assert answer.status_code == 422 and "VM 101 (mail)" in said and "(web)" not in said
-    async with asyncio.timeout(30):
-        while config(node, 100) or config(node, 102):  # noqa: ASYNC110 - removed by tasks
-            await asyncio.sleep(0.05)
+    await until(lambda: not (config(node, 100) or config(node, 102)))
     assert config(node, 101)
 
 

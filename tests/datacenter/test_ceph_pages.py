@@ -21,6 +21,7 @@ from tests.datacenter.reader import Reader, text
 from tests.datacenter.test_untranslated import marking, unmarked  # noqa: F401
 from tests.node.alone import Alone
 from tests.node.ceph.rig import NETWORK, ROOT, WAIT_S, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 PAGE = "/datacenter/ceph"
@@ -78,7 +79,7 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
     assert await finished(rig, await rig.root.post(retry, **await open_form(rig.root, cancel))) == "OK"
     await shown(rig, "", "Ceph is healthy")
 
-    await rig.until(lambda: has_ceph(rig["alpha"].publisher.current().node("alpha")))
+    await until(lambda: has_ceph(rig["alpha"].publisher.current().node("alpha")))
     assert "Do not reboot" not in await rig.root.page(reverse("maintenance-plan"), node="alpha")
     await run(rig, "flags/set?flag=noout")
     await shown(rig, "", f'href="{PAGE}/configuration">Flags')

@@ -17,8 +17,9 @@ from pathlib import Path
 import pytest
 
 from tests.datacenter.serve_site import LARGE
-from tests.datacenter.served import Served, all_of, eventually, serving, trusting, write_certificate
+from tests.datacenter.served import Served, all_of, serving, trusting, write_certificate
 from tests.places import own_port
+from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 PORT = own_port()
@@ -82,7 +83,7 @@ def test_a_replaced_certificate_is_served_to_new_connections_while_old_ones_go_o
     former = own_server.fingerprint()
     with own_server.line() as line:
         fresh = write_certificate(own_server.folder, "beta")
-        eventually(lambda: own_server.fingerprint() == fresh)
+        wait_until(lambda: own_server.fingerprint() == fresh)
         assert fresh != former
         line.sendall(b"GET /test/x HTTP/1.1\r\nHost: a\r\nConnection: close\r\n\r\n")
         assert all_of(line).startswith(b"HTTP/1.1 200")

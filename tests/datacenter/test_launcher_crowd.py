@@ -10,8 +10,9 @@ from pathlib import Path
 
 import pytest
 
-from tests.datacenter.served import ADDRESS, Served, eventually, serving, trusting
+from tests.datacenter.served import ADDRESS, Served, serving, trusting
 from tests.places import own_port
+from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 PORT = own_port()
@@ -68,4 +69,4 @@ def test_t48_a_request_that_trickles_in_is_given_up(server: Served) -> None:
             except TimeoutError:
                 return False
 
-        eventually(given_up, 40)
+        wait_until(given_up)

@@ -16,6 +16,7 @@ from datacenter.web import forward
 from datacenter.web.forward import GROUP, PENDING_MAX, Forwarder
 from tests import redis_server
 from tests.places import own_port
+from tests.waiting import until
 
 REDIS_PORT = own_port()
 
@@ -41,12 +42,6 @@ class Unreliable:
         if self.broken:
             raise ConnectionError("no Redis here")
         self.taken.append(message["change"]["number"])
-
-
-async def until(holds: Callable[[], bool]) -> None:
-    async with asyncio.timeout(10):
-        while not holds():  # noqa: ASYNC110
-            await asyncio.sleep(0.01)
 
 
 async def test_changes_reach_the_group_in_order_with_their_source() -> None:

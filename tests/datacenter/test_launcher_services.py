@@ -25,9 +25,10 @@ from cluster.control.blocking import BlockingClient
 from cluster.control.status_requests import Status
 from datacenter.web.forward import GROUP
 from tests import redis_server
-from tests.datacenter.served import ADDRESS, ROOT, Served, eventually
+from tests.datacenter.served import ADDRESS, ROOT, Served
 from tests.datacenter.websocket_line import TEXT, WebSocketLine
 from tests.places import own_port
+from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 
@@ -89,7 +90,7 @@ def sign_in(node: Served) -> dict[str, str]:
 
 def first_light(node: Served) -> None:
     """Sign in, create a cluster, and see it on API and page; what the page is told live goes through its socket."""
-    eventually(lambda: answers(node), 40)
+    wait_until(lambda: answers(node))
     headers = sign_in(node)
     _, page = node.request("GET", "/", headers=headers)
     assert b"Cluster" in page
@@ -99,7 +100,7 @@ def first_light(node: Served) -> None:
         _, body = node.request("GET", f"/api2/json/nodes/alpha/tasks/{quote(upid, safe='')}/status", headers=headers)
         return json.loads(body)["data"].get("exitstatus")
 
-    eventually(lambda: outcome() is not None, 30)
+    wait_until(lambda: outcome() is not None)
     assert outcome() == "OK"
     _, body = node.request("GET", "/api2/json/cluster/status", headers=headers)
     assert json.loads(body)["data"][0]["name"] == "demo"
@@ -139,7 +140,7 @@ def test_daemon_and_pages_can_be_two_services_with_only_the_socket_between_them(
             headers = sign_in(node)
         assert node.request("GET", "/api2/json/version", headers=headers)[0].status == 503
         with running(manage("runnode", *node_options(state)), state / "log2"):
-            eventually(lambda: node.request("GET", "/api2/json/version", headers=headers)[0].status == 200)
+            wait_until(lambda: node.request("GET", "/api2/json/version", headers=headers)[0].status == 200)
             hears_figures(node)
 
 
@@ -254,7 +255,7 @@ def test_a_node_that_starts_before_its_network_waits_for_the_address_and_says_so
             waiting = f"waiting for the address {address}, which this machine does not have yet"
             assert listener.recv(200) == f"EXTEND_TIMEOUT_USEC=30000000\nSTATUS={waiting}".encode()
             daemon = BlockingClient(state / "alpha/control.sock")
-            eventually(lambda: daemon.call(Status())["cluster"]["host_notes"], 20)
+            wait_until(lambda: daemon.call(Status())["cluster"]["host_notes"])
             assert daemon.call(Status())["cluster"]["host_notes"][0]["short"] == "Address missing on alpha"
             add = [
                 "nsenter",
@@ -272,7 +273,7 @@ def test_a_node_that_starts_before_its_network_waits_for_the_address_and_says_so
             while (said := listener.recv(200)).startswith(b"EXTEND_TIMEOUT"):
                 pass
             assert said == f"READY=1\nSTATUS=serving {address} port {PORT}".encode()
-            eventually(lambda: not daemon.call(Status())["cluster"]["host_notes"], 20)
+            wait_until(lambda: not daemon.call(Status())["cluster"]["host_notes"])
     assert (state / "log").read_text().count(waiting) == 1
 
 

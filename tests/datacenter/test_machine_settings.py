@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -10,7 +9,6 @@ from typing import Any
 
 import pytest
 
-from cluster.deadline import time_limit
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.node.outgoing.web_file import WebFiles
@@ -21,6 +19,7 @@ from tests.datacenter.guest_list import wait_for_statuses
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 from tests.node.outgoing.web import served
+from tests.waiting import until
 
 FILE, CONTAINER_FILE = "nodes/alpha/qemu-server/100.conf", "nodes/alpha/lxc/200.conf"
 WEB = "name: web\ncores: 2\nmemory: 512\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1\nwarp: 9\n"
@@ -54,12 +53,6 @@ def root(node: Alone) -> Reader:
 def config(node: Alone, file: str = FILE) -> dict[str, str]:
     kind = Kind.CONTAINER if "/lxc/" in file else Kind.MACHINE
     return parse(node.daemon.local_store.tree.read(file) or b"", kind).main
-
-
-async def until(condition) -> None:
-    async with time_limit(30):
-        while not await condition():  # noqa: ASYNC110
-            await asyncio.sleep(0.05)
 
 
 async def shows(user: Reader, url: str, words: str) -> None:

@@ -19,6 +19,7 @@ from cluster.engine.corosync_connection import Connection
 from cluster.errors import Busy, CorosyncError, Unavailable
 from lab import Lab, corosync
 from lab.inside import run_inside
+from tests.waiting import until
 
 pytestmark = pytest.mark.corosync
 
@@ -33,12 +34,6 @@ def ring(hosts: Lab) -> Iterator[Lab]:
 
 def on_alpha(hosts: Lab, work: Callable[[], Coroutine[Any, Any, Any]]) -> Any:
     return run_inside(hosts, "alpha", lambda: asyncio.run(work()))
-
-
-async def until(true: Callable[[], bool]) -> None:
-    async with asyncio.timeout(20):
-        while not true():  # noqa: ASYNC110 - real processes are what is waited for
-            await asyncio.sleep(0.01)
 
 
 def test_without_corosync_a_start_ends_in_a_sentence_and_a_late_corosync_is_waited_for(hosts: Lab) -> None:

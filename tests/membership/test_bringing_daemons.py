@@ -7,9 +7,10 @@ import pytest
 from cluster.control.membership_requests import JoinCluster, JoinInfo, Plan, PlanImport, UndoJoin
 from cluster.control.task_requests import TaskLog
 from cluster.secret import Secret
-from tests.membership.test_killed_daemon import PASSWORD, Node, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, Node
 from tests.membership.test_leaving_daemons import finish, pair, state
-from tests.node.trio import SOON_S, await_read, read, write
+from tests.node.trio import await_read, read, write
+from tests.waiting import wait_until
 
 __all__ = ["pair"]
 pytestmark = [pytest.mark.slow]
@@ -32,5 +33,5 @@ def test_what_a_node_had_comes_along_and_is_its_own_again_once_the_join_is_undon
     assert read(alpha, GUEST.format("alpha")) == "name: of-alpha\n"
 
     assert finish(beta, beta.client.call(UndoJoin())["upid"]).startswith(("OK", "WARNINGS"))
-    wait_until(lambda: state(beta)["store"]["writable"], SOON_S, "beta is on its own")
+    wait_until(lambda: state(beta)["store"]["writable"], "beta is on its own")
     assert read(beta, GUEST.format("beta")) == "name: of-beta\n"

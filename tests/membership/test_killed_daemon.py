@@ -5,7 +5,6 @@ import os
 import signal
 import subprocess
 import sys
-import time
 from itertools import pairwise
 from pathlib import Path
 
@@ -20,15 +19,14 @@ from cluster.control.task_requests import TaskList
 from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash
-from demo.visitor import pause_after_s
 from tests import preloaded
 from tests.places import own_network
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 ROOT = Path(__file__).resolve().parents[2]
 PASSWORD = "correct horse battery"
-READY_S = 40.0
 WORKFLOW_S = 60.0
 NETWORK = own_network()
 
@@ -45,7 +43,7 @@ class Node:
 
     def start(self, dies_at: str = "", **environment: str) -> None:
         self.start_without_waiting(dies_at, **environment)
-        wait_until(lambda: self.is_ready(), READY_S, f"{self.name} is ready")
+        wait_until(lambda: self.is_ready(), f"{self.name} is ready")
 
     def start_without_waiting(self, dies_at: str = "", **environment: str) -> None:
         self.state.mkdir(exist_ok=True)
@@ -113,14 +111,6 @@ def unversioned(data: bytes) -> bytes:
     return b"\n".join(line for line in data.split(b"\n") if b"config_version" not in line)
 
 
-def wait_until(condition, timeout_s: float, what: str) -> None:
-    began_s = time.monotonic()
-    while not condition():
-        waited_s = time.monotonic() - began_s
-        assert waited_s < timeout_s, f"not within {timeout_s:g} s: {what}"
-        time.sleep(pause_after_s(waited_s))
-
-
 @pytest.fixture
 def node(tmp_path):
     """Fresh stand-alone nodes on one wire, ended whatever happens."""
@@ -143,7 +133,7 @@ def finished(node: Node) -> bool:
 
 def create(node: Node) -> None:
     node.client.call(CreateCluster("demo"))
-    wait_until(lambda: finished(node), WORKFLOW_S, "created")
+    wait_until(lambda: finished(node), "created")
     assert node.last_task()["status"] == "OK"
 
 
@@ -216,14 +206,14 @@ def test_killed_while_joining_both_sides_are_as_before_and_the_next_try_succeeds
         begin_join(beta, alpha)
         wait_for_death(beta)
         beta.start(following)
-        wait_until(lambda: not (beta.state / "workflow.json").exists(), 20, f"{death}: taken back")
+        wait_until(lambda: not (beta.state / "workflow.json").exists(), f"{death}: taken back")
         assert (alpha.everything(), beta.everything()) == before, death
         assert "All changes were rolled back" in str(beta.last_task()["status"]), death
     begin_join(beta, alpha)
-    wait_until(lambda: finished(beta), WORKFLOW_S, "joined")
+    wait_until(lambda: finished(beta), "joined")
     assert beta.last_task()["status"] == "OK"
-    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha", "beta"}, 20, "both see both")
-    wait_until(lambda: alpha.files() == beta.files(), 20, "one store")
+    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha", "beta"}, "both see both")
+    wait_until(lambda: alpha.files() == beta.files(), "one store")
     secrets_stay_where_they_belong(alpha, beta)
 
 
@@ -241,14 +231,14 @@ def test_a_member_killed_while_it_adds_a_node_adds_it_on_the_next_try(node):
         alpha.start(death)
         begin_join(beta, alpha)
         wait_for_death(alpha)
-        wait_until(lambda: finished(beta), WORKFLOW_S, f"{death}: the join has ended")
+        wait_until(lambda: finished(beta), f"{death}: the join has ended")
         assert beta.last_task()["status"] != "OK" and beta.everything() == before, death
         alpha.start()
     begin_join(beta, alpha)
-    wait_until(lambda: finished(beta), WORKFLOW_S, "joined")
+    wait_until(lambda: finished(beta), "joined")
     assert beta.last_task()["status"] == "OK"
-    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha3", "beta3"}, 20, "both see both")
-    wait_until(lambda: alpha.files() == beta.files(), 20, "one store")
+    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha3", "beta3"}, "both see both")
+    wait_until(lambda: alpha.files() == beta.files(), "one store")
 
 
 def test_killed_when_the_join_was_complete_the_node_is_a_member(node):
@@ -259,6 +249,6 @@ def test_killed_when_the_join_was_complete_the_node_is_a_member(node):
     begin_join(beta, alpha)
     wait_for_death(beta)
     beta.start()
-    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha2", "beta2"}, 30, "both see both")
+    wait_until(lambda: alpha.nodes_online() == beta.nodes_online() == {"alpha2", "beta2"}, "both see both")
     assert beta.last_task()["status"] == "OK"
-    wait_until(lambda: "nodes/beta2/pve-ssl.pem" in alpha.files(), 30, "a certificate of the cluster's")
+    wait_until(lambda: "nodes/beta2/pve-ssl.pem" in alpha.files(), "a certificate of the cluster's")

@@ -25,9 +25,10 @@ from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, Unauthent
 from cluster.membership import roles
 from cluster.membership.removal import tombstone
 from cluster.node.access.passwords import prepare_hash
-from tests.membership.test_killed_daemon import PASSWORD, READY_S, Node, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, Node
 from tests.node.trio import finish, join
 from tests.node.trio import trio as woken
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow]
 
@@ -95,10 +96,10 @@ def test_a_node_leaves_keeps_its_content_and_comes_back_under_its_name(trio):
         alpha.client.call(CheckTicket(own))
     write(gamma, "keyboard: fr\n")
     for node in (alpha, beta):
-        wait_until(lambda node=node: node.nodes_online() == {"alpha", "beta"}, 10, "the two others go on")
+        wait_until(lambda node=node: node.nodes_online() == {"alpha", "beta"}, "the two others go on")
     write(beta, "keyboard: en-us\n")
     assert join(gamma, beta) == "OK"
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, 10, "gamma is back")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, "gamma is back")
     assert gamma.files()["datacenter.cfg"] == b"keyboard: en-us\n"
 
 
@@ -112,7 +113,7 @@ def test_a_join_is_undone_and_the_node_is_what_it_was_before(pair, point):
     if point:
         beta.stop()
         beta.start(dies_at=point)
-        wait_until(lambda: state(beta)["store"]["writable"], 20, "beta is back")
+        wait_until(lambda: state(beta)["store"]["writable"], "beta is back")
         beta.client.call(UndoJoin())
         assert beta.process is not None
         beta.process.wait(30)
@@ -120,7 +121,7 @@ def test_a_join_is_undone_and_the_node_is_what_it_was_before(pair, point):
         beta.start()
     assert finish(beta, beta.client.call(UndoJoin())["upid"]) == "OK"
     assert beta.everything() == before and state(beta)["name"] == ""
-    wait_until(lambda: alpha.nodes_online() == {"alpha"}, 20, "alpha goes on alone")
+    wait_until(lambda: alpha.nodes_online() == {"alpha"}, "alpha goes on alone")
     with pytest.raises(NotFound):
         beta.client.call(UndoJoin())
     assert beta.client.call(FormerStores())["copies"]
@@ -139,8 +140,8 @@ def test_a_daemon_killed_while_removing_or_taking_that_back_finishes_on_the_next
     ]:
         alpha.stop()
         alpha.start(dies_at=point)
-        wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, 20, "both are here")
-        wait_until(lambda: state(alpha)["store"]["writable"], 20, "alpha writes")
+        wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, "both are here")
+        wait_until(lambda: state(alpha)["store"]["writable"], "alpha writes")
         with pytest.raises(Unavailable):  # the connection ends with the daemon
             alpha.client.call(request, timeout_s=30)
         assert alpha.process is not None
@@ -150,9 +151,9 @@ def test_a_daemon_killed_while_removing_or_taking_that_back_finishes_on_the_next
         with contextlib.suppress(NotFound, Conflict):  # it is done already
             alpha.client.call(request, timeout_s=30)
         listed = {"alpha", "beta"} | ({"gamma"} if request is undoing else set())
-        wait_until(lambda listed=listed: {node["name"] for node in state(beta)["nodes"]} == listed, 20, point)
+        wait_until(lambda listed=listed: {node["name"] for node in state(beta)["nodes"]} == listed, point)
     gamma.start()
-    wait_until(lambda: gamma.nodes_online() == {"alpha", "beta", "gamma"}, 30, "gamma is back")
+    wait_until(lambda: gamma.nodes_online() == {"alpha", "beta", "gamma"}, "gamma is back")
     write(gamma, "keyboard: de\n")
 
 
@@ -174,8 +175,8 @@ def test_a_removed_node_says_so_is_read_only_also_after_a_restart_and_may_leave_
         with pytest.raises(error):
             alpha.client.call(RemoveNode(wrong))
     assert alpha.client.call(RemoveNode("gamma"), timeout_s=30) == {"warnings": []}
-    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], 10, "gamma says so")
-    wait_until(lambda: not state(gamma)["store"]["writable"], 10, "gamma is read-only")
+    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], "gamma says so")
+    wait_until(lambda: not state(gamma)["store"]["writable"], "gamma is read-only")
     write(beta, "keyboard: de\n")
     gamma.stop()
     gamma.is_ready = lambda: has_a_problem(gamma)
@@ -189,10 +190,10 @@ def test_a_removed_node_says_so_is_read_only_also_after_a_restart_and_may_leave_
 def test_a_live_node_whose_removal_is_taken_back_at_once_is_a_member_again(trio):
     alpha, _, gamma = trio
     alpha.client.call(RemoveNode("gamma"), timeout_s=30)
-    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], 20, "gamma says so")
+    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], "gamma says so")
     alpha.client.call(UndoRemoval("gamma"), timeout_s=30)
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, 60, "gamma is back")
-    wait_until(lambda: state(gamma)["store"]["writable"], 60, "gamma writes")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, "gamma is back")
+    wait_until(lambda: state(gamma)["store"]["writable"], "gamma writes")
     assert not state(gamma)["problem"]
 
 
@@ -200,7 +201,7 @@ def test_of_two_live_nodes_one_removes_the_other_and_can_still_write(trio):
     alpha, beta, gamma = trio
     for name in ("gamma", "beta"):
         alpha.client.call(RemoveNode(name), timeout_s=30)
-    wait_until(lambda: state(alpha)["store"]["writable"], 10, "alpha alone is the majority")
+    wait_until(lambda: state(alpha)["store"]["writable"], "alpha alone is the majority")
     write(alpha, "keyboard: de\n")
     assert [node["name"] for node in state(alpha)["nodes"]] == ["alpha"]
 
@@ -208,9 +209,9 @@ def test_of_two_live_nodes_one_removes_the_other_and_can_still_write(trio):
 def test_a_dead_node_is_removed_and_leaving_without_quorum_needs_force(trio):
     alpha, beta, gamma = trio
     gamma.stop()
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, 20, "gamma is gone")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, "gamma is gone")
     alpha.client.call(RemoveNode("gamma"), timeout_s=30)
-    wait_until(lambda: len(state(beta)["nodes"]) == 2, 20, "beta knows")
+    wait_until(lambda: len(state(beta)["nodes"]) == 2, "beta knows")
     # A later node named beta would inherit the role, or be refused as an unfinished replacement.
     past = {
         roles.witness_path("beta"): b"",
@@ -219,7 +220,7 @@ def test_a_dead_node_is_removed_and_leaving_without_quorum_needs_force(trio):
     for path, data in past.items():
         alpha.client.call(StoreWrite(path, data))
     beta.stop()
-    wait_until(lambda: not state(alpha)["store"]["writable"], 20, "alpha has lost its quorum")
+    wait_until(lambda: not state(alpha)["store"]["writable"], "alpha has lost its quorum")
     assert "Use force" in leave(alpha)
     assert leave(alpha, force=True).startswith("WARNINGS")
     assert past.keys().isdisjoint(alpha.files())
@@ -234,13 +235,13 @@ def test_a_daemon_killed_while_leaving_finishes_by_leaving_again(trio, point):
     alpha, _, gamma = trio
     gamma.stop()
     gamma.start(dies_at=point)
-    wait_until(lambda: gamma.nodes_online() == {"alpha", "beta", "gamma"}, 20, "gamma is back")
+    wait_until(lambda: gamma.nodes_online() == {"alpha", "beta", "gamma"}, "gamma is back")
     gamma.client.call(LeaveCluster())
     assert gamma.process is not None
     gamma.process.wait(30)
     gamma.is_ready = lambda: has_a_problem(gamma)
     gamma.start()
-    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], 10, "gamma says so")
+    wait_until(lambda: "removed from the cluster demo" in state(gamma)["problem"], "gamma says so")
     assert leave(gamma) == "OK"
     assert state(gamma)["name"] == "" and alpha.nodes_online() == {"alpha", "beta"}
 
@@ -250,25 +251,25 @@ def test_a_machine_that_was_removed_while_off_learns_it_at_its_start_and_comes_b
     key = gamma.state / "corosync/authkey"
     former = key.read_bytes()
     gamma.stop()
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, 20, "gamma is gone")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, "gamma is gone")
     alpha.client.call(RemoveNode("gamma"), timeout_s=30)
     for node in (alpha, beta):
         own = node.state / "corosync/authkey"
-        wait_until(lambda own=own: own.read_bytes() != former, 20, "the key it knew is replaced")
+        wait_until(lambda own=own: own.read_bytes() != former, "the key it knew is replaced")
     gamma.is_ready = lambda: has_a_problem(gamma)
     gamma.start()
     assert "removed from the cluster demo" in state(gamma)["problem"]
     assert key.read_bytes() == former and not state(gamma)["store"]["writable"]
     assert alpha.client.call(UndoRemoval("gamma"), timeout_s=30) == {"warnings": []}
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, 30, "gamma is back")
-    wait_until(lambda: state(gamma)["store"]["writable"], 20, "gamma writes")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta", "gamma"}, "gamma is back")
+    wait_until(lambda: state(gamma)["store"]["writable"], "gamma writes")
     assert key.read_bytes() != former and not state(gamma)["problem"]
 
 
 def test_a_machine_told_of_its_removal_leaves_without_force_and_keeps_that_through_restarts(trio):
     alpha, beta, gamma = trio
     gamma.stop()
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, 20, "gamma is gone")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, "gamma is gone")
     alpha.client.call(RemoveNode("gamma"), timeout_s=30)
     gamma.is_ready = lambda: has_a_problem(gamma)
     for _ in range(2):
@@ -290,7 +291,7 @@ def test_a_copy_of_a_member_under_another_name_says_what_it_is_and_can_join_as_i
     delta = Node("delta", 104, tmp_path)
     pair.append(delta)
     delta.start_without_waiting()
-    wait_until(lambda: has_a_problem(delta), READY_S, "delta says what it is")
+    wait_until(lambda: has_a_problem(delta), "delta says what it is")
     said = state(delta)["problem"]
     assert "named delta" in said and "alpha" in said and "run Leave cluster on it" in said
     with pytest.raises(NoQuorum) as refused:

@@ -13,12 +13,12 @@ from cluster.control.token_requests import TokenCreate, TokenRows
 from cluster.engine import wire
 from cluster.node.access.passwords import prepare_hash
 from cluster.secret import Secret
-from tests.membership.test_killed_daemon import PASSWORD, Node, wait_for_death, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, Node, wait_for_death
 from tests.membership.test_leaving_daemons import finish
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow]
 NAMES = ("alpha", "beta", "gamma", "delta", "epsilon", "zeta", "eta", "theta")
-SOON_S = 150.0
 
 
 def test_seven_nodes_join_at_once_with_one_token_and_get_ids_of_their_own(tmp_path: Path) -> None:
@@ -29,7 +29,7 @@ def test_seven_nodes_join_at_once_with_one_token_and_get_ids_of_their_own(tmp_pa
         for node in nodes:
             node.start_without_waiting()
         for node in nodes:
-            wait_until(node.is_ready, SOON_S, f"{node.name} is ready")
+            wait_until(node.is_ready, f"{node.name} is ready")
         assert finish(first, first.client.call(CreateCluster("demo"))["upid"]) == "OK"
         text = first.client.call(TokenCreate("rack", uses=7))["invitation"]
         shown = first.client.call(DecodeInvitation(text))
@@ -37,7 +37,7 @@ def test_seven_nodes_join_at_once_with_one_token_and_get_ids_of_their_own(tmp_pa
             shown["address"], shown["fingerprint"], token=Secret(shown["token"]), cluster_uuid=shown["cluster_uuid"]
         )
         begun = {node: node.client.call(asked)["upid"] for node in joiners}
-        wait_until(lambda: first.nodes_online() == set(NAMES), SOON_S, "all are members")
+        wait_until(lambda: first.nodes_online() == set(NAMES), "all are members")
         assert {finish(node, upid) for node, upid in begun.items()} <= {"OK", "WARNINGS: 1"}
         ids = [node["node_id"] for node in first.client.call(Status())["cluster"]["nodes"]]
         assert len(set(ids)) == len(NAMES)
@@ -68,11 +68,11 @@ def test_killed_on_either_side_a_join_with_a_token_is_taken_back_and_the_token_s
         assert "removes the node again" in finish(beta, beta.client.call(asked)["upid"])
         wait_for_death(alpha)
         alpha.start()
-        wait_until(lambda: alpha.client.call(TokenRows())[0]["state"] == "good", SOON_S, "its use is given back")
+        wait_until(lambda: alpha.client.call(TokenRows())[0]["state"] == "good", "its use is given back")
         beta.client.call(asked)
         wait_for_death(beta)
         beta.start()
-        wait_until(lambda: not (beta.state / "workflow.json").exists(), SOON_S, "taken back")
+        wait_until(lambda: not (beta.state / "workflow.json").exists(), "taken back")
         assert beta.everything() == before and alpha.nodes_online() == {"alpha"}
         (row,) = alpha.client.call(TokenRows())
         assert (row["state"], row["used_by"]) == ("good", [])

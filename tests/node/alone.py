@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import contextlib
 from collections.abc import AsyncIterator
 from dataclasses import replace
@@ -16,6 +15,7 @@ from cluster.control.store_requests import StoreWrite
 from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
+from tests.waiting import until
 
 CHEAP = argon2.PasswordHasher(time_cost=1, memory_cost=8, parallelism=1)
 AnyWrite = Write | Mkdir | Remove | Rename | Touch
@@ -27,9 +27,7 @@ class Alone:
 
     async def has_keys(self) -> None:
         """The node makes its own in whatever store it gets."""
-        async with asyncio.timeout(30):
-            while self.daemon.local_store.tree.find("nodes/alpha/pve-ssl.pem") is None:  # noqa: ASYNC110 - no event tells it
-                await asyncio.sleep(0.01)
+        await until(lambda: self.daemon.local_store.tree.find("nodes/alpha/pve-ssl.pem") is not None)
 
     async def ask(self, request: Request) -> Any:
         return await self.daemon.handlers[type(request)](request)

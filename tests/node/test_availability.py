@@ -14,6 +14,7 @@ from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.node.availability.fence_devices import devices
 from cluster.secret import Secret
 from tests.node.alone import alone
+from tests.waiting import until
 
 
 @pytest.fixture
@@ -22,12 +23,6 @@ async def node(tmp_path: Path):
         for vmid in (100, 101):
             await running.write(f"nodes/alpha/qemu-server/{vmid}.conf", f"name: guest{vmid}\nmemory: 64\n")
         yield running
-
-
-async def until(condition) -> None:
-    async with asyncio.timeout(60):
-        while not await condition():  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.02)
 
 
 async def wait_for_state(node, vmid: int, state: str, status: str) -> None:

@@ -2,10 +2,9 @@
 
 from __future__ import annotations
 
-import asyncio
 import os
 import shutil
-from collections.abc import AsyncIterator, Callable, Iterator
+from collections.abc import AsyncIterator, Iterator
 from pathlib import Path
 from typing import Any
 
@@ -28,6 +27,7 @@ from tests.node.access.test_requests import PASSWORD, ROOT
 from tests.node.access.test_second_factors import code, finish, half, with_authenticator
 from tests.node.alone import Alone, alone
 from tests.node.certificates.test_custom import CURVE, pair
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 CAUSES = {"space": "is full. Free up disk space", "inodes": "has no free inodes. Delete"}
@@ -64,12 +64,6 @@ def add_image(disk: Path, size: int) -> Path:
     (disk / "vz/template/iso").mkdir(parents=True, exist_ok=True)
     (image := disk / "vz/template/iso/old.iso").write_bytes(bytes(size))
     return image
-
-
-async def until(condition: Callable[[], object]) -> None:
-    async with asyncio.timeout(30):
-        while not condition():  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.01)
 
 
 async def finished(node: Alone, request: Any) -> tuple[str, list[str]]:

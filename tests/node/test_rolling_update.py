@@ -6,10 +6,10 @@ import pytest
 
 from cluster import codec
 from cluster.control.update_requests import ControlUpdate, RollingUpdate, Turn
-from cluster.node.polling import until
 from cluster.node.updates import steps
 from cluster.updates import rolling
 from tests.node.alone import alone
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -22,7 +22,7 @@ async def node(tmp_path):
 
 async def ended(node):
     read = node.daemon.updates.record.read
-    await until(lambda: read().state != "running", 60, "the update did not end")
+    await until(lambda: read().state != "running", "the update did not end")
     return read()
 
 

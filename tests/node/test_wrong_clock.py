@@ -34,6 +34,7 @@ from tests.node.aging import let_pass
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -133,7 +134,7 @@ async def test_a_misdated_snapshot_is_not_deleted_as_the_oldest(office):
         let_pass(office.daemon.ages, 3600)
         with clock(offset_s):
             await scheduler.start_due()
-            await office.until(lambda: not scheduler.running)
+            await until(lambda: not scheduler.running)
         names = office.daemon.guests.files.find(100).config.snapshots.keys()
         created += names - set(created)
     assert len(created) == 3 and set(created[-2:]) <= names
@@ -211,7 +212,7 @@ async def test_a_forwarded_call_is_valid_by_the_other_nodes_clock(made_trio, tmp
         alpha = rig["alpha"]
         await rig.ask(UserAdd(ROOT, ALICE, PASSWORD))
         await alpha.access.sessions.end_all(ALICE, ROOT)
-        await rig.until(lambda: ALICE in rig["beta"].access.directory.sessions().ended)
+        await until(lambda: ALICE in rig["beta"].access.directory.sessions().ended)
         row = await rig.ask(sessions.Login(ALICE, PASSWORD))
         credentials = {
             "Cookie": Secret(f"PVEAuthCookie={quote(row['ticket'], safe='')}"),

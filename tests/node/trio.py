@@ -16,7 +16,8 @@ from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash
 from tests import leaks
-from tests.membership.test_killed_daemon import PASSWORD, WORKFLOW_S, Node, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, Node
+from tests.waiting import wait_until
 
 SOON_S = 60.0  # on two busy cores; a few seconds on idle ones
 
@@ -33,8 +34,8 @@ def make_trio(folder: Path) -> Path:
         assert finish(nodes[0], nodes[0].client.call(CreateCluster("demo"))["upid"]) == "OK"
         assert [join(node, nodes[0]) for node in nodes[1:]] == ["OK", "OK"]
         # The joins' sign-ins are stored later. A write that the shutdown interrupts would show up as a conflict.
-        wait_until(lambda: (entry_of(nodes[0], "priv/sessions.cfg") or "").count("root@pam") >= 2, SOON_S, "sessions")
-        wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
+        wait_until(lambda: (entry_of(nodes[0], "priv/sessions.cfg") or "").count("root@pam") >= 2, "sessions")
+        wait_until(lambda: one_store(nodes), "the three agree")
     return folder
 
 
@@ -50,7 +51,7 @@ def trio(made: Path, folder: Path, kept: bool = False, **environments: dict[str,
         for node in nodes:
             node.environment = dict(leaks.KEPT) if kept else {}
             node.start_without_waiting(**environments.get(node.name, {}))
-        wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
+        wait_until(lambda: one_store(nodes), "the three agree")
         yield nodes
 
 
@@ -68,7 +69,7 @@ def running(folder: Path) -> Iterator[list[Node]]:
 
 def finish(node: Node, upid: str) -> str:
     """How the task ended."""
-    wait_until(lambda: node.client.call(TaskStatus(upid))["end_time_s"] is not None, WORKFLOW_S, upid)
+    wait_until(lambda: node.client.call(TaskStatus(upid))["end_time_s"] is not None, upid)
     return str(node.client.call(TaskStatus(upid))["status"])
 
 
@@ -94,7 +95,7 @@ def read(node: Node, path: str) -> str:
 
 def await_read(node: Node, path: str, text: str) -> None:
     """What another node wrote arrives here, too."""
-    wait_until(lambda: entry_of(node, path) == text, SOON_S, f"{path} on {node.name}")
+    wait_until(lambda: entry_of(node, path) == text, f"{path} on {node.name}")
 
 
 def entry_of(node: Node, path: str) -> str | None:

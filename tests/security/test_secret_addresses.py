@@ -22,10 +22,11 @@ from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.reader import Reader, text
 from tests.node.alerts.test_delivery import mail_server, mail_to
-from tests.node.alerts.test_retries import FAILED, wait_until
+from tests.node.alerts.test_retries import FAILED
 from tests.node.alone import alone
 from tests.security.listener import listening
 from tests.security.populated import ROOT, Site
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -298,10 +299,10 @@ async def test_a_retry_does_not_take_a_new_secret_to_the_former_address(site: Si
         with mail_server() as mailbox:  # a notification that one target has received is retried for the others
             await site.node.ask(AlertSet("smtp", "mail", mail_to(mailbox, "a@example.org").properties))
             alerting.task(FAILED)
-            await wait_until(lambda: old.received(OWN) and not alerting.sending)
+            await until(lambda: old.received(OWN) and not alerting.sending)
         await put("ops", new.port, STORED)
         alerting.look(time.time() + 60)
-        await wait_until(lambda: old.received(STORED) or new.received(STORED))
+        await until(lambda: old.received(STORED) or new.received(STORED))
         assert not old.received(STORED)
 
 

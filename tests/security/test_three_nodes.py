@@ -30,9 +30,10 @@ from cluster.node.access.passwords import prepare_hash
 from cluster.secret import Secret
 from demo.visitor import Refused, Visited
 from tests.cast import ALICE, CHARLIE
-from tests.membership.test_killed_daemon import Node, wait_until
+from tests.membership.test_killed_daemon import Node
 from tests.membership.test_leaving_daemons import finish
-from tests.node.trio import NAMES, SOON_S
+from tests.node.trio import NAMES
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -99,7 +100,7 @@ def trio(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Trio]:
         for node in nodes:
             node.start_without_waiting()
         for node in nodes:
-            wait_until(node.is_ready, READY_S, f"{node.name} is ready")
+            wait_until(node.is_ready, f"{node.name} is ready")
         alpha = nodes[0]
         assert finish(alpha, alpha.client.call(CreateCluster("demo"))["upid"]) == "OK"
         for node in nodes[1:]:
@@ -134,7 +135,7 @@ def dead_on_all(trio: Trio, ticket: str, nodes: list[Node]) -> None:
         return False
 
     for node in nodes:
-        wait_until(lambda node=node: refused(node), SOON_S, f"the ticket is dead on {node.name}")
+        wait_until(lambda node=node: refused(node), f"the ticket is dead on {node.name}")
 
 
 @pytest.fixture(scope="module")
@@ -146,7 +147,7 @@ def used(trio: Trio) -> Trio:
     kept.add("API token", alpha.post(f"/access/users/{quote(ALICE)}/token/ci", privsep=0)["value"])
     reader = trio.visited("beta")
     reader.headers = {"Authorization": f"PVEAPIToken={ALICE}!ci={kept.known['API token']}"}
-    wait_until(lambda: answers(reader), SOON_S, "the token is good on beta")
+    wait_until(lambda: answers(reader), "the token is good on beta")
     code = kept.add("TOTP secret", pyotp.random_base32())
     address = f"otpauth://totp/Quire:alice?secret={code}&issuer=Quire"
     node.client.call(
@@ -190,12 +191,12 @@ def test_t23_a_user_who_is_disabled_is_signed_out_on_every_node(trio: Trio) -> N
     ticket = alpha.client.call(Login("bob@pve", Secret(trio.canaries.known["password"])))["ticket"]
     bob.sign_in()
     for node in trio.nodes:
-        wait_until(lambda node=node: good(node, ticket), SOON_S, f"good on {node.name}")
+        wait_until(lambda node=node: good(node, ticket), f"good on {node.name}")
     alpha.client.call(ask.UserChange(ROOT, "bob@pve", enable=False))
     dead_on_all(trio, ticket, trio.nodes)
     there = trio.visited("gamma", "bob@pve")
     there.headers = bob.headers
-    wait_until(lambda: not answers(there), SOON_S, "the site of gamma refuses it too")
+    wait_until(lambda: not answers(there), "the site of gamma refuses it too")
 
 
 def test_t23_signing_out_a_new_password_and_removal_end_tickets_on_every_node(trio: Trio) -> None:
@@ -204,7 +205,7 @@ def test_t23_signing_out_a_new_password_and_removal_end_tickets_on_every_node(tr
     def ticket_of(user: str) -> str:
         ticket = str(alpha.client.call(Login(user, password))["ticket"])
         for node in trio.nodes:
-            wait_until(lambda node=node: good(node, ticket), SOON_S, f"good on {node.name}")
+            wait_until(lambda node=node: good(node, ticket), f"good on {node.name}")
         return ticket
 
     alpha.client.call(ask.UserAdd(ROOT, CHARLIE, password=password))
@@ -223,10 +224,10 @@ def test_t23_a_token_that_is_taken_away_is_dead_on_every_node(trio: Trio) -> Non
     made = alpha.client.call(ask.TokenAdd(ROOT, ROOT, "short", privsep=False))
     shown = ask.CheckToken(f"{made['full-tokenid']}={made['value']}")
     for node in trio.nodes:
-        wait_until(lambda node=node: takes(node, shown), SOON_S, f"good on {node.name}")
+        wait_until(lambda node=node: takes(node, shown), f"good on {node.name}")
     alpha.client.call(ask.TokenRemove(ROOT, ROOT, "short"))
     for node in trio.nodes:
-        wait_until(lambda node=node: not takes(node, shown), SOON_S, f"dead on {node.name}")
+        wait_until(lambda node=node: not takes(node, shown), f"dead on {node.name}")
 
 
 def takes(node: Node, shown: ask.CheckToken) -> bool:
@@ -242,11 +243,11 @@ def test_t25_tickets_end_everywhere_when_a_node_is_taken_out(trio: Trio) -> None
     ticket = gamma.client.call(Login(ROOT, Secret(trio.canaries.known["password"])))["ticket"]
     assert good(alpha, ticket) and good(beta, ticket)
     gamma.stop()
-    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, SOON_S, "gamma is seen off")
+    wait_until(lambda: alpha.nodes_online() == {"alpha", "beta"}, "gamma is seen off")
     alpha.client.call(RemoveNode("gamma"), 60)
     dead_on_all(trio, ticket, [alpha, beta])
     again = alpha.client.call(Login(ROOT, Secret(trio.canaries.known["password"])))["ticket"]
-    wait_until(lambda: good(beta, again), SOON_S, "a ticket of the new key is good on both")
+    wait_until(lambda: good(beta, again), "a ticket of the new key is good on both")
 
 
 def good(node: Node, ticket: str) -> bool:

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import threading
-import time
 from collections.abc import Callable
 from pathlib import Path
 from typing import Any
@@ -124,9 +123,3 @@ class Scribe:
     def rows(self, table: str) -> int:
         with read_transaction(self.path) as connection:
             return int(connection.execute(f"SELECT count(*) FROM {table}").fetchone()[0])  # noqa: S608
-
-    def wait_until(self, condition: Callable[[], bool]) -> None:
-        until_s = time.monotonic() + DEADLINE_S
-        while not condition():
-            assert time.monotonic() < until_s, "timed out"
-            time.sleep(0.02)

@@ -15,6 +15,7 @@ from cluster.replica.operations import Mkdir, Write
 from cluster.store import schema
 from cluster.store.disk import open_disk
 from tests.store.scribe import Scribe, read_back
+from tests.waiting import wait_until
 
 FLIPS = 300
 
@@ -29,7 +30,7 @@ def written(tmp_path_factory: pytest.TempPathFactory) -> tuple[Path, DurableStat
     scribe.settle()
     scribe.commit()
     scribe.disk.trim(keep_entries=30)
-    scribe.wait_until(lambda: scribe.rows("log") == 30)
+    wait_until(lambda: scribe.rows("log") == 30)
     for number in range(3):
         scribe.append(Write("motd", b"%d" % number))
     scribe.disk.close()

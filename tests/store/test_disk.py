@@ -31,6 +31,7 @@ from cluster.store import conflicts, lineage, schema, writer
 from cluster.store import disk as store
 from cluster.store.base import first_point
 from tests.store.scribe import EPOCH, LINEAGE, Scribe, read_back
+from tests.waiting import wait_until
 
 # --- opening ----------------------------------------------------------------------------------------------------------
 
@@ -171,7 +172,7 @@ def test_an_electorate_change_is_saved_immediately(scribe: Scribe, monkeypatch: 
     scribe.append(body=encode_body(ElectorateChange({1: 1}, {1: 1, 2: 1})))
     scribe.settle()
     scribe.commit()
-    scribe.wait_until(lambda: scribe.disk.load().snapshot.electorate == {1: 1, 2: 1})
+    wait_until(lambda: scribe.disk.load().snapshot.electorate == {1: 1, 2: 1})
 
 
 def test_request_results_expire_after_a_day_as_in_memory(scribe: Scribe) -> None:
@@ -280,7 +281,7 @@ def test_a_trimmed_log_still_has_every_content_and_knows_where_it_begins(scribe:
     scribe.settle()
     expected = scribe.disk.load()
     scribe.disk.trim(keep_entries=2)
-    scribe.wait_until(lambda: scribe.rows("log") == 2)
+    wait_until(lambda: scribe.rows("log") == 2)
     assert scribe.disk.history((entries[3].point,), entries[9].point) is None
     assert scribe.disk.history((entries[8].point,), entries[9].point) == (entries[8].point, (entries[9],))
     durable = scribe.disk.load()
@@ -294,7 +295,7 @@ def test_only_applied_entries_are_trimmed(scribe: Scribe) -> None:
     waiting = [scribe.append(Write("motd", b"%d" % number)) for number in range(5)]
     scribe.disk.trim(keep_bytes=0, keep_entries=0)
     scribe.settle()
-    scribe.wait_until(lambda: scribe.rows("log") == 5)
+    wait_until(lambda: scribe.rows("log") == 5)
     assert scribe.disk.load().suffix == tuple(waiting)
 
 
@@ -306,7 +307,7 @@ def test_changes_are_listed_newest_first_with_their_author(scribe: Scribe) -> No
     scribe.settle()
     committed = scribe.commit()
     scribe.disk.trim(keep_bytes=1 << 30)
-    scribe.wait_until(lambda: scribe.rows("history") == 3)
+    wait_until(lambda: scribe.rows("history") == 3)
     changes = scribe.changes()
     assert [change.point for change in changes] == [committed[3].point, committed[1].point, committed[0].point]
     assert (changes[0].user, changes[0].door, changes[0].node_id, changes[0].time_ms) == ("alice@pve", "api", 1, 4000)

@@ -18,7 +18,7 @@ from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.store.mount.commits import PROPOSALS_MAX
 from tests.store.mounted import Mounted, mounted
 from tests.store.test_mount_errors import errno_of
-from tests.store.test_mount_files import until
+from tests.waiting import wait_until
 
 
 @pytest.fixture(scope="module")
@@ -47,7 +47,7 @@ def in_flight(mount: Mounted, call: Callable[[], object]) -> Iterator[Future[int
     with ThreadPoolExecutor() as pool:
         try:
             result = pool.submit(errno_of, call)
-            until(lambda: mount.command("waiting") == 1, "nothing was proposed")
+            wait_until(lambda: mount.command("waiting") == 1, "nothing was proposed")
             yield result
         finally:
             mount.command("hold", False)
@@ -178,7 +178,7 @@ def test_a_redirection_keeps_an_append_that_its_node_has_not_seen_yet(mount: Mou
         other.write(b"theirs")
         with in_flight(mount, other.close) as appended:
             closed = pool.submit(errno_of, file.close)
-            until(lambda: mount.command("waiting") == 2, "the file is not being closed")
+            wait_until(lambda: mount.command("waiting") == 2, "the file is not being closed")
     assert (appended.result(), closed.result(), mount.content(path.name)) == (0, errno.ESTALE, b"theirs")
 
 
@@ -188,7 +188,7 @@ def test_close_waits_for_the_flush_of_a_duplicate(mount: Mounted, path: Path) ->
         with in_flight(mount, lambda: flush(file)) as first:
             mount.command("requests")
             second = pool.submit(errno_of, file.close)
-            until(lambda: "flush" in mount.command("requests"), "the file is not being closed")
+            wait_until(lambda: "flush" in mount.command("requests"), "the file is not being closed")
             mount.command("fail", "no-quorum")
         assert first.result() == second.result() == errno.EACCES
 
@@ -288,7 +288,7 @@ def test_a_burst_of_closes_waits_instead_of_failing(mount: Mounted, path: Path) 
     mount.command("hold", True)
     with ThreadPoolExecutor(len(paths)) as pool:
         written = pool.map(lambda one: one.write_bytes(b"x"), paths)
-        until(all_are_closing, "not all files are being closed")
+        wait_until(all_are_closing, "not all files are being closed")
         mount.command("hold", False)
         assert sum(written) == len(paths)
     assert {mount.content(one.name) for one in paths} == {b"x"}

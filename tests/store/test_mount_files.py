@@ -5,13 +5,13 @@ from __future__ import annotations
 import errno
 import os
 import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.store.mounted import Mounted, mounted
+from tests.waiting import wait_until
 
 VIRTUAL = {"local", "qemu-server", "lxc", "openvz", ".version", ".members", ".vmlist", ".clusterlog", ".rrd", ".debug"}
 Reader = Callable[[Path], bytes]
@@ -42,13 +42,6 @@ def folder(mount: Mounted, request: pytest.FixtureRequest) -> Path:
 def read_elsewhere(mount: Mounted) -> Iterator[Reader]:
     with mount.other_reader() as read:
         yield read
-
-
-def until(true: Callable[[], bool], why: str) -> None:
-    deadline = time.monotonic() + 10
-    while not true():
-        assert time.monotonic() < deadline, why
-        time.sleep(0.005)
 
 
 def test_a_closed_file_is_one_change_in_the_store(mount: Mounted, folder: Path) -> None:
@@ -194,7 +187,7 @@ def test_other_readers_see_the_whole_old_or_the_whole_new_content(
         file.write(b"new, and longer than what was there before")
         assert os.fstat(file.fileno()).st_size == 46
         assert read_elsewhere(path) == b"old old old"
-    until(
+    wait_until(
         lambda: read_elsewhere(path) == b"new new, and longer than what was there before", "the new content is missing"
     )
 
@@ -231,7 +224,7 @@ def test_a_write_during_a_flush_is_not_lost(mount: Mounted, folder: Path) -> Non
         mount.command("hold", True)
         flushing = threading.Thread(target=os.close, args=(os.dup(file.fileno()),))
         flushing.start()
-        until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
+        wait_until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
         file.write(b"two")
         mount.command("hold", False)
         flushing.join(10)
@@ -257,7 +250,7 @@ def test_a_listing_is_cached_until_the_directory_changes(mount: Mounted, folder:
     for number in range(300):
         mount.put(f"{folder.name}/file-{number:04}", b"")
     names = [f"file-{number:04}" for number in range(300)]
-    until(lambda: sorted(os.listdir(folder)) == names, "not all are listed")
+    wait_until(lambda: sorted(os.listdir(folder)) == names, "not all are listed")
 
     def asked() -> int:
         mount.command("requests")
@@ -265,11 +258,11 @@ def test_a_listing_is_cached_until_the_directory_changes(mount: Mounted, folder:
             assert sorted(os.listdir(folder)) == names
         return sum(mount.command("requests").values())
 
-    until(lambda: asked() == 0, "it is asked for again and again")
+    wait_until(lambda: asked() == 0, "it is asked for again and again")
     mount.put(f"{folder.name}/file-0300", b"")
-    until(lambda: sorted(os.listdir(folder)) == [*names, "file-0300"], "a new file is not listed")
+    wait_until(lambda: sorted(os.listdir(folder)) == [*names, "file-0300"], "a new file is not listed")
     mount.command("remove", f"{folder.name}/file-0000")
-    until(lambda: sorted(os.listdir(folder)) == [*names[1:], "file-0300"], "a removed file is listed")
+    wait_until(lambda: sorted(os.listdir(folder)) == [*names[1:], "file-0300"], "a removed file is listed")
 
 
 def test_close_invalidates_the_cached_listing_and_content(mount: Mounted, folder: Path, read_elsewhere: Reader) -> None:
@@ -295,16 +288,16 @@ def test_links_and_negative_lookups_are_cached(mount: Mounted, folder: Path) -> 
             assert not (folder / "absent").exists()
         return sum(mount.command("requests").values())
 
-    until(lambda: asked() == 0, "they are asked for again and again")
+    wait_until(lambda: asked() == 0, "they are asked for again and again")
     mount.put(f"{folder.name}/absent", b"x")
-    until(lambda: (folder / "absent").exists(), "what was made stays absent")
+    wait_until(lambda: (folder / "absent").exists(), "what was made stays absent")
 
 
 def test_an_open_file_stays_readable_after_a_remote_delete(mount: Mounted, folder: Path) -> None:
     (folder / "file").write_bytes(b"content")
     with open(folder / "file", "rb", buffering=0) as file:
         mount.command("remove", f"{folder.name}/file")
-        until(lambda: not (folder / "file").exists(), "a removed file stays")
+        wait_until(lambda: not (folder / "file").exists(), "a removed file stays")
         assert os.fstat(file.fileno()).st_size == 7
         assert file.read() == b"content"
 
@@ -313,16 +306,16 @@ def test_an_open_file_stays_readable_after_a_remote_delete(mount: Mounted, folde
 def test_a_store_replaced_by_another_shows_nothing_of_the_old(mount: Mounted, told: bool) -> None:
     mount.command("replace", {"one": "old one", "two": "old two", "three": "old three"}, True)
     assert {name: (mount.path / name).read_text() for name in ("one", "two")} == {"one": "old one", "two": "old two"}
-    until((mount.path / "three").exists, "a name that the kernel has cached as absent stays absent")
+    wait_until((mount.path / "three").exists, "a name that the kernel has cached as absent stays absent")
     assert os.stat(mount.path / "three").st_size == 9
     mount.command("replace", {"two": "new", "one": "old"}, told)  # with the same inodes for other names
     mount.put("one", b"new one")
-    until(
+    wait_until(
         lambda: (mount.path / "one").read_text() == "new one" and (mount.path / "two").read_text() == "new",
         "the old content stays",
     )
-    until(lambda: {"one", "two"} == {*os.listdir(mount.path)} - VIRTUAL, "the old names stay")
-    until(lambda: not (mount.path / "three").exists(), "an old file stays")
+    wait_until(lambda: {"one", "two"} == {*os.listdir(mount.path)} - VIRTUAL, "the old names stay")
+    wait_until(lambda: not (mount.path / "three").exists(), "an old file stays")
 
 
 def test_late_invalidations_never_expose_another_files_content(mount: Mounted) -> None:
@@ -343,7 +336,7 @@ def test_late_invalidations_never_expose_another_files_content(mount: Mounted) -
 def test_stores_replaced_one_after_the_other_never_show_a_file_under_another_s_name(mount: Mounted) -> None:
     names = ["one", "two", "three", "four"]
     mount.command("replace", dict.fromkeys(names, ""), True)
-    until(lambda: all((mount.path / name).exists() for name in names), "a name that was missing stays so")
+    wait_until(lambda: all((mount.path / name).exists() for name in names), "a name that was missing stays so")
     for turn in range(200):
         names.append(names.pop(0))
         mount.command("replace", {name: f"{name:5} {turn}" for name in names}, True)
@@ -373,17 +366,19 @@ def test_remote_writes_are_visible(mount: Mounted, folder: Path) -> None:
     for number in range(30):
         data = b"x" * number
         mount.put(f"{folder.name}/file", data)
-        until(lambda data=data: (path.read_bytes(), path.stat().st_size) == (data, len(data)), "the old content stays")
+        wait_until(
+            lambda data=data: (path.read_bytes(), path.stat().st_size) == (data, len(data)), "the old content stays"
+        )
 
 
 def test_remote_creates_deletes_and_renames_are_visible(mount: Mounted, folder: Path) -> None:
     assert not (folder / "file").exists()
     mount.put(f"{folder.name}/file", b"x")
-    until(lambda: (folder / "file").exists(), "a new file is missing")
+    wait_until(lambda: (folder / "file").exists(), "a new file is missing")
     mount.command("rename", f"{folder.name}/file", f"{folder.name}/other")
-    until(lambda: not (folder / "file").exists() and (folder / "other").read_bytes() == b"x", "the old name stays")
+    wait_until(lambda: not (folder / "file").exists() and (folder / "other").read_bytes() == b"x", "the old name stays")
     mount.command("remove", f"{folder.name}/other")
-    until(lambda: not (folder / "other").exists() and os.listdir(folder) == [], "a removed file stays")
+    wait_until(lambda: not (folder / "other").exists() and os.listdir(folder) == [], "a removed file stays")
 
 
 def test_a_remote_replacement_invalidates_the_cache(mount: Mounted, folder: Path) -> None:
@@ -392,18 +387,18 @@ def test_a_remote_replacement_invalidates_the_cache(mount: Mounted, folder: Path
     assert path.read_bytes() == b"old"
     mount.put(f"{folder.name}/tmp", b"new")
     mount.command("rename", f"{folder.name}/tmp", f"{folder.name}/file")
-    until(lambda: path.read_bytes() == b"new", "the old file stays")
+    wait_until(lambda: path.read_bytes() == b"new", "the old file stays")
 
 
 def test_modes_follow_the_quorum_at_once(mount: Mounted, folder: Path) -> None:
     (folder / "file").write_bytes(b"x")
     assert (folder / "file").stat().st_mode & 0o777 == 0o640
     mount.command("writable", False)
-    until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o440, "still writable")
-    until(lambda: folder.stat().st_mode & 0o777 == 0o555, "still writable")
+    wait_until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o440, "still writable")
+    wait_until(lambda: folder.stat().st_mode & 0o777 == 0o555, "still writable")
     assert os.lstat(mount.path / "local").st_mode & 0o200 == 0
     mount.command("writable", True)
-    until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o640, "still read-only")
+    wait_until(lambda: (folder / "file").stat().st_mode & 0o777 == 0o640, "still read-only")
 
 
 def test_a_stalled_cluster_does_not_stop_reading(mount: Mounted, folder: Path, read_elsewhere: Reader) -> None:

@@ -10,8 +10,7 @@ import signal
 import subprocess
 import sys
 import threading
-import time
-from collections.abc import Callable, Iterator
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -21,17 +20,10 @@ from cluster.control.status_requests import ClusterLog, Status
 from cluster.control.store_requests import StoreList, StoreRead, StoreWrite
 from cluster.errors import QuireError, StoreRefusal
 from tests.store.mounted import ROOT, Mounted, force_unmount, mounted, start
+from tests.waiting import wait_until
 
 GONE = (errno.ENOTCONN, errno.ECONNABORTED, errno.ESTALE)
-READY_S = 40.0
 ADDRESS = f"127.72.{os.getpid() % 250 + 1}.1"
-
-
-def until(true: Callable[[], bool], why: str, patience_s: float = 10.0) -> None:
-    deadline = time.monotonic() + patience_s
-    while not true():
-        assert time.monotonic() < deadline, why
-        time.sleep(0.01)
 
 
 def is_mounted(path: Path) -> bool:
@@ -61,7 +53,7 @@ def test_pending_calls_fail_when_the_daemon_is_killed(mount: Mounted) -> None:
     with contextlib.suppress(OSError), open(mount.path / "file", "rb") as reader:  # its own close is refused, too
         writer = threading.Thread(target=write)
         writer.start()
-        until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
+        wait_until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
         mount.server.kill()
         writer.join(10)
         assert not writer.is_alive() and told and told[0] in GONE
@@ -90,10 +82,10 @@ def test_a_pending_mkdir_blocks_neither_invalidations_nor_the_daemons_exit(
     mount.command("hold", True)
     maker = threading.Thread(target=make)
     maker.start()
-    until(lambda: mount.command("waiting") > 0, "nothing is made")
+    wait_until(lambda: mount.command("waiting") > 0, "nothing is made")
     mount.command("remove", "folder/file")
     mount.put("other", b"new")
-    until(lambda: (mount.path / "other").read_bytes() == b"new", "a notice waits for another")
+    wait_until(lambda: (mount.path / "other").read_bytes() == b"new", "a notice waits for another")
     mount.server.kill()
     assert mount.server.wait(5) == -signal.SIGKILL
     maker.join(10)
@@ -137,11 +129,11 @@ def test_a_mount_in_use_is_left_alone(mount: Mounted) -> None:
 def test_a_killed_writer_does_not_affect_others(mount: Mounted) -> None:
     mount.command("hold", True)
     writer = subprocess.Popen([sys.executable, "-c", f"open({str(mount.path / 'new')!r}, 'w').write('x')"])
-    until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
+    wait_until(lambda: mount.command("requests").get("flush", 0) > 0, "nothing is flushed")
     writer.kill()
     mount.command("hold", False)
     writer.wait(10)  # the process cannot exit before its last flush has a reply
-    until(lambda: mount.content("new") == b"x", "what was proposed is not done")
+    wait_until(lambda: mount.content("new") == b"x", "what was proposed is not done")
     (mount.path / "other").write_bytes(b"y")
 
 
@@ -190,7 +182,7 @@ class Node:
                 [sys.executable, "manage.py", "runnode", *arguments],
                 cwd=ROOT, stdin=subprocess.DEVNULL, stdout=log, stderr=log,
             )  # fmt: skip
-        until(self.is_ready, "the node is not ready", READY_S)
+        wait_until(self.is_ready, "the node is not ready")
 
     def is_ready(self) -> bool:
         assert self.process is not None and self.process.poll() is None, self.log()[-3000:]
@@ -248,7 +240,9 @@ def test_the_mount_of_a_node_is_its_store(node: Node) -> None:
     node.mount.mkdir()
     (node.mount / "left.cfg").write_text("on the disk")
     node.start()
-    until(lambda: bool(node.client.call(Status())["cluster"]["host_notes"]), "the file below the mount is not named")
+    wait_until(
+        lambda: bool(node.client.call(Status())["cluster"]["host_notes"]), "the file below the mount is not named"
+    )
     assert ": left.cfg." in node.client.call(Status())["cluster"]["host_notes"][0]["sentence"]
     assert os.readlink(node.mount / "local") == "nodes/alpha"
     assert (node.mount / "local/pve-ssl.pem").read_bytes() == node.client.call(StoreRead("nodes/alpha/pve-ssl.pem"))[
@@ -266,7 +260,9 @@ def test_the_mount_of_a_node_is_its_store(node: Node) -> None:
     assert shown[".clusterlog"]["data"][:1] == node.client.call(ClusterLog(1))
     changed = json.loads((node.mount / ".version").read_text())["storage.cfg"]
     node.client.call(StoreWrite("storage.cfg", b"dir: local\n"))
-    until(lambda: (node.mount / "storage.cfg").read_text() == "dir: local\n", "a change through the API is missing")
+    wait_until(
+        lambda: (node.mount / "storage.cfg").read_text() == "dir: local\n", "a change through the API is missing"
+    )
     assert json.loads((node.mount / ".version").read_text())["storage.cfg"] == changed + 1
 
 

@@ -14,6 +14,7 @@ from cluster.replica.operations import Mkdir, Remove, Write
 from cluster.store import scrub
 from cluster.store.scrub import Scrub
 from tests.store.scribe import Scribe
+from tests.waiting import wait_until
 
 
 @pytest.fixture
@@ -26,7 +27,7 @@ def scribe(tmp_path: Path) -> Iterator[Scribe]:
     made.settle()
     made.commit()
     made.disk.trim(keep_entries=30)
-    made.wait_until(lambda: made.rows("log") == 30)
+    wait_until(lambda: made.rows("log") == 30)
     yield made
     made.disk.close()
 
@@ -119,7 +120,7 @@ def test_no_slice_is_longer_than_allowed(scribe: Scribe, monkeypatch: pytest.Mon
 def test_a_scrub_writes_nothing(scribe: Scribe) -> None:
     scribe.write("motd", b"the last change for now")
     scribe.disk.trim(keep_entries=30)
-    scribe.wait_until(lambda: not scribe.disk.load().suffix)  # nothing is left to be written
+    wait_until(lambda: not scribe.disk.load().suffix)  # nothing is left to be written
     before = written_bytes()
     assert passed(scribe).findings == []
     assert written_bytes() == before

@@ -24,6 +24,7 @@ from cluster.store.salvage import salvage
 from cluster.store.schema import read_transaction
 from cluster.store.start_blank import replace_with_blank
 from tests.store.scribe import LINEAGE, Scribe, read_back
+from tests.waiting import wait_until
 
 FLIPS = 200
 OURS = Mark(LINEAGE, 1)
@@ -36,7 +37,7 @@ def scribe(tmp_path: Path) -> Scribe:
     for number in range(20):
         made.write(f"file-{number}", b"%d" % number * 50)
     made.disk.trim(keep_entries=20)
-    made.wait_until(lambda: not made.disk.load().suffix)
+    wait_until(lambda: not made.disk.load().suffix)
     for name in ("charlie-1", "charlie-2"):
         made.append(Write(name, b"perhaps nowhere else"))
     made.settle()

@@ -16,6 +16,7 @@ from cluster.store import disk as store
 from cluster.store import write_ahead_log, writer
 from tests.full_disk import small_disk
 from tests.store.scribe import Scribe, read_back
+from tests.waiting import wait_until
 
 
 def test_records_share_a_transaction_and_are_reported_in_order(scribe: Scribe) -> None:
@@ -50,7 +51,7 @@ def test_a_needless_trim_writes_nothing(scribe: Scribe) -> None:
 def test_applied_results_are_saved_after_a_delay(scribe: Scribe) -> None:
     scribe.write("motd", b"hello")
     assert scribe.disk.load().suffix
-    scribe.wait_until(lambda: not scribe.disk.load().suffix)
+    wait_until(lambda: not scribe.disk.load().suffix)
     assert scribe.disk.load().snapshot == scribe.machine.snapshot()
 
 
@@ -62,7 +63,7 @@ def test_applied_results_are_saved_when_enough_have_accumulated(
         scribe.append(Write("motd", b"%d" % number))
     scribe.settle()
     scribe.commit()
-    scribe.wait_until(lambda: not scribe.disk.load().suffix)
+    wait_until(lambda: not scribe.disk.load().suffix)
 
 
 def test_write_out_saves_applied_results_immediately(scribe: Scribe, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -171,5 +172,5 @@ def test_the_store_takes_no_more_memory_than_its_log_budget(scribe: Scribe, monk
         scribe.append(Write("motd", bytes(1000) + b"%d" % number))
     scribe.settle()
     scribe.commit()
-    scribe.wait_until(lambda: scribe.rows("log") < 60)
+    wait_until(lambda: scribe.rows("log") < 60)
     assert scribe.disk.verify() == ()

@@ -5,6 +5,7 @@ import time
 import pytest
 
 from tests.api.on_node.conftest import NODE
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -14,7 +15,7 @@ EXPORT = "/cluster/metrics/export"
 async def test_nodes_guests_and_storages_have_proxmox_ves_metrics(site):
     await site.api("POST", f"{NODE}/qemu", vmid="100", memory="64", start="1")
     await site.api("POST", f"{NODE}/qemu", vmid="101")
-    await site.until(lambda: (node := site.daemon.publisher.state.nodes[0]).sample and node.machines and node.storages)
+    await until(lambda: (node := site.daemon.publisher.state.nodes[0]).sample and node.machines and node.storages)
     rows = {(each["id"], each["metric"]): each for each in (await site.api("GET", EXPORT))["data"]}
     assert rows["qemu/100", "mem_total"]["value"] == 64 << 20
     assert rows["qemu/100", "net_in"]["type"] == rows["node/alpha", "net_out"]["type"] == "derive"

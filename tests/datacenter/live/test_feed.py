@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from dataclasses import replace
 from typing import Any
 
@@ -20,6 +20,7 @@ from datacenter.live import feed as feed_module
 from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Fragments, Item, LogLines, Resync, SendQueue
 from tests.datacenter.fake_daemon import FakeDaemon
+from tests.waiting import until
 
 DEADLINE_S = 15
 
@@ -53,11 +54,6 @@ class FeedHarness:
                 if isinstance(item, kind):
                     return item
 
-    async def until(self, holds: Callable[[], bool]) -> None:
-        async with asyncio.timeout(DEADLINE_S):
-            while not holds():  # noqa: ASYNC110  (another task makes it true)
-                await asyncio.sleep(0.005)
-
     async def close(self) -> None:
         await self.feed.close(self.queue)
         await asyncio.gather(*self._sending, return_exceptions=True)
@@ -82,7 +78,7 @@ async def test_the_feed_loads_a_snapshot_and_then_applies_each_change(harness: F
     daemon, feed = harness.daemon, harness.feed
     assert feed.snapshot is not None and feed.snapshot.number == daemon.number and feed.status.live
     daemon.set_online("gamma", False)
-    await harness.until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
     assert feed.snapshot.cluster.node("gamma").online is False  # type: ignore[union-attr]
     assert isinstance(await harness.take(Fragments), Fragments)
     assert Resync() not in harness.taken[1:]
@@ -93,12 +89,12 @@ async def test_batched_metrics_are_sent_with_the_next_urgent_change(
 ) -> None:
     daemon, feed = harness.daemon, harness.feed
     daemon.form(12)
-    await harness.until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
-    await harness.until(lambda: feed._batch.before is None)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await until(lambda: feed._batch.before is None)
     monkeypatch.setattr(batching, "INTERVAL_S", 3600.0)
     for node in daemon.cluster.nodes:
         daemon.publish("node", replace(node, sample=Sample(2e9, {"cpu": 0.625})))
-    await harness.until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
     daemon.publish("node", replace(daemon.cluster.nodes[2], online=False))
     while "62.5 %" not in "".join(pushed := (await harness.take(Fragments)).messages):
         pass
@@ -137,7 +133,7 @@ async def test_a_daemon_restart_is_detected_by_its_first_change(harness: FeedHar
     daemon.source, daemon.number = "second life", 0
     daemon.cluster = replace(daemon.cluster, name="renamed")
     daemon.set_online("gamma", False)
-    await harness.until(lambda: harness.feed.snapshot is not None and harness.feed.snapshot.source == "second life")
+    await until(lambda: harness.feed.snapshot is not None and harness.feed.snapshot.source == "second life")
     assert harness.feed.snapshot is not None and harness.feed.snapshot.cluster.name == "renamed"
 
 
@@ -153,13 +149,13 @@ async def test_changes_older_than_the_snapshot_are_skipped(harness: FeedHarness)
 async def test_the_feed_pauses_while_the_daemon_is_down_and_then_recovers(harness: FeedHarness) -> None:
     daemon = harness.daemon
     daemon.refusals[status_requests.Status] = Unavailable("The daemon of this node does not answer.")
-    await harness.until(lambda: not harness.feed.status.live)
+    await until(lambda: not harness.feed.status.live)
     assert harness.feed.status.reason == "The daemon of this node does not answer."
     paused_since_s = harness.feed.status.since_s
     item = await harness.take(Fragments)
     assert "The daemon of this node does not answer." in item.messages[0]
     daemon.refusals.clear()
-    await harness.until(lambda: harness.feed.status.live)
+    await until(lambda: harness.feed.status.live)
     assert harness.feed.status.since_s >= paused_since_s
     await harness.take(Resync)
 
@@ -168,19 +164,19 @@ async def test_the_feed_pauses_and_polls_when_changes_are_lost(harness: FeedHarn
     daemon, feed = harness.daemon, harness.feed
     harness.lost = True
     daemon.set_online("gamma", False)
-    await harness.until(lambda: not feed.status.live)
+    await until(lambda: not feed.status.live)
     assert "Push updates are unavailable" in feed.status.reason
-    await harness.until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
     daemon.set_online("beta", False)
-    await harness.until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
+    await until(lambda: feed.snapshot is not None and feed.snapshot.number == daemon.number)
     harness.lost = False
     daemon.sample()
-    await harness.until(lambda: feed.status.live)
+    await until(lambda: feed.status.live)
 
 
 async def test_an_idle_daemon_does_not_pause_the_feed(harness: FeedHarness) -> None:
     asked = len(harness.daemon.asked)
-    await harness.until(lambda: len(harness.daemon.asked) >= asked + 3)
+    await until(lambda: len(harness.daemon.asked) >= asked + 3)
     assert harness.feed.status.live
 
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import subprocess
-from collections.abc import AsyncIterator, Callable
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
@@ -17,6 +17,7 @@ from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Resync
 from tests import redis_server
 from tests.datacenter.fake_daemon import FakeDaemon
+from tests.waiting import until
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow]
 DEADLINE_S = 20
@@ -42,12 +43,6 @@ class Redis:
             self._process.wait()
         self._process = None
         self.socket.unlink(missing_ok=True)
-
-
-async def until(holds: Callable[[], bool]) -> None:
-    async with asyncio.timeout(DEADLINE_S):
-        while not holds():  # noqa: ASYNC110  (another process makes it true)
-            await asyncio.sleep(0.01)
 
 
 @pytest.fixture

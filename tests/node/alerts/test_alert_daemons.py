@@ -10,9 +10,9 @@ import pytest
 
 from cluster.control.alert_requests import Alerts, AlertSet, AlertTest
 from cluster.secret import Secret
-from tests.membership.test_killed_daemon import wait_until
 from tests.node.alerts.test_delivery import Target
-from tests.node.trio import SOON_S, trio
+from tests.node.trio import trio
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -24,20 +24,20 @@ def test_exactly_one_message_though_the_sender_is_killed(made_trio: Path, tmp_pa
         with trio(made_trio, tmp_path) as (alpha, beta, gamma):
             alpha.client.call(AlertSet("webhook", "ops", {"url": f"{target.url}/hook", "local": "1"}, Secret("hush")))
             assert alpha.client.call(AlertTest("webhook", "ops"))["arrived"]
-            wait_until(lambda: beta.client.call(Alerts())["settings"], SOON_S, "beta knows the target")
+            wait_until(lambda: beta.client.call(Alerts())["settings"], "beta knows the target")
             target.asked.clear()
             assert gamma.process is not None and alpha.process is not None
             gamma.process.kill()
             gamma.process.wait()
-            wait_until(lambda: told_of(target, "gamma", "raised"), SOON_S, "a message about gamma")
-            wait_until(lambda: "node-gone" in kinds_on(beta, sent=True), SOON_S, "beta has the mark")
+            wait_until(lambda: told_of(target, "gamma", "raised"), "a message about gamma")
+            wait_until(lambda: "node-gone" in kinds_on(beta, sent=True), "beta has the mark")
             alpha.process.kill()
             alpha.process.wait()
-            wait_until(lambda: told_of(target, "beta", "raised"), 2 * SOON_S, "beta reports that it has no quorum")
-            wait_until(lambda: told_of(target, "alpha", "raised"), SOON_S, "beta reports that alpha is offline")
+            wait_until(lambda: told_of(target, "beta", "raised"), "beta reports that it has no quorum")
+            wait_until(lambda: told_of(target, "alpha", "raised"), "beta reports that alpha is offline")
             gamma.start()
-            wait_until(lambda: told_of(target, "gamma", "over"), SOON_S, "beta reports that gamma is back")
-            wait_until(lambda: told_of(target, "beta", "over"), SOON_S, "beta reports that quorum is back")
+            wait_until(lambda: told_of(target, "gamma", "over"), "beta reports that gamma is back")
+            wait_until(lambda: told_of(target, "beta", "over"), "beta reports that quorum is back")
             assert told_of(target, "beta", "raised") == ["beta has lost quorum: 1 of 3 votes, 2 needed."]
             assert [len(told_of(target, "gamma", word)) for word in ("raised", "over")] == [1, 1]
             assert all(headers["Authorization"] == "Bearer hush" for _, headers, _ in target.asked)

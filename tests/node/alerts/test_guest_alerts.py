@@ -14,6 +14,7 @@ from tests.node.alerts.test_delivery import target
 from tests.node.alerts.test_retries import FAILED
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 __all__ = ["target"]
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
@@ -42,7 +43,7 @@ async def test_each_target_receives_only_its_alerts(tmp_path, target):
             await node.ask(AlertSet("webhook", name, values | route))
         await node.ask(AlertSet("rule", "guest-filesystem", {"threshold": "10"}))
         await daemon.guests.file_systems.poll(time.monotonic())
-        await office.until(lambda: len(target.asked) == 2 and not daemon.alerting.sending)
+        await until(lambda: len(target.asked) == 2 and not daemon.alerting.sending)
         for request in (Alerts, ClusterEvents):
             assert "web (100)" in str(await node.ask(request(user=ROOT)))
             assert "web (100)" not in str(await node.ask(request(user="eve@pve")))
@@ -51,11 +52,11 @@ async def test_each_target_receives_only_its_alerts(tmp_path, target):
         daemon.hypervisor.end(100, "shutdown")
         daemon.hypervisor.crash(101)
         dispatcher = daemon.alerting.dispatcher
-        await office.until(lambda: not any(key.startswith("guest-filesystem") for key in dispatcher.current))
-        await office.until(lambda: len(target.asked) >= 4 and not daemon.alerting.sending)
+        await until(lambda: not any(key.startswith("guest-filesystem") for key in dispatcher.current))
+        await until(lambda: len(target.asked) >= 4 and not daemon.alerting.sending)
         assert len(target.asked) == 4, "the file systems of stopped guests are still full"
         await node.ask(AlertSet("rule", "guest-filesystem", {"disable": "1"}))
-        await office.until(lambda: len(target.asked) == 6)
+        await until(lambda: len(target.asked) == 6)
     full = "A file system of {} is at least 10 % full. (/)".format
     crash = "firing raised critical 101: On alpha, db (101) stopped unexpectedly."
     assert sorted((path, json.loads(body)) for path, _, body in target.asked) == [

@@ -6,12 +6,12 @@ from cluster.control.alert_requests import AlertSet
 from cluster.control.event_requests import ClusterEvents
 from cluster.errors import Unavailable
 from cluster.node.alerts import heartbeat
-from cluster.node.polling import until
 from tests.node.alerts.test_delivery import target
 from tests.node.alerts.test_retries import FAILED
 from tests.node.alone import alone
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import tree_of
+from tests.waiting import until
 
 __all__ = ["target"]
 
@@ -25,7 +25,7 @@ async def test_the_url_is_called_repeatedly_gets_no_alerts_and_a_failure_is_reco
         await node.ask(AlertSet("heartbeat", "uptime", {"url": f"{target.url}/push/key?status=up", "local": "1"}))
         alerting = node.daemon.alerting
         alerting.task(FAILED)
-        await until(lambda: len(target.asked) > 3 and alerting.current and not alerting.sending, 30, "no calls")
+        await until(lambda: len(target.asked) > 3 and alerting.current and not alerting.sending, "no calls")
         events = (await node.ask(ClusterEvents(user="root@pam", kinds=["alert"])))["events"]
     assert {(path, body) for path, _, body in target.asked} == {("/push/key?status=up", b"")}
     failure, alert = sorted(each["sentence"] for each in events)
@@ -43,7 +43,7 @@ async def test_the_url_is_not_called_while_the_store_is_stalled(tmp_path, target
     async with alone(tmp_path / "alpha") as node:
         monkeypatch.setattr(node.daemon.local_store.driver, "barrier", time_out)
         await node.write("alerts.cfg", f"heartbeat: uptime\n\turl {target.url}/push\n\tlocal 1\n")
-        await until(lambda: len(attempts) > 3 or target.asked, 30, "no attempts")
+        await until(lambda: len(attempts) > 3 or target.asked, "no attempts")
     assert target.asked == []
 
 

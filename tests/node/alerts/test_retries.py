@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import asyncio
 import time
-from collections.abc import Callable
 from pathlib import Path
 
 from cluster.control.alert_requests import AlertSet
@@ -12,14 +10,9 @@ from cluster.control.event_requests import ClusterEvents
 from cluster.model import TaskState
 from tests.node.alerts.test_delivery import mail_server, mail_to
 from tests.node.alone import alone
+from tests.waiting import until
 
 FAILED = TaskState("UPID:x", "alpha", 1, 1, 1, "clusterjoin", "", "root@pam", 2, "it broke")
-
-
-async def wait_until(true: Callable[[], bool]) -> None:
-    async with asyncio.timeout(30):
-        while not true():  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.01)
 
 
 async def test_a_refused_recipient_gets_the_mail_later_and_the_others_no_second_one(tmp_path: Path) -> None:
@@ -30,11 +23,11 @@ async def test_a_refused_recipient_gets_the_mail_later_and_the_others_no_second_
             await node.ask(AlertSet("smtp", "ops", where.properties))
             alerting = node.daemon.alerting
             alerting.task(FAILED)
-            await wait_until(lambda: [mail.rcpt_tos for mail in mailbox.mails] == [["a@b.example"]])
-            await wait_until(lambda: not alerting.sending)
+            await until(lambda: [mail.rcpt_tos for mail in mailbox.mails] == [["a@b.example"]])
+            await until(lambda: not alerting.sending)
             mailbox.unknown.clear()
             alerting.look(time.time() + 60)
-            await wait_until(lambda: len(mailbox.mails) == 2 and not alerting.sending)
+            await until(lambda: len(mailbox.mails) == 2 and not alerting.sending)
             assert mailbox.mails[1].rcpt_tos == ["c@d.example"]
             told = (await node.ask(ClusterEvents(user="root@pam", kinds=["alert"])))["events"]
     kept = " ".join(one["sentence"] for one in told)

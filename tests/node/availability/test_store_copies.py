@@ -19,6 +19,7 @@ from cluster.node.guests.lifecycle.deleted import KEPT_S
 from tests.node.aging import let_pass
 from tests.node.ceph.guests import run
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 SID = "vm:100"
 
@@ -56,7 +57,7 @@ async def leave_after_a_missed_removal(rig, monkeypatch):
 
 
 async def leave_after_a_removal(rig, monkeypatch):
-    await rig.until(lambda: rig["beta"].guests.files.kind(101))  # or the removal would find the store changed
+    await until(lambda: rig["beta"].guests.files.kind(101))  # or the removal would find the store changed
     assert await run(rig, RemoveNode("alpha", task=True), "beta") == "OK"
     assert (await run(rig, LeaveCluster())).startswith("WARNINGS")
 
@@ -65,8 +66,8 @@ async def protect(rig, node):
     files = rig["alpha"].ha_files
     assert await run(rig, CreateGuest({"memory": "64"}, 100), node) == "OK"
     await rig.ask(ChangeResource("100", "add"))
-    await rig.until(lambda: (agent := files.agent(node)) and agent.watchdog_s and SID in agent.guards)
-    await rig.until(lambda: SID in rig[node].availability.driver.local.running)
+    await until(lambda: (agent := files.agent(node)) and agent.watchdog_s and SID in agent.guards)
+    await until(lambda: SID in rig[node].availability.driver.local.running)
     return files, rig["alpha"].availability.driver
 
 
@@ -74,7 +75,7 @@ async def next_round(rig):
     role = rig["alpha"].availability.driver.manager.master_role
     role.outcome = None
     await rig["alpha"].host.store_write_all({"round": str(rig["alpha"].local_store.revision).encode()})
-    await rig.until(lambda: role.outcome)
+    await until(lambda: role.outcome)
     return role.outcome
 
 
@@ -86,12 +87,12 @@ async def test_another_nodes_guest_starts_only_after_a_confirmation(made_trio, t
         await copy(rig, monkeypatch)
         monkeypatch.setattr("cluster.availability.master_role.fence_delay_s", lambda *_: 0)
         await rig.ask(Command("arm-ha"))
-        await rig.until(lambda: "beta" in files.status.fences)
+        await until(lambda: "beta" in files.status.fences)
         assert not (await next_round(rig)).status.fences["beta"].proof  # although the lease has expired
         assert (files.owner(SID), files.status.service_status[SID].state) == ("beta", "fence")
 
         await rig.ask(Command("node-is-off", "beta"))
-        await rig.until(lambda: files.owner(SID) == "alpha")
+        await until(lambda: files.owner(SID) == "alpha")
 
 
 @pytest.mark.slow
@@ -102,10 +103,10 @@ async def test_a_guest_that_may_have_failed_over_starts_only_once_ha_is_armed(ma
         await copy(rig, monkeypatch)
         assert (await next_round(rig)).status.service_status[SID].state == "freeze"
         await driver._actions.kill(SID)  # as its watchdog would have
-        await rig.until(lambda: SID not in driver.local.running and files.agent("alpha").mode == "disarm")
+        await until(lambda: SID not in driver.local.running and files.agent("alpha").mode == "disarm")
 
         await rig.ask(Command("arm-ha"))
-        await rig.until(lambda: SID in driver.local.running)
+        await until(lambda: SID in driver.local.running)
 
 
 @pytest.mark.slow
@@ -126,7 +127,7 @@ async def test_no_guest_starts_at_boot_until_ha_is_armed(made_trio, tmp_path, mo
         boot._progress.pending = None  # as after a reboot without quorum
         assert not boot._is_wanted(101)
         await rig.ask(Command("arm-ha"))
-        await rig.until(lambda: not files.status.disarm)
+        await until(lambda: not files.status.disarm)
         boot._progress.pending = None
         assert boot._is_wanted(101)
 
@@ -147,7 +148,7 @@ async def test_a_guest_on_shared_storage_does_not_start_at_boot_without_ha_eithe
         assert node.guests.files.is_here(101) and not node.guests.boot._is_wanted(101)
         assert node.availability.report.summary(0).is_copy
         await rig.ask(Command("arm-ha"))
-        await rig.until(lambda: not node.ha_files.status.disarm)
+        await until(lambda: not node.ha_files.status.disarm)
         node.guests.boot._progress.pending = None
         assert node.guests.boot._is_wanted(101)
 
@@ -195,7 +196,7 @@ async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_t
         host, guests = rig["alpha"].host, rig["alpha"].guests
         await run(rig, LeaveCluster())
         await rig.ask(StorageAdd("root@pam", "san", "dir", {"path": str(tmp_path / "san"), "content": "images"}))
-        await rig.until(lambda: rig["alpha"].storages.room("san"))
+        await until(lambda: rig["alpha"].storages.room("san"))
         assert await run(rig, CreateGuest({"memory": "64", "scsi0": f"{storage}:0.001"}, 100)) == "OK"
         (image,) = tmp_path.rglob("vm-100-disk-0.*")
         await guests.deleted.delete(100, "root@pam")
@@ -204,7 +205,7 @@ async def test_undoing_a_join_protects_a_storage_that_became_shared_since(made_t
         await host.restore_store(backup, keep=True)
         let_pass(guests.ages, KEPT_S)
         guests.deleted.purge_expired()
-        await rig.until(lambda: not guests.tasks.is_held(100))
+        await until(lambda: not guests.tasks.is_held(100))
         assert image.exists()
 
 

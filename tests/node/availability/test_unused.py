@@ -4,6 +4,7 @@ import pytest
 
 from cluster.control.availability_requests import Command
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -16,7 +17,7 @@ async def test_the_status_shows_the_end_of_maintenance_mode(made_trio, tmp_path)
             return (agent := files.agent("beta")) and (agent.mode, files.status.node_status.get("beta"))
 
         await rig.ask(Command("enable-node-maintenance", "beta"))
-        await rig.until(lambda: beta() == ("maintenance", "maintenance"))
+        await until(lambda: beta() == ("maintenance", "maintenance"))
         await rig.ask(Command("disable-node-maintenance", "beta"))
-        await rig.until(lambda: all(each.availability.driver.is_idle for each in rig.daemons.values()))
+        await until(lambda: all(each.availability.driver.is_idle for each in rig.daemons.values()))
         assert beta() == ("active", "online")

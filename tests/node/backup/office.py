@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import subprocess
 from pathlib import Path
 from typing import Any
@@ -61,8 +60,3 @@ class Office:
         await self.ask(UserAdd(ROOT, user))
         for path, role in roles.items():
             await self.ask(AclChange(ROOT, path, [role], users=[user]))
-
-    async def until(self, true: Any) -> None:
-        async with asyncio.timeout(60):
-            while not true():  # noqa: ASYNC110 - no event tells it
-                await asyncio.sleep(0.02)

@@ -18,6 +18,7 @@ from cluster.hypervisor.base import Run
 from cluster.node.daemon import Daemon, Options
 from tests.node.alone import Alone, alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -102,7 +103,7 @@ async def test_a_machine_that_a_killed_daemon_left_shut_down_and_locked_runs_aga
     note = "unfinished-backup: saving\nunfinished-archive: local\nunfinished-run: running\n"
     await office.node.write("nodes/alpha/qemu-server/101.conf", f"lock: backup\n[special:unfinished]\n{note}")
     await office.daemon.guests.recovery.look()
-    await office.until(lambda: office.daemon.backups.records.of(101).failure)
+    await until(lambda: office.daemon.backups.records.of(101).failure)
     assert 101 in await office.daemon.guests.hypervisor.running() and "lock" not in office.values(101)
 
 
@@ -200,7 +201,7 @@ async def test_restic_keeps_backups_with_a_password_that_only_priv_has(office: O
     settings = {"path": str(tmp_path / "way"), "content": "backup", "restic-repository": str(tmp_path / "repository")}
     await office.ask(StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))
     assert "password" not in await office.ask(StorageShow(ROOT, "vault"))
-    await office.until(lambda: office.daemon.storages.room("vault"))
+    await until(lambda: office.daemon.storages.room("vault"))
     volume = await office.back_up(storage="vault")
     await office.ask(VolumeChange(ROOT, "vault", volume.partition(":")[2], "before, after"))
     assert [(each["volid"], each["notes"]) for each in await office.backups("vault")] == [(volume, "before, after")]
@@ -216,7 +217,7 @@ async def test_a_simulated_cluster_has_backups_drills_and_files(tmp_path: Path) 
     await daemon.start()
     try:
         office = Office(Alone(daemon))
-        await office.until(lambda: daemon.local_store.replica.writable)
+        await until(lambda: daemon.local_store.replica.writable)
         await office.done(guests.CreateGuest({"name": "web", "scsi0": "local:8"}, 900, True))
         await daemon.volumes.work("local", "take", source="", content="vztmpl", file="any.tar.zst", size=1)
         await office.done(CreateContainer("local:vztmpl/any.tar.zst", {"hostname": "db"}, 901, start=True))

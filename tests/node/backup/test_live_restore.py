@@ -10,6 +10,7 @@ from cluster.control.storage_requests import StorageChange
 from cluster.errors import Conflict, NotFound, TaskFailed
 from tests.node.backup.office import ROOT
 from tests.node.backup.test_backups import office  # noqa: F401
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -64,5 +65,5 @@ async def test_a_retry_keeps_the_bandwidth_limit(backed_up, monkeypatch, limit_k
     monkeypatch.setattr(node.daemon.guests.hypervisor.backups, "pull", pull)
     assert "is full" in await node.outcome(RestoreBackup(volume, "qemu", 101, live=True, limit_kib_s=limit_kib_s))
     await node.daemon.guests.recovery.look()
-    await node.until(lambda: "lock" not in node.daemon.guests.files.settings(101))
+    await until(lambda: "lock" not in node.daemon.guests.files.settings(101))
     assert [each.args[2] for each in pull.await_args_list] == [limit_kib_s] * 2 and node.holds(101, 1)

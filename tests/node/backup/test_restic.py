@@ -21,6 +21,7 @@ from cluster.node.backup.repositories import Repositories
 from cluster.replica.operations import Write
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -42,7 +43,7 @@ async def office(tmp_path: Path, repository: Path) -> AsyncIterator[Office]:
         await made.machine()
         settings = {"path": str(tmp_path / "staging"), "content": "backup", "restic-repository": str(repository)}
         await made.ask(storages.StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))
-        await made.until(lambda: made.daemon.storages.room("vault"))
+        await until(lambda: made.daemon.storages.room("vault"))
         await made.done(BACK_UP)
         yield made
 
@@ -56,7 +57,7 @@ async def other_backup(office: Office, repository: Path) -> AsyncIterator[None]:
     """It is killed at the end, and leaves a stale lock."""
     with restic("backup", "--stdin") as process:
         try:
-            await office.until(lambda: os.listdir(repository / "locks"))
+            await until(lambda: os.listdir(repository / "locks"))
             yield
         finally:
             process.kill()
@@ -74,7 +75,7 @@ def prunes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 
 async def becomes_inactive(office: Office, reason: str) -> None:
-    await office.until(lambda: (state := office.daemon.storages.state("vault")) and reason in state.reason)
+    await until(lambda: (state := office.daemon.storages.state("vault")) and reason in state.reason)
     assert reason in await office.outcome(BACK_UP)
 
 
@@ -87,7 +88,7 @@ async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(
         protected = await office.back_up(storage="vault", protected="1", notes_template="{{guestname}}, kept")
         run = ask.BackUp({"vmid": "100,101", "storage": "vault", "prune-backups": "keep-last=1"})
         office.upid = (await office.ask(run))["upid"]
-        await office.until(lambda: "Waiting for the lock" in office.log())
+        await until(lambda: "Waiting for the lock" in office.log())
         assert "Finished Backup of VM 101" in office.log()
     assert (await office.daemon.tasks.wait(office.upid, 100)).status == "OK"
     first, *others = await office.backups("vault")
@@ -112,14 +113,14 @@ async def test_a_missing_or_different_repository_is_refused_until_accepted(offic
     ]
     first, second = await asyncio.gather(*(each.accept(request) for each in nodes))
     assert first == second and len(os.listdir(repository / "keys")) == 1, "two nodes at once create one repository"
-    await office.until(lambda: office.daemon.storages.room("vault"))
+    await until(lambda: office.daemon.storages.room("vault"))
     assert await office.backups("vault") == []
 
     shutil.rmtree(repository)
     shutil.move(repository.with_name("unmounted"), repository)
     await becomes_inactive(office, "different restic repository")
     await office.ask(storages.AcceptRepository(ROOT, "vault", keep=True))
-    await office.until(lambda: office.daemon.storages.room("vault"))
+    await until(lambda: office.daemon.storages.room("vault"))
     assert len(await office.backups("vault")) == 1 and len(recorded(office)) == 2
 
 
@@ -143,7 +144,7 @@ async def test_a_repository_from_0_3_0_is_not_recreated_after_a_backup_to_anothe
 ) -> None:
     await office.back_up(storage="local")
     await office.node.change(Write(f"nodes/{office.daemon.options.name}/restic.json", b"{}"))
-    await office.until(lambda: office.daemon.storages.room("vault"))
+    await until(lambda: office.daemon.storages.room("vault"))
     shutil.rmtree(repository)
     assert "is missing" in await office.outcome(BACK_UP)
     assert repository.name not in os.listdir(repository.parent)

@@ -15,6 +15,7 @@ from cluster.node.backup.restore_vms import pool, replies
 from tests.backup.restore_vm.processes import vms_of
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 
 def framed(**reply):
@@ -66,7 +67,7 @@ async def test_a_request_fails_when_its_vm_dies_or_its_backup_is_deleted(tmp_pat
         await office.machine()
         volume = await office.back_up()
         reading = asyncio.create_task(office.daemon.backups.file_restore.chunk(volume, "/scsi0/1/file", 1 << 20))
-        await office.until(lambda: vms_of(os.getpid()))
+        await until(lambda: vms_of(os.getpid()))
         (vm,) = vms_of(os.getpid())
         vm.suspend()
         if event == "killed":

@@ -1,6 +1,7 @@
 """Guests on the rig's Ceph storage."""
 
 from cluster.control.guest_requests import CreateGuest
+from tests.waiting import until
 
 
 async def run(rig, request, node="alpha"):
@@ -8,5 +9,5 @@ async def run(rig, request, node="alpha"):
 
 
 async def create_vm(rig, vmid):
-    await rig.until(lambda: rig["alpha"].storages.room("ceph"))
+    await until(lambda: rig["alpha"].storages.room("ceph"))
     assert await run(rig, CreateGuest({"name": "web", "memory": "64", "scsi0": "ceph:1"}, vmid)) == "OK"

@@ -23,9 +23,9 @@ from cluster.errors import PeerError
 from cluster.node.certificates.first_start import certificate_paths
 from cluster.node.daemon import Daemon, Options
 from cluster.node.peer_lines import PeerLines
-from cluster.node.polling import until
 from cluster.node.store import catch_up
 from tests.membership.test_killed_daemon import NETWORK as LOOPBACK
+from tests.waiting import until
 
 ROOT, NETWORK, WAIT_S = "root@pam", "127.20.0.0/24", 60.0
 NAMES = ("alpha", "beta", "gamma", "delta")
@@ -41,29 +41,26 @@ class Rig:
     async def start(self, *names):
         for name in names:
             await self._launch(name)
-        await self.until(self._is_settled)
+        await until(self._is_settled)
 
     async def join(self, name="delta"):
         (self.folder / name).mkdir(0o750, exist_ok=True)
         daemon = self.daemons.get(name) or await self._launch(name)
-        await self.until(lambda: daemon.local_store.tree.find(certificate_paths(name)[0]))  # written with its keys
+        await until(lambda: daemon.local_store.tree.find(certificate_paths(name)[0]))  # written with its keys
         added = await self.ask(AddNode(name, {0: daemon.options.address}, apiversion=1))
         daemon.workflow_running.set()
         await daemon.host.install_configuration(added.corosync_conf.encode(), added.corosync_authkey.encode("latin-1"))
         await daemon.host.adopt_cluster(added.cluster_uuid)
         await daemon.host.start_engine()
-        await self.until(self._is_settled)
+        await until(self._is_settled)
         daemon.workflow_running.clear()
 
     async def stop(self, name):
         await self.daemons.pop(name).stop()
-        await self.until(self._is_settled)
+        await until(self._is_settled)
 
     async def ask(self, request, node="alpha"):
         return await self[node].handlers[type(request)](request)
-
-    async def until(self, condition):
-        await until(condition, WAIT_S, f"timed out: {condition}")
 
     async def finish(self, upid):
         """The status with which the task ends."""

@@ -13,10 +13,10 @@ from cluster.control.migration_requests import BeginMaintenance, EndMaintenance
 from cluster.control.update_requests import ControlUpdate, StartUpdate
 from cluster.errors import Conflict, TaskFailed, Unavailable
 from cluster.node.host import simulated_system
-from cluster.node.polling import until
 from cluster.node.updates import assembly
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -27,7 +27,7 @@ async def rig(made_trio, tmp_path, monkeypatch):
     monkeypatch.setattr("cluster.node.ceph.downtime.service.RETRY_S", 0.05)
     async with cluster(made_trio, tmp_path, hypervisor="simulated") as started:
         await started.deploy()
-        await started.until(lambda: not any(each.ceph.lock.holder() for each in started.daemons.values()))
+        await until(lambda: not any(each.ceph.lock.holder() for each in started.daemons.values()))
         yield started
 
 
@@ -37,9 +37,7 @@ async def flagged(rig):
 
 async def nothing_left(rig):
     nodes = rig.daemons.values()
-    await rig.until(
-        lambda: not any(one.local_store.tree.find(downtime.PATH) or one.ceph.lock.holder() for one in nodes)
-    )
+    await until(lambda: not any(one.local_store.tree.find(downtime.PATH) or one.ceph.lock.holder() for one in nodes))
     assert await flagged(rig) == ()
 
 
@@ -69,7 +67,7 @@ async def test_maintenance_sets_noout_for_its_host_and_clears_only_its_own_flag(
 
     monkeypatch.setattr(client, "command", unanswered)
     await rig.ask(Command("enable-node-maintenance", "beta"))
-    await rig.until(sent.is_set)
+    await until(sent.is_set)
     await rig.stop("beta")
     assert await flagged(rig) == ("beta",)
     await rig.ask(Command("disable-node-maintenance", "beta"))
@@ -87,7 +85,7 @@ async def test_one_host_goes_down_at_a_time_and_noout_ends_whether_or_not_it_ret
     with pytest.raises(Conflict, match="in progress on beta"):
         await rig.ask(HostPower("reboot"), "gamma")
     await rig.stop("beta")
-    await rig.until(lambda: not rig["gamma"].ceph.lock.holder())
+    await until(lambda: not rig["gamma"].ceph.lock.holder())
     assert "lose its quorum" in (await rig.ask(PlanHostPower("shutdown"), "gamma"))["warnings"][0]
     with pytest.raises(Conflict, match="lose its quorum"):
         await rig.ask(HostPower("shutdown", force=False), "gamma")
@@ -109,10 +107,10 @@ async def test_one_host_goes_down_at_a_time_and_noout_ends_whether_or_not_it_ret
     # Now alpha's guest depends on beta.
     await create_vm(rig, 100)
     assert await run(rig, StartGuest(100)) == "OK"
-    await rig.until(rig["beta"].ceph_integration.storage.dependents)
+    await until(rig["beta"].ceph_integration.storage.dependents)
     shut_down(beta := rig["beta"])
     stopping = asyncio.create_task(beta.shutdown.drain())
-    await rig.until(lambda: "Guests on alpha need" in str(beta.cluster_log.rows(50)))
+    await until(lambda: "Guests on alpha need" in str(beta.cluster_log.rows(50)))
     assert not stopping.done()
     shut_down(rig["alpha"])
     await rig["alpha"].shutdown.begin()
@@ -136,13 +134,13 @@ async def test_a_rolling_update_waits_for_ceph_cleans_up_after_a_failure_and_res
     await alpha.ceph.client.command("osd set", key="noscrub")  # HEALTH_WARN
     await alpha.ceph.host.stop(Daemon("mon", "alpha"))
     await rig.ask(StartUpdate(reboot="never"))
-    await rig.until(lambda: "lose its quorum" in read().message)
+    await until(lambda: "lose its quorum" in read().message)
     await alpha.ceph.host.start(Daemon("mon", "alpha"))
-    await rig.until(lambda: read().state == "failed")
+    await until(lambda: read().state == "failed")
     await nothing_left(rig)
 
     await rig.ask(ControlUpdate("resume"))
-    await until(lambda: read().state != "running", 300, "the update did not end")
+    await until(lambda: read().state != "running", "the update did not end", 300)
     assert read().state == "done", read().message
     assert seen == [((each,), each) for each in ("beta", "beta", "gamma", "alpha")]
     restart = alpha.ceph_operations.read()

@@ -24,6 +24,7 @@ from cluster.node.ceph.lockout import LEFT
 from cluster.storage.ceph import lockout
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -59,9 +60,9 @@ async def assert_refused(rig, node, changes, reason):
 async def test_a_removed_node_is_locked_out_also_after_leaving_and_joining_another_cluster(rig):
     await rig.join()
     delta = rig["delta"]
-    await rig.until(lambda: delta.storages.room("ceph"))
+    await until(lambda: delta.storages.room("ceph"))
     await rig.ask(RemoveNode("delta"))
-    await rig.until(lambda: delta.removed.sentence)
+    await until(lambda: delta.removed.sentence)
     await create_vm(rig, 100)
     await assert_refused(rig, "delta", DATA, "delta was removed")
 
@@ -91,18 +92,18 @@ async def test_undoing_the_removal_or_joining_again_ends_the_lockout(rig):
     await rig.join()
     alpha, delta = rig["alpha"], rig["delta"]
     await rig.ask(RemoveNode("delta"))
-    await rig.until(lambda: delta.removed.sentence and delta.local_store.connection.idle)
+    await until(lambda: delta.removed.sentence and delta.local_store.connection.idle)
     await rig.ask(UndoRemoval("delta"))
     conf, key = alpha.local_store.tree.read("corosync.conf"), alpha.options.authkey.read_bytes()
     admission = Admission(corosync_conf=conf.decode(), corosync_authkey=key.decode("latin-1"))
     await delta.removed.readmission.readmit(admission)  # the rig has no web server
-    await rig.until(lambda: delta.local_store.replica.writable and delta.storages.room("ceph"))
+    await until(lambda: delta.local_store.replica.writable and delta.storages.room("ceph"))
     await rig.ask(ALLOCATE, "delta")
 
     await run(rig, LeaveCluster(), "delta")
     await assert_refused(rig, "delta", [ALLOCATE], "has left")
     await rig.join()
-    await rig.until(lambda: delta.storages.room("ceph"))
+    await until(lambda: delta.storages.room("ceph"))
     assert await run(rig, CreateGuest({"memory": "64", "scsi0": "ceph:1"}, 102), "delta") == "OK"
 
 
@@ -114,7 +115,7 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
         await rig.stop(name)
     await rig.start("gamma")
     gamma = rig["gamma"]
-    await rig.until(lambda: gamma.storages.room("ceph") and gamma.storages.room("cephfs"))
+    await until(lambda: gamma.storages.room("ceph") and gamma.storages.room("cephfs"))
     monkeypatch.setattr("cluster.node.ceph.lockout.QUORUM_S", 0)
     await assert_refused(rig, "gamma", DATA, "quorum")  # it cannot tell whether it was removed or replaced
 
@@ -131,7 +132,7 @@ async def test_a_node_that_leaves_by_force_is_locked_out_until_the_cluster_is_de
 
     await assert_refused(rig, "gamma", [requests.UnlockCeph(ROOT)], "gone-for-good")
     await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "gamma")
-    await rig.until(lambda: gamma.storages.room("ceph"))
+    await until(lambda: gamma.storages.room("ceph"))
     for request in (ALLOCATE, MANAGEMENT[-1]):
         await rig.ask(request, "gamma")
     for request in (CreateGuest({"memory": "64", "scsi0": "ceph:1"}, 102), StartGuest(102)):
@@ -164,7 +165,7 @@ async def test_a_copy_of_the_configuration_is_locked_out_while_the_cluster_may_s
 
     await rig.ask(requests.UnlockCeph(ROOT, gone_for_good=True), "delta")
     assert "unlock" not in await restore(Rescue)  # the node now owns this Ceph
-    await rig.until(lambda: rig["delta"].storages.room("ceph"))
+    await until(lambda: rig["delta"].storages.room("ceph"))
     await rig.ask(ALLOCATE, "delta")
 
 

@@ -16,6 +16,7 @@ from cluster.replica.operations import Remove
 from cluster.store_files.ceph_files import kept_by_survivor
 from tests.node.ceph.guests import create_vm
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 VM, CONTAINER = "nodes/alpha/qemu-server/100.conf", "nodes/beta/lxc/101.conf"
@@ -77,7 +78,7 @@ async def mounts(rig, ceph):
     refusal = pytest.raises(Conflict, match=r"mounted on client\.9 and laptop\.")  # not by the manager on alpha
     with patch.object(ceph.client, "sessions", return_value=sessions), refusal:
         await ceph.file_systems.check_destroy("cephfs", ROOT, remove_storages=True)
-    await rig.until(ceph.watch.latest)
+    await until(ceph.watch.latest)
     for line in ("rootfs: nested:101/vm-101-disk-0.raw", "hookscript: cephfs:snippets/a", "mp0: /mnt/pve/cephfs,mp=/a"):
         await write(ceph, CONTAINER, f"{line}\n")
         with pytest.raises(Conflict, match="101"):
@@ -110,7 +111,7 @@ async def cut_off_purge(rig, ceph):
     await ceph.context.store.propose([Remove(VM), Remove(CONTAINER)], ROOT)
     for each in ceph.storages.all():
         await rig.ask(StorageRemove(storage=each.name, user=ROOT))
-    await rig.until(lambda: not ceph.lock.holder())
+    await until(lambda: not ceph.lock.holder())
     silent = AsyncMock(side_effect=Unavailable("timed out"))
     with patch.multiple(ceph.client, command=silent, maps=silent):
         assert "responds on beta and gamma" in await rig.finish(await rig.ask(PurgeCeph(ROOT, force=True)))

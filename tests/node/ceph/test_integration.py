@@ -20,6 +20,7 @@ from cluster.node.what_if.ceph import partitions
 from tests.node.alone import alone
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -88,12 +89,12 @@ async def test_ha_waits_for_ceph_and_capacity_and_the_simulator_include_it(rig, 
     osds = [Daemon("osd", str(each.id)) for each in (await alpha.ceph.client.maps()).osds if each.host != "alpha"]
     for each in osds:
         await alpha.ceph.host.stop(each)
-    await rig.until(lambda: not alpha.ceph.watch.latest().is_active)
+    await until(lambda: not alpha.ceph.watch.latest().is_active)
     await rig.ask(ChangeResource("100", "add"))
-    await rig.until(lambda: sum("HA keeps trying" in each.status for each in alpha.tasks.list()) > 2)
+    await until(lambda: sum("HA keeps trying" in each.status for each in alpha.tasks.list()) > 2)
     for each in osds:
         await alpha.ceph.host.start(each)
-    await rig.until(lambda: alpha.publisher.current().node("alpha").machines)
+    await until(lambda: alpha.publisher.current().node("alpha").machines)
 
     async def simulated(**scenario):
         found = (await rig.ask(WhatIf(**scenario)))["ceph"]

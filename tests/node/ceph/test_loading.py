@@ -7,6 +7,7 @@ from cluster.control.ceph_status_requests import CephFigures
 from cluster.node.daemon import Daemon
 from cluster.node.lifecycle import NodeService
 from tests.node.ceph.rig import NETWORK, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -24,12 +25,12 @@ async def test_the_guards_exist_from_the_first_commit_and_when_the_store_opens(m
         store.committed.connect(lambda *_: seen.add((config.is_deployed(store.tree), has_guards(beta))))
         await rig.stop("gamma")
         await rig["alpha"].ceph.configuration.init(NETWORK)
-        await rig.until(beta.options.ceph_marker.exists)
+        await until(beta.options.ceph_marker.exists)
         assert (True, True) in seen and (True, False) not in seen
         assert {type(each).startup for each in beta.ceph_loader.loaded.in_start_order()} == {NodeService.startup}
 
         await rig.start("gamma")
-        await rig.until(rig["gamma"].options.ceph_marker.exists)
+        await until(rig["gamma"].options.ceph_marker.exists)
         await rig.stop("beta")
         booted = Daemon(beta.options)
         try:
@@ -46,4 +47,4 @@ async def test_a_host_is_cleaned_up_although_the_store_has_no_ceph(made_trio, tm
         await rig.stop("beta")
         marker.write_text("the fsid of a former cluster")
         await rig.start("beta")
-        await rig.until(lambda: not marker.exists())
+        await until(lambda: not marker.exists())

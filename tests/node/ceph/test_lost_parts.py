@@ -20,13 +20,14 @@ from cluster.replica.operations import Remove, Write
 from tests.node.ceph.guests import run
 from tests.node.ceph.rig import ROOT, cluster
 from tests.node.ceph.steps import ADDRESSES, assert_consistent, hosts
+from tests.waiting import until
 
 
 @pytest.fixture
 async def rig(made_trio, tmp_path):
     async with cluster(made_trio, tmp_path, hypervisor="simulated") as started:
         await started.deploy()
-        await started.until(lambda: not any(each.ceph.lock.holder() for each in started.daemons.values()))
+        await until(lambda: not any(each.ceph.lock.holder() for each in started.daemons.values()))
         yield started
 
 
@@ -86,7 +87,7 @@ async def test_an_update_waits_for_a_dead_disk_and_finishes_an_earlier_upgrade(r
 
     monkeypatch.setattr(host, "installed_version", AsyncMock(return_value="18.2.8"))
     await rig.ask(StartUpdate(reboot="never"))
-    await rig.until(lambda: alpha.updates.record.read().state != "running")
+    await until(lambda: alpha.updates.record.read().state != "running")
     plan = alpha.ceph_operations.read().plan
     assert (alpha.updates.record.read().state, plan.kind) == ("done", "restart")
     assert {each.daemon for each in plan.steps} == set(await host.daemons())
@@ -99,7 +100,7 @@ async def test_the_only_surviving_node_leaves_by_force_and_keeps_managing_ceph(r
     monkeypatch.setattr(alpha.host, "answering_nodes", AsyncMock(return_value={}))  # the rig has no web server
     await rig.stop("gamma")
     await rig.stop("beta")
-    await rig.until(lambda: not alpha.local_store.replica.writable)
+    await until(lambda: not alpha.local_store.replica.writable)
     assert not (await rig.ask(RemovalPlan(node="alpha"))).ceph
     assert (await run(rig, LeaveCluster(force=True))).startswith("WARNINGS")
     assert alpha.local_store.replica.writable and list(map(alpha.local_store.tree.read, paths)) == before
@@ -107,7 +108,7 @@ async def test_the_only_surviving_node_leaves_by_force_and_keeps_managing_ceph(r
 
 async def test_starting_daemons_whose_data_is_lost_fails_after_starting_the_others(rig):
     ceph = rig["alpha"].ceph
-    await rig.until(lambda: not ceph.lock.holder())
+    await until(lambda: not ceph.lock.holder())
     await ceph.host.remove(Daemon("mgr", "alpha"))
     await ceph.host.stop(Daemon("mon", "alpha"))
     for action, service in (("start", ""), ("restart", "mgr")):

@@ -29,6 +29,7 @@ from cluster.node.ceph.simulated.host import SimulatedCephHost
 from cluster.replica.operations import Mkdir
 from tests.cheap import EXHAUSTIVE
 from tests.node.ceph.rig import NETWORK, ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 ADMIN = "admin@pve"
@@ -66,7 +67,7 @@ class Traps:
     async def restart_until_done(self, rig, request):
         await rig.ask(request, self.node)
         while True:
-            await rig.until(lambda: self.is_blocked or not rig[self.node].ceph_operations.read().is_running)
+            await until(lambda: self.is_blocked or not rig[self.node].ceph_operations.read().is_running)
             if not self.is_blocked:
                 break
             self.is_blocked = False
@@ -91,7 +92,7 @@ async def ends_as(rig, state):
     def is_idle(daemon):
         return not (daemon.ceph_operations.read().is_running or daemon.ceph.lock.holder())
 
-    await rig.until(lambda: all(map(is_idle, rig.daemons.values())))
+    await until(lambda: all(map(is_idle, rig.daemons.values())))
     progress = await rig.progress()
     assert progress["state"] == state, progress["message"]
     return progress
@@ -185,7 +186,7 @@ async def test_a_canceled_deployment_leaves_nothing_even_on_an_offline_node(rig,
     traps = Traps(monkeypatch, "gamma", changes=["create_osd"])
     monkeypatch.setattr(driver, "OFFLINE_S", 0)
     upid = await rig.ask(StartCephChange(Deploy(network=NETWORK, disks=await rig.disks("/dev/sdc")), ROOT))
-    await rig.until(lambda: traps.is_blocked)
+    await until(lambda: traps.is_blocked)
     await rig.stop("gamma")
     assert "gamma: The node has been offline" in await rig.finish(upid)
     assert "wiped" in (await ends_as(rig, "failed"))["on_cancel"]
@@ -193,7 +194,7 @@ async def test_a_canceled_deployment_leaves_nothing_even_on_an_offline_node(rig,
 
     await control(rig, "cancel")
     await rig.start("gamma")
-    await rig.until(lambda: not any(each.ceph.host._files.host().fsid for each in rig.daemons.values()))
+    await until(lambda: not any(each.ceph.host._files.host().fsid for each in rig.daemons.values()))
     assert not config.is_deployed(rig["alpha"].local_store.tree) and not rig["beta"].ceph_operations.conditions()
     await rig.deploy()
     await check_no_orphans(rig, 3)
@@ -225,7 +226,7 @@ async def test_only_root_retries_a_failed_change_and_a_swapped_disk_is_never_wri
     traps = Traps(monkeypatch, "beta", ["stop-osds"])
     old, (spare,) = await osd_on(rig, "beta"), await rig.disks("/dev/sde", "beta")
     upid = await rig.ask(StartCephChange(ReplaceDisk(osdid=old.id, disk=spare), ROOT))
-    await rig.until(lambda: traps.is_blocked)
+    await until(lambda: traps.is_blocked)
     assert (await osd_on(rig, "beta")).crush_weight == 0
     await control(rig, "cancel")
     assert "canceled" in await rig.finish(upid)
@@ -245,7 +246,7 @@ async def test_a_restart_that_is_stopped_or_fails_clears_its_flag_and_resumes(ri
 
     traps = Traps(monkeypatch, "alpha", changes=["stop"])
     upid = await rig.ask(RestartCephDaemons("osd", ROOT, local=True))
-    await rig.until(lambda: traps.is_blocked)
+    await until(lambda: traps.is_blocked)
     assert simulation(rig).noout == [osd]
     rig["alpha"].tasks.stop(upid)
     await ends_as(rig, "failed")
@@ -274,6 +275,6 @@ async def test_a_dead_disk_is_replaced_and_a_dead_node_is_retired(rig):
     await rig.change(RetireNode(name="gamma", dead=True, degraded=True))
     assert (await check_no_orphans(rig, 2)).daemons_on("gamma") == []
     await rig.start("gamma")
-    await rig.until(lambda: not placement.entries_of(rig["gamma"].local_store.tree, "gamma"))
+    await until(lambda: not placement.entries_of(rig["gamma"].local_store.tree, "gamma"))
     await rig.change(AddNode(name="gamma", disks=await rig.disks("/dev/sdd", "gamma")))
     assert len((await check_no_orphans(rig, 3)).monitors) == 3

@@ -8,6 +8,7 @@ from cluster.control.storage_requests import StorageRemove
 from cluster.errors import Conflict, NoQuorum
 from cluster.node.store.operations import writes
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -42,14 +43,14 @@ async def test_force_keeps_the_volumes_of_a_guest_whose_storage_was_removed(rig)
 async def test_a_removed_node_changes_nothing_and_one_without_quorum_deletes_nothing(rig):
     await rig.join()
     await rig.ask(RemoveNode("delta"))
-    await rig.until(lambda: rig["delta"].removed.sentence)
+    await until(lambda: rig["delta"].removed.sentence)
     for request in (*REPAIRS, *DELETIONS, *CREATIONS):
         with pytest.raises(Conflict, match="delta"):
             await rig.ask(request, "delta")
 
     for name in ("delta", "beta", "gamma"):
         await rig.stop(name)
-    await rig.until(lambda: not rig["alpha"].local_store.replica.writable)
+    await until(lambda: not rig["alpha"].local_store.replica.writable)
     for request in (*DELETIONS, *CREATIONS):
         with pytest.raises(NoQuorum):
             await rig.ask(request)

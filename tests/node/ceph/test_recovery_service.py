@@ -7,6 +7,7 @@ from cluster.ceph.maps import Daemon
 from cluster.control.store_requests import StoreRestore
 from cluster.node.ceph.simulated.files import Files
 from tests.node.ceph.rig import NETWORK, cluster
+from tests.waiting import until
 
 
 @pytest.mark.slow
@@ -19,19 +20,19 @@ async def test_every_node_follows_the_configuration_until_the_purge(made_trio, t
 
         before = ".".join(map(str, rig["alpha"].local_store.revision))
         await alpha.configuration.init(NETWORK)
-        await rig.until(lambda: fsids() == {config.setting(tree, "fsid")})
+        await until(lambda: fsids() == {config.setting(tree, "fsid")})
         for each in (alpha, beta):
             await each.host.install(print)
         await alpha.monitors.create("alpha", print)
         await beta.services.create(Daemon("mds", "beta"), print)
 
         await alpha.context.records.edit_conf(lambda conf: f"typo\n{conf}")
-        await rig.until(lambda: "Line 1 of /etc/pve/ceph.conf" in str(beta.conditions()))
+        await until(lambda: "Line 1 of /etc/pve/ceph.conf" in str(beta.conditions()))
         await alpha.context.records.edit_conf(lambda conf: f"# {conf}")
-        await rig.until(lambda: not beta.conditions())
+        await until(lambda: not beta.conditions())
 
         restored = await rig.ask(StoreRestore("", before, dry_run=True))
         assert not [path for path in restored["paths"] if "ceph" in path and tree.read(path)]
 
         await alpha.removal.purge(print)
-        await rig.until(lambda: fsids() == {""} and not placement.entries_of(tree, "beta"))
+        await until(lambda: fsids() == {""} and not placement.entries_of(tree, "beta"))

@@ -22,6 +22,7 @@ from cluster.process.base import not_installed
 from tests.node.ceph.guests import create_vm
 from tests.node.ceph.rig import NETWORK, ROOT, cluster
 from tests.node.ceph.steps import assert_consistent, hosts
+from tests.waiting import until
 
 
 async def test_nothing_stops_or_is_destroyed_while_another_host_goes_down_without_the_lock(tmp_path):
@@ -65,18 +66,18 @@ async def ha_simulation(rig):
     await create_vm(rig, 100)
     await rig.ask(ChangeResource("100", "add"))
     # No failover is predicted between taking the lease and arming the watchdog.
-    await rig.until(lambda: alpha.availability.report.inputs().agent("alpha").watchdog_s)
-    await rig.until(
+    await until(lambda: alpha.availability.report.inputs().agent("alpha").watchdog_s)
+    await until(
         lambda: any(each["target"] and each["starts"] for each in alpha.availability.report.simulate_failure({"alpha"}))
     )
     assert (await failover())["target"]
     master = rig[alpha.ha_files.status.master_node]
-    await rig.until(alpha.ceph.watch.latest)
+    await until(alpha.ceph.watch.latest)
     cut_off = (await rig.ask(WhatIf(split="beta")))["ceph"]["cut_off"]
     assert cut_off == ["beta"] and "Ceph storage" in (await failover(*cut_off))["reason"]
     await rig["beta"].ceph.host.stop(Daemon("mon", "beta"))
     alpha.ceph.watch.refresh_soon()
-    await rig.until(lambda: not all(each.is_up for each in alpha.ceph.watch.latest().monitors))
+    await until(lambda: not all(each.is_up for each in alpha.ceph.watch.latest().monitors))
     assert not (await failover())["target"] and "Ceph storage would be unavailable" in (await failover())["reason"]
     assert "Ceph storage" in str(await rig.ask(PreviewHaState("vm:100", "started", ROOT)))
     for disks in ({}, {"scsi0": "ceph:1"}):
@@ -85,7 +86,7 @@ async def ha_simulation(rig):
     (service,) = (await rig.ask(GetHaStatus(foreseen=True)))["services"]
     assert not service["fate"]["target"] and "Ceph storage" in service["fate"]["reason"]
     master.ceph.watch.refresh_soon()
-    await rig.until(lambda: "Ceph storage" in str(master.availability.report.simulate_failure({"alpha"})))
+    await until(lambda: "Ceph storage" in str(master.availability.report.simulate_failure({"alpha"})))
     assert "Ceph storage would be unavailable" in str(await alerts())
 
 

@@ -5,6 +5,7 @@ import pytest
 from cluster.control.backup_requests import BackUp
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -17,6 +18,6 @@ async def test_a_guest_on_ceph_is_protected_and_backed_up(made_trio, tmp_path):
         assert await disks.act("ceph:vm-100-disk-0", "note_clients")
         assert await disks.act("ceph:vm-100-disk-0", "fence") == []
 
-        await rig.until(lambda: all(rig[name].storages.room("cephfs") for name in ("alpha", "beta")))
+        await until(lambda: all(rig[name].storages.room("cephfs") for name in ("alpha", "beta")))
         assert await run(rig, BackUp({"vmid": "100", "storage": "cephfs"})) == "OK"
         assert [each["guest"] for each in await rig["beta"].volumes.look("cephfs", "list", content="backup")] == [100]

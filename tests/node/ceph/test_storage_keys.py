@@ -13,6 +13,7 @@ from cluster.node.store.operations import writes
 from cluster.replica.operations import Remove
 from cluster.storage import edits
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 GUEST = "nodes/beta/qemu-server/100.conf"
@@ -53,7 +54,7 @@ async def test_keys_follow_their_storages_and_guests_until_a_forced_purge(made_t
 
         for name in ("beta", "gamma"):
             await rig[name].ceph.host.stop(Daemon("mon", name))
-        await rig.until(lambda: not ceph.lock.holder())
+        await until(lambda: not ceph.lock.holder())
         with pytest.raises(Conflict, match=r"web \(100\)"):
             await rig.ask(PurgeCeph(ROOT, force=True))
         await store.propose([Remove(GUEST)], ROOT)

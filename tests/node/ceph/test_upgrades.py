@@ -15,6 +15,7 @@ from cluster.node.ceph.operations.steps.table import ACTIONS
 from cluster.node.ceph.simulated import queries
 from cluster.node.ceph.simulated.client import SimulatedCephClient
 from tests.node.ceph.rig import ROOT, cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -70,7 +71,7 @@ async def test_a_refused_osd_release_fails_at_once_with_the_reason(made_trio, tm
 async def test_a_manual_reboot_or_restart_keeps_the_upgrade_order(made_trio, tmp_path, monkeypatch):
     async with cluster(made_trio, tmp_path) as rig:
         await rig.deploy()
-        await rig.until(lambda: not rig["alpha"].ceph.lock.holder())
+        await until(lambda: not rig["alpha"].ceph.lock.holder())
         monkeypatch.setattr(rig["alpha"].ceph.host, "installed_version", AsyncMock(return_value="19.2.3"))
         restart = partial(ControlCephDaemons, user=ROOT, action="restart")
         for request in (HostPower("reboot"), HostPower("shutdown", force=False), restart(service="osd")):

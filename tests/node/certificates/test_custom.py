@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator
 from datetime import UTC, datetime, timedelta
 from pathlib import Path
@@ -19,6 +18,7 @@ from cluster.node.certificates.certificate_authority import fingerprint
 from cluster.replica.operations import Remove, Write
 from cluster.secret import Secret
 from tests.node.alone import Alone, alone
+from tests.waiting import until
 
 PEM, KEY = custom.certificate_paths("alpha")
 PLAIN = serialization.NoEncryption()
@@ -75,9 +75,7 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
 
 
 async def serves(node: Alone, certificate: bytes) -> None:
-    async with asyncio.timeout(30):
-        while node.daemon.served.fingerprint != fingerprint(certificate):  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.01)
+    await until(lambda: node.daemon.served.fingerprint == fingerprint(certificate))
 
 
 async def test_files_copied_into_the_tree_are_served_and_damaged_ones_leave_the_page_as_it_was(node: Alone) -> None:

@@ -7,16 +7,8 @@ import pytest
 
 from cluster.control.status_requests import ClusterLog, KeyRead, KeyWrite
 from cluster.errors import NotFound
-from tests.membership.test_killed_daemon import (
-    READY_S,
-    WORKFLOW_S,
-    Node,
-    begin_join,
-    create,
-    finished,
-    node,
-    wait_until,
-)
+from tests.membership.test_killed_daemon import Node, begin_join, create, finished, node
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow]
 
@@ -40,19 +32,19 @@ def test_nodes_that_join_share_one_log(node) -> None:  # noqa: F811
     create(alpha)
     beta.start()
     begin_join(beta, alpha)
-    wait_until(lambda: finished(beta), WORKFLOW_S, "joined")
+    wait_until(lambda: finished(beta), "joined")
     assert beta.last_task()["status"] == "OK"
-    wait_until(lambda: log_of(alpha) == log_of(beta), READY_S, "both have the same log")
+    wait_until(lambda: log_of(alpha) == log_of(beta), "both have the same log")
     shared = log_of(beta)
     for name in ("alpha", "beta"):
         assert (name, "this node has started") in shared
         assert any(who == name and said.startswith("end task") and said.endswith("OK") for who, said in shared)
     alpha.client.call(KeyWrite("kv/x", b"of alpha"))
-    wait_until(lambda: said(beta, "alpha") == b"of alpha", READY_S, "beta knows what alpha says of itself")
+    wait_until(lambda: said(beta, "alpha") == b"of alpha", "beta knows what alpha says of itself")
     assert said(beta, "") is None
     beta.stop()
     beta.start()
-    wait_until(lambda: said(beta, "alpha") == b"of alpha", READY_S, "beta is told again")
-    wait_until(lambda: log_of(alpha) == log_of(beta), READY_S, "the log is the same again")
+    wait_until(lambda: said(beta, "alpha") == b"of alpha", "beta is told again")
+    wait_until(lambda: log_of(alpha) == log_of(beta), "the log is the same again")
     assert log_of(beta)[-len(shared) :] == shared
     assert log_of(beta).count(("beta", "this node has started")) == 2

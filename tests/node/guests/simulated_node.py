@@ -10,6 +10,7 @@ from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from tests.node.alone import Alone
 from tests.node.backup.office import Office
+from tests.waiting import until
 
 TEMPLATE = "local:vztmpl/any.tar.zst"
 
@@ -21,7 +22,7 @@ async def simulated_node(folder: Path, api: LocalApi | None = None) -> AsyncIter
     await daemon.start()
     try:
         office = Office(Alone(daemon))
-        await office.until(lambda: daemon.local_store.replica.writable)
+        await until(lambda: daemon.local_store.replica.writable)
         await daemon.volumes.work("local", "take", source="", content="vztmpl", file="any.tar.zst", size=1)
         yield office
     finally:

@@ -8,6 +8,7 @@ from cluster.replica.operations import Mkdir, Write
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 from tests.node.guests.pair import InProcessVolumes
+from tests.waiting import until
 
 BOB = "bob@pve"
 TENANT = {"/vms/100": "PVEVMAdmin", "/vms/101": "PVEVMAdmin", "/storage/mine": "PVEDatastoreUser"}
@@ -42,6 +43,6 @@ async def tenants(folder):
             (office.mine / name).write_text("password: secret\n")
         content = "images,rootdir,iso,vztmpl,backup,snippets"
         await office.ask(StorageAdd(ROOT, "mine", "dir", {"path": str(office.mine), "content": content}))
-        await office.until(lambda: node.daemon.storages.room("mine"))
+        await until(lambda: node.daemon.storages.room("mine"))
         await office.grant(BOB, TENANT)
         yield office

@@ -13,10 +13,10 @@ from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime import boot
 from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Account, GuestTasks
-from cluster.node.polling import until
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.replica.operations import Write
 from tests.node.guests.doubles import ANY_ROOM, SIMULATED_VLANS, unguarded
+from tests.waiting import until
 
 ROOT, NAS = "root@pam", "Waiting for storage nas."
 LOCAL = "scsi0: local:100/vm-100-disk-0.qcow2"
@@ -70,7 +70,7 @@ class Host:
         return NAS if int(config.main.get("name", "0").replace("web", "100")) in self.blocked else ""
 
     async def waits(self, expected: dict[int, str]) -> None:
-        await until(lambda: self.waiting == expected, 20, f"not waiting as in {expected}")
+        await until(lambda: self.waiting == expected, f"not waiting as in {expected}")
 
     @property
     def upid(self) -> str:
@@ -118,7 +118,7 @@ async def test_a_waiting_guest_holds_later_ones_back_for_a_limited_time(host, mo
     await host.add(102)
     host.blocked = {101}
     await host.start_daemon()
-    await until(lambda: any("102: started" in line for _, line in host.runner.log(host.upid)[1]), 20, "not started")
+    await until(lambda: any("102: started" in line for _, line in host.runner.log(host.upid)[1]), "not started")
     host.blocked = set()
     assert await host.outcome() == ("OK", [102, 101])
 
@@ -248,7 +248,7 @@ async def test_without_quorum_local_guests_start_in_order_and_do_not_wait_for_sh
     await host.start_daemon()
     await host.waits({101: boot.NO_QUORUM, 102: "Waiting for VM 103, which starts earlier.", 103: NAS})
     host.blocked = set()
-    await until(lambda: "102: started" in str(host.runner.log(host.upid)), 20, "not started")
+    await until(lambda: "102: started" in str(host.runner.log(host.upid)), "not started")
     assert list(await host.office.hypervisor.running()) == [103, 102]
     await host.power.power_off(102)
     host.quorum.present = True
@@ -262,4 +262,4 @@ async def test_lowering_the_expected_votes_ends_an_unlimited_wait(host) -> None:
     await host.start_daemon()
     await host.waits({101: boot.NO_QUORUM})
     host.quorum.overridden = True
-    await until(lambda: "101: started" in str(host.runner.log(host.upid)), 20, "not started")
+    await until(lambda: "101: started" in str(host.runner.log(host.upid)), "not started")

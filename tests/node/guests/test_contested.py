@@ -23,6 +23,7 @@ from cluster.node.guests.runtime.power import release
 from tests.node.aging import let_pass
 from tests.node.backup.office import ROOT
 from tests.node.snapshots.test_scheduler import office  # noqa: F401
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 COPY = status.render(Status(disarm=Disarm("freeze"), is_copy=True))
@@ -37,7 +38,7 @@ async def former(office):  # noqa: F811
 
 async def confirm(node):
     await node.ask(Command("arm-ha"))
-    await node.until(lambda: not node.daemon.guests.files.is_unconfirmed_copy())
+    await until(lambda: not node.daemon.guests.files.is_unconfirmed_copy())
 
 
 async def interrupt_the_creation(node):
@@ -53,7 +54,7 @@ async def test_an_interrupted_creation_is_cleaned_up_only_after_the_confirmation
     await former.daemon.guests.recovery.look()
     assert image.exists()
     await confirm(former)
-    await former.until(lambda: not image.exists())
+    await until(lambda: not image.exists())
 
 
 async def test_a_snapshot_schedule_runs_only_after_the_confirmation(former):
@@ -86,7 +87,7 @@ async def test_the_trash_expires_only_after_the_confirmation(former):
     assert not guests.tasks.is_held(100) and image.exists()
     await confirm(former)
     guests.deleted.purge_expired()
-    await former.until(lambda: not image.exists())
+    await until(lambda: not image.exists())
 
 
 async def test_a_restore_from_the_history_keeps_the_suspension(office):  # noqa: F811

@@ -5,8 +5,8 @@ from concurrent.futures import ThreadPoolExecutor
 import pytest
 
 from cluster.control.guest_requests import NextGuestId
-from tests.membership.test_killed_daemon import wait_until
-from tests.node.trio import SOON_S, store, trio
+from tests.node.trio import store, trio
+from tests.waiting import wait_until
 
 pytestmark = pytest.mark.slow
 
@@ -22,5 +22,5 @@ def test_nodes_return_distinct_ids_in_turn_in_parallel_and_without_quorum(made_t
             assert sorted(threads.map(next_id, nodes * 12)) == list(range(103, 139))
         for node in nodes[1:]:
             node.stop()
-        wait_until(lambda: not store(nodes[0])["writable"], SOON_S, "alpha loses quorum")
+        wait_until(lambda: not store(nodes[0])["writable"], "alpha loses quorum")
         assert next_id(nodes[0]) == 139

@@ -12,6 +12,7 @@ from cluster.errors import Conflict, Unavailable
 from cluster.replica.operations import Mkdir, Rename
 from tests.node.backup.office import ROOT
 from tests.node.guests.tenants import FOREIGN_DISK, tenants
+from tests.waiting import until
 
 
 @pytest.fixture
@@ -35,7 +36,7 @@ async def paused(office, request, after="copy"):
 
     with patch.object(office.daemon.volumes, "work", pausing):
         upid = (await office.ask(request))["upid"]
-        await office.until(reached.is_set)
+        await until(reached.is_set)
         try:
             yield
         finally:

@@ -9,9 +9,9 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.guests.without_quorum import Guest, boot_wait_s, refusal
 from cluster.hypervisor.base import Run
-from cluster.node.polling import until
 from cluster.replica.operations import Mkdir, Remove, Rename, Write
 from tests.node.guests.office import CONFIG
+from tests.waiting import until
 
 ROOT, PATH = "root@pam", "nodes/alpha/qemu-server/100.conf"
 JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
@@ -131,7 +131,7 @@ async def test_the_machine_version_is_pinned_when_quorum_returns(office):
     office.quorum.present = True
     async with asyncio.TaskGroup() as group:
         watch = group.create_task(office.rule.watch())
-        await until(lambda: "machine" in office.files.settings(100), 30, "The version is not pinned.")
+        await until(lambda: "machine" in office.files.settings(100), "The version is not pinned.")
         watch.cancel()
 
 

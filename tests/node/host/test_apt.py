@@ -10,10 +10,10 @@ import pytest
 from cluster.errors import Busy, TaskFailed
 from cluster.node.host import apt, packages
 from cluster.node.host.system import RealSystem
-from cluster.node.polling import until
 from cluster.node.updates.local import LocalUpdates
 from lab.apt_repository import add_package, source_line
 from tests.node.alone import alone
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -121,7 +121,7 @@ async def test_an_upgrade_outlives_its_follower_and_only_its_owner_collects_the_
     waiting = f"#!/bin/sh\necho once >>{root}/began; until [ -e {root}/go ]; do sleep 0.05; done; exit 1\n"
     offer(root, "tool", "2", {"DEBIAN/postinst": waiting})
     following = asyncio.create_task(run(root))
-    await until((root / "began").exists, 60, "the script did not begin")
+    await until((root / "began").exists, "the script did not begin")
     following.cancel()
     with pytest.raises(Busy):
         await run(root, owner="another")

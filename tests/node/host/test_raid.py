@@ -4,9 +4,9 @@ import pytest
 
 from cluster.health.hosts.checks import check_host
 from cluster.node.host import raid
-from cluster.node.polling import until
 from tests.node.alone import alone
 from tests.node.checks.test_host_facts import collector, write
+from tests.waiting import until
 
 MDSTAT = """Personalities : [raid0] [raid1]
 md127 : active raid1 sdb3[1](F) sda3[0]
@@ -51,6 +51,6 @@ async def test_the_alert_lasts_until_the_array_is_complete(tmp_path, monkeypatch
             return "/dev/md127 on alpha is degraded" in str(node.daemon.publisher.current())
 
         mdstat = write(tmp_path, "node/simulated-root/proc/mdstat", MDSTAT)
-        await until(is_raised, 60, "There is no alert.")
+        await until(is_raised, "There is no alert.")
         mdstat.write_text(MDSTAT.replace("[2/1] [U_]", "[2/2] [UU]"))
-        await until(lambda: not is_raised(), 60, "The alert remains.")
+        await until(lambda: not is_raised(), "The alert remains.")

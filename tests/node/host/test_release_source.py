@@ -13,11 +13,11 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.node.host import packages
 from cluster.node.host.release_source import ReleaseSource
 from cluster.node.host.system import RealSystem
-from cluster.node.polling import until
 from cluster.updates import release
 from tests.node.alone import alone
 from tests.node.host.test_apt import install, offer, root  # noqa: F401
 from tests.packages.publisher import PAST, changed, members, packed, publishing
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 PACKAGE = "quire_1.5.0_all.deb"
@@ -79,7 +79,7 @@ async def upload(node, data):
 
 async def update_ends(node):
     read = node.daemon.updates.record.read
-    await until(lambda: read().state != "running", 120, "the update did not end")
+    await until(lambda: read().state != "running", "the update did not end")
     return read()
 
 
@@ -147,7 +147,7 @@ async def test_the_update_continues_in_the_daemon_that_the_package_restarts(host
         async with alone(host / "node") as node:
             assert await upload(node, packed(files)) == "OK"
             await node.ask(requests.StartUpdate(reboot="never"))
-            await until((host / "began").exists, 120, "the postinst did not begin")
+            await until((host / "began").exists, "the postinst did not begin")
             with pytest.raises(Conflict, match="in progress"):
                 await node.ask(requests.DeleteRelease())
         async with alone(host / "node") as node:
@@ -169,7 +169,7 @@ async def test_the_update_is_not_done_while_the_package_is_pinned_or_the_old_dae
         pin.unlink()
         await node.ask(requests.ControlUpdate("resume"))
         read = node.daemon.updates.record.read
-        await until(lambda: bool(read().message), 120, "it did not wait")
+        await until(lambda: bool(read().message), "it did not wait")
         assert "to restart with the new release" in read().message
     async with alone(host / "node") as node:
         assert (await update_ends(node)).state == "done"
@@ -193,7 +193,7 @@ async def test_without_a_mirror_only_the_release_is_installed_with_a_warning(hos
             assert await upload(node, packed(files)) == "OK"
             await node.ask(requests.ControlUpdate("resume"))
             read = node.daemon.updates.record.read
-            await until(lambda: (host / "began").exists() or read().state == "failed", 120, "nothing was installed")
+            await until(lambda: (host / "began").exists() or read().state == "failed", "nothing was installed")
             assert read().message == ""
         async with alone(host / "node") as node:
             (host / "go").touch()

@@ -8,6 +8,7 @@ from cluster.control.link_requests import SetExpected
 from cluster.membership.keys import KEY_BYTES, KEY_NEXT
 from cluster.node.membership.key_rotation import KeyRotation
 from tests.node.ceph.rig import cluster
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -22,4 +23,4 @@ async def test_the_reload_waits_for_a_key_rotation(made_trio, tmp_path):
             await rig.start("gamma")
             await alpha.expected.check()
             assert alpha.expected.lowered is not None
-        await rig.until(lambda: alpha.expected.lowered is None)
+        await until(lambda: alpha.expected.lowered is None)

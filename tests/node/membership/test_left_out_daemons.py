@@ -13,8 +13,9 @@ import pytest
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
 from cluster.corosync import conf
-from tests.membership.test_killed_daemon import Node, wait_until
-from tests.node.trio import SOON_S, make_trio, one_store, read, trio
+from tests.membership.test_killed_daemon import Node
+from tests.node.trio import make_trio, one_store, read, trio
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 CONFIGURATION = "corosync.conf"
@@ -46,11 +47,11 @@ def test_a_misspelt_name_is_told_on_every_node_and_keeps_nobody_out(nodes: list[
     edit(alpha, written(before, "gamma", "gama"))
     fault = "corosync.conf lists gamma under a different name, gama. Correct the name in the file."
     for node in nodes:
-        wait_until(lambda at=node: state(at)["configuration_fault"] == fault, SOON_S, f"{node.name} says so")
+        wait_until(lambda at=node: state(at)["configuration_fault"] == fault, f"{node.name} says so")
     assert one_store(nodes) and state(gamma)["problem"] == ""
     edit(gamma, before)
     for node in nodes:
-        wait_until(lambda at=node: state(at)["configuration_fault"] == "", SOON_S, f"{node.name} is content")
+        wait_until(lambda at=node: state(at)["configuration_fault"] == "", f"{node.name} is content")
     assert one_store(nodes)
 
 
@@ -59,8 +60,8 @@ def test_a_node_that_was_left_out_comes_back_once_it_is_listed_again(nodes: list
     before = conf.parse(read(alpha, CONFIGURATION))
     edit(alpha, conf.remove_node(before, "gamma"))
     left_out = "corosync.conf no longer lists gamma, although the node was not removed."
-    wait_until(lambda: state(gamma)["problem"].startswith(left_out), SOON_S, "gamma says so")
-    wait_until(lambda: not state(gamma)["store"]["writable"], SOON_S, "gamma takes no part")
+    wait_until(lambda: state(gamma)["problem"].startswith(left_out), "gamma says so")
+    wait_until(lambda: not state(gamma)["store"]["writable"], "gamma takes no part")
     edit(alpha, before)
-    wait_until(lambda: one_store(nodes), SOON_S, "gamma is back, and has what the others have")
+    wait_until(lambda: one_store(nodes), "gamma is back, and has what the others have")
     assert state(gamma)["problem"] == ""

@@ -16,9 +16,10 @@ from cluster.control.task_requests import TaskList, TaskStatus
 from cluster.errors import QuireError
 from cluster.node.certificates.certificate_authority import fingerprint
 from demo.visitor import eventually
-from tests.membership.test_killed_daemon import WORKFLOW_S, Node, wait_until
+from tests.membership.test_killed_daemon import Node
 from tests.membership.test_leaving_daemons import finish
 from tests.node.trio import SOON_S, one_store, read, trio, write
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -42,12 +43,12 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
         assert plan["obstacle"] == "" and seen(alpha, {"alpha", "beta", "gamma"})
 
         assert finish(alpha, alpha.client.call(Rename("delta", "gamma"))["upid"]) == "OK"
-        wait_until(lambda: all(seen(node, {"alpha", "beta", "delta"}) for node in nodes), SOON_S, "all see delta")
+        wait_until(lambda: all(seen(node, {"alpha", "beta", "delta"}) for node in nodes), "all see delta")
         assert gamma.process is not None and gamma.process.poll() is None  # the same process, begun anew
-        wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
+        wait_until(lambda: one_store(nodes), "the three agree")
         assert read(gamma, "nodes/delta/config") == "description: kept"
         certified = wait_for_certificate(gamma, "delta")
-        wait_until(lambda: fingerprints(alpha)["delta"] == certified, SOON_S, "alpha tells the new certificate")
+        wait_until(lambda: fingerprints(alpha)["delta"] == certified, "alpha tells the new certificate")
         assert "gamma" not in fingerprints(alpha)
         renamed = [task["upid"] for task in gamma.client.call(TaskList()) if task["type"] == "clusterjoin"]
         assert renamed == [upid.replace("UPID:gamma:", "UPID:delta:") for upid in joined]
@@ -57,17 +58,17 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
         gamma.start()  # still by the name it is started with, which is not its own any more
         assert (
             seen(gamma, {"alpha", "beta", "delta"})
-            or wait_until(lambda: seen(gamma, {"alpha", "beta", "delta"}), SOON_S, "delta is back") is None
+            or wait_until(lambda: seen(gamma, {"alpha", "beta", "delta"}), "delta is back") is None
         )
 
-        wait_until(lambda: "gamma" not in str(alpha.client.call(StoreList("nodes"))), SOON_S, "nodes/gamma is gone")
+        wait_until(lambda: "gamma" not in str(alpha.client.call(StoreList("nodes"))), "nodes/gamma is gone")
         upid = gamma.client.call(Rename("gamma", "delta"))["upid"]  # asked of itself
         assert finish_while_it_begins_anew(gamma, upid, upid.replace("UPID:delta:", "UPID:gamma:")) == "OK"
-        wait_until(lambda: all(seen(node, {"alpha", "beta", "gamma"}) for node in nodes), SOON_S, "all see gamma")
+        wait_until(lambda: all(seen(node, {"alpha", "beta", "gamma"}) for node in nodes), "all see gamma")
         assert follow({}, gamma.client, upid) == 0  # pvecm has only the UPID with the former name
-        wait_until(lambda: one_store(nodes), SOON_S, "the three agree")
+        wait_until(lambda: one_store(nodes), "the three agree")
         assert finish(alpha, alpha.client.call(Rename("office"))["upid"]) == "OK"
-        wait_until(lambda: gamma.client.call(JoinInfo())["totem"]["cluster_name"] == "office", SOON_S, "gamma knows")
+        wait_until(lambda: gamma.client.call(JoinInfo())["totem"]["cluster_name"] == "office", "gamma knows")
 
 
 def finish_while_it_begins_anew(node: Node, *upids: str) -> str:
@@ -80,7 +81,7 @@ def finish_while_it_begins_anew(node: Node, *upids: str) -> str:
                 told.update(node.client.call(TaskStatus(upid)))
         return told.get("end_time_s") is not None
 
-    wait_until(ended, WORKFLOW_S, upids[0])
+    wait_until(ended, upids[0])
     return told["status"]
 
 

@@ -12,11 +12,11 @@ from cluster.control import job_requests as jobs
 from cluster.control.task_requests import HostShutdown
 from cluster.errors import Conflict
 from cluster.hypervisor.base import Run
-from cluster.node.polling import until
 from cluster.node.power.shutdown import timeout_s
 from cluster.node.power.systemd import action_of
 from tests.node.alone import alone
 from tests.node.test_availability import run_task, wait_for_state
+from tests.waiting import until
 
 CONFIGS = {
     "qemu-server/100": "memory: 64\nstartup: order=1\n",
@@ -113,9 +113,9 @@ async def test_onboot_guests_start_when_their_storage_appears_unless_they_were_s
         await node.write("nodes/alpha/lxc/101.conf", "onboot: 1\nrootfs: nas:100/vm-100-disk-0.raw\n")
     (tmp_path / "node/guests.started").unlink()
     async with alone(tmp_path / "node", hypervisor="simulated") as node:
-        await until(lambda: any(each.type == "startall" for each in node.daemon.tasks.list()), 30, "no task")
+        await until(lambda: any(each.type == "startall" for each in node.daemon.tasks.list()), "no task")
         task = node.daemon.tasks.list()[0].upid
-        await until(lambda: any("CT 101" in line for _, line in node.daemon.tasks.log(task)[1]), 30, "no log")
+        await until(lambda: any("CT 101" in line for _, line in node.daemon.tasks.log(task)[1]), "no log")
         with pytest.raises(Conflict, match="not running"):
             await node.ask(guests.EndGuest(101, "stop"))
         away.rename(nas)

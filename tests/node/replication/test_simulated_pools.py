@@ -3,6 +3,7 @@
 import pytest
 
 from tests.security.populated import populated
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -10,7 +11,7 @@ pytestmark = pytest.mark.slow
 async def test_a_simulated_zfs_pool_has_no_replicas_to_remove(tmp_path, settings):
     async with populated(tmp_path, settings) as site:
         await site.append("storage.cfg", "\nzfspool: tank\n\tpool tank\n")
-        await site.until(lambda: site.daemon.storages.room("tank") is not None)
+        await until(lambda: site.daemon.storages.room("tank") is not None)
         sweeper = site.daemon.replication._sweeper
         await sweeper.sweep(lambda guest_id: False)
         assert sweeper._local.known["tank"] == set()

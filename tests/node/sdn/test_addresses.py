@@ -12,6 +12,7 @@ from cluster.network.sdn.ipam import allocations
 from cluster.node.sdn import address_sync
 from cluster.replica.operations import Remove
 from tests.node.sdn.conftest import SUBNET
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -96,7 +97,7 @@ async def test_guests_that_precede_the_range_or_were_edited_get_addresses(root, 
     office, path = root.office, "nodes/alpha/qemu-server/101.conf"
     read = office.daemon.local_store.tree.read
     await office.node.write(path, f"net0: virtio={MAC.lower()}, bridge=nat\r\n")
-    await office.until(lambda: len(allocations(read)) == 2)
+    await until(lambda: len(allocations(read)) == 2)
     await office.node.change(Remove(path))
     assert await office.daemon.sdn.addresses.sync() and await root.addresses() == {100: 100, 101: 101}
     monkeypatch.setattr(address_sync, "MISSING_S", 0)

@@ -18,6 +18,7 @@ from cluster.node.simulation import history, plan
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.world import World
 from tests.node.alone import Alone
+from tests.waiting import until
 
 NOON = 1_790_000_000.0
 
@@ -49,9 +50,7 @@ async def test_its_nodes_are_members_and_a_write_is_kept_by_all_of_them(tmp_path
         world = node.daemon.backend
         assert isinstance(world, World)
         trees = [peer.driver.replica.machine.tree for peer in world.peers if peer.driver is not None]
-        async with asyncio.timeout(30):
-            while any(tree.read("notes") != b"kept" for tree in trees):  # noqa: ASYNC110
-                await asyncio.sleep(0.02)
+        await until(lambda: not (any(tree.read("notes") != b"kept" for tree in trees)))
 
 
 async def test_a_node_that_dies_is_offline_until_it_rises(tmp_path: Path) -> None:

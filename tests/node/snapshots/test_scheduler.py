@@ -18,6 +18,7 @@ from cluster.node.snapshots.scheduler import SnapshotScheduler
 from cluster.storage import images
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -171,7 +172,7 @@ async def test_a_queued_deletion_spares_a_snapshot_that_has_taken_the_name(offic
     await office.done(guests.TakeSnapshot(100, "same"))
     async with office.daemon.guests.operations.turn(Account("other"), 100):
         upid = (await office.ask(ask.DeleteSnapshots(ROOT, [(100, "same", None)])))["upid"]
-        await office.until(lambda: office.daemon.guests.tasks.is_held(100))
+        await until(lambda: office.daemon.guests.tasks.is_held(100))
         await office.daemon.guests.files.change(100, lambda config: config.snapshots["same"].update(snaptime="5"), ROOT)
     assert "was replaced" in (await office.daemon.tasks.wait(upid, 100)).status and office.names() == {"same"}
 
@@ -185,7 +186,7 @@ async def test_the_service_rotates_the_snapshots_of_a_container(office, monkeypa
     await office.advance()
     first, watching = office.names(200), asyncio.create_task(office.scheduler.watch())
     office.now_s += 3600
-    await office.until(lambda: office.names(200) != first and not office.scheduler.running)
+    await until(lambda: office.names(200) != first and not office.scheduler.running)
     await office.scheduler.drain()
     await watching
     assert len(first) == len(office.names(200)) == 1 and len(list((office.local / "images/200").iterdir())) == 2
@@ -213,4 +214,4 @@ async def test_a_failure_from_before_a_restart_is_resolved_only_by_a_remedy(offi
         await office.edit(lambda main: main.pop("tags"))
     else:
         await office.ask(ask.DeleteSnapshotSchedule(ROOT, "auto"))
-    await office.until(lambda: alerting.dispatcher.marks[key].word == "over")
+    await until(lambda: alerting.dispatcher.marks[key].word == "over")

@@ -13,6 +13,7 @@ from cluster.control.job_requests import AddBackupJob, RunBackupJob
 from cluster.control.storage_requests import StorageAdd, StorageChange
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
+from tests.waiting import until
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow]  # mounting needs root
 
@@ -28,15 +29,15 @@ async def test_the_directory_below_a_missing_mount_is_not_used_after_a_restart(t
     try:
         async with alone(tmp_path / "alpha") as node:
             await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": f"{tmp_path}/link/data", "content": "backup"}))
-            await Office(node).until(lambda: node.daemon.storages.room("usb"))
+            await until(lambda: node.daemon.storages.room("usb"))
     finally:
         run("umount", disk)
     async with alone(tmp_path / "alpha") as node:
-        await Office(node).until(lambda: node.daemon.storages.state("usb"))
+        await until(lambda: node.daemon.storages.state("usb"))
         assert f"{disk} is no longer mounted" in node.daemon.storages.state("usb").reason
         assert not os.listdir(disk)
         await node.ask(StorageChange(ROOT, "usb", {"is_mountpoint": "no"}))
-        await Office(node).until(lambda: node.daemon.storages.room("usb"))
+        await until(lambda: node.daemon.storages.room("usb"))
 
 
 async def test_a_backup_right_after_an_unmount_fails(tmp_path: Path) -> None:
@@ -47,7 +48,7 @@ async def test_a_backup_right_after_an_unmount_fails(tmp_path: Path) -> None:
         run("mount", "-t", "tmpfs", "tmpfs", disk)
         try:
             await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": str(disk), "content": "backup"}))
-            await office.until(lambda: node.daemon.storages.room("usb"))
+            await until(lambda: node.daemon.storages.room("usb"))
         finally:
             run("umount", "--lazy", disk)
         assert "no longer mounted" in await office.outcome(BackUp({"vmid": "100", "storage": "usb"}))
@@ -60,7 +61,7 @@ async def test_a_backup_of_the_configuration_right_after_an_unmount_fails(tmp_pa
         run("mount", "-t", "tmpfs", "tmpfs", disk)
         try:
             await node.ask(StorageAdd(ROOT, "usb", "dir", {"path": str(disk), "content": "backup"}))
-            await Office(node).until(lambda: node.daemon.storages.room("usb"))
+            await until(lambda: node.daemon.storages.room("usb"))
             job = await node.ask(AddBackupJob({"schedule": "2099-01-01", "storage": "usb", "cluster-store": "1"}))
         finally:
             run("umount", "--lazy", disk)

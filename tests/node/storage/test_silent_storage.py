@@ -10,6 +10,7 @@ from cluster.storage import measuring
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 from tests.storage.mute import mute
+from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 
@@ -33,11 +34,11 @@ async def test_a_request_fails_with_the_storages_name_instead_of_waiting_for_its
         office, share = Office(node), tmp_path / "nas"
         settings = {"path": str(share), "content": "images,iso,backup", "shared": "1"}
         await node.ask(storages.StorageAdd(ROOT, "nas", "dir", settings))
-        await office.until(lambda: node.daemon.storages.room("nas"))
+        await until(lambda: node.daemon.storages.room("nas"))
         await office.machine()
         with mute(share):
             for request in REQUESTS:
                 with pytest.raises(Unavailable, match=r"storage 'nas' is not available.* not responding"):
                     await node.ask(request)
-        await office.until(lambda: node.daemon.storages.room("nas"))
+        await until(lambda: node.daemon.storages.room("nas"))
         assert "scsi1" not in office.values(100) and "lock" not in office.values(100)

@@ -28,13 +28,13 @@ from cluster.control.storage_requests import (
 )
 from cluster.control.store_requests import StoreRead
 from cluster.errors import Changed, Conflict, Forbidden, NotFound, Unavailable
-from cluster.node.polling import until
 from cluster.node.status.schedule import BEAT_S
 from cluster.node.storage.listing import rows
 from cluster.replica.operations import Mkdir, Write
 from lab import processes
 from tests.node.alone import Alone, alone
 from tests.storage.mute import mute
+from tests.waiting import until
 
 ROOT, ALICE = "root@pam", "alice@pve"
 SOON_S = 30.0
@@ -55,7 +55,7 @@ def state(node: Alone, name: str) -> dict[str, Any]:
 
 async def once(node: Alone, name: str, holds: Callable[[dict[str, Any]], bool]) -> dict[str, Any]:
     """The storage's state as soon as that holds of it."""
-    await until(lambda: holds(state(node, name)), SOON_S, f"{name} is {state(node, name)}")
+    await until(lambda: holds(state(node, name)), f"{name} is {state(node, name)}")
     return state(node, name)
 
 
@@ -91,13 +91,13 @@ async def test_a_storage_that_hangs_in_the_kernel_holds_up_nobody(node: Alone, t
         await node.ask(StorageAdd(ROOT, "data", "dir", {"path": str(tmp_path / "data")}))
         assert (await once(node, "data", lambda one: one["active"]))["since_s"] >= began_s
         beat_s = _told_s(node)
-        await until(lambda: _told_s(node) > beat_s + BEAT_S, SOON_S, "the node's figures stand still")
+        await until(lambda: _told_s(node) > beat_s + BEAT_S, "the node's figures stand still")
         assert len(asking()) == 1, "there is one process that waits, however often the storage was to be measured"
         assert state(node, "nas")["since_s"] == since_s
         share.end()
         gone = await once(node, "nas", lambda one: one["reason"] != "The storage is not responding.")
         assert gone["reason"] == f"Nothing is mounted at {tmp_path / 'nas'}."
-    await until(lambda: not asking(), SOON_S, "who waited still does")
+    await until(lambda: not asking(), "who waited still does")
 
 
 def _told_s(node: Alone) -> float:

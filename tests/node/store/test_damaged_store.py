@@ -16,8 +16,9 @@ from cluster.control.check_requests import CheckNode
 from cluster.control.store_requests import StoreConflicts, StoreHealth
 from cluster.store import quarantine, schema
 from cluster.store.load import load
-from tests.membership.test_killed_daemon import Node, wait_until
-from tests.node.trio import SOON_S, await_read, one_store, read, store, trio, write
+from tests.membership.test_killed_daemon import Node
+from tests.node.trio import await_read, one_store, read, store, trio, write
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -31,7 +32,7 @@ def three(made_trio: Path, tmp_path_factory: pytest.TempPathFactory) -> Iterator
 @pytest.fixture
 def nodes(three: list[Node]) -> Iterator[list[Node]]:
     """Each test starts with healthy nodes and an empty quarantine."""
-    wait_until(lambda: one_store(three), SOON_S, "the three are whole")
+    wait_until(lambda: one_store(three), "the three are whole")
     for node in three:
         shutil.rmtree(quarantine.folder_of(path_of(node)), ignore_errors=True)
     yield three
@@ -84,12 +85,12 @@ def test_a_store_damaged_offline_is_quarantined_and_resynchronized(nodes: list[N
     alpha, _, gamma = nodes
     for number, damage in enumerate(HARMS, 1):
         write(alpha, "datacenter.cfg", f"keyboard: before {damage.__name__}\n")
-        wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+        wait_until(lambda: one_store(nodes), "all have it")
         gamma.stop()
         damage(path_of(gamma))
         write(alpha, "datacenter.cfg", f"keyboard: after {damage.__name__}\n")
         gamma.start()
-        wait_until(lambda: one_store(nodes), SOON_S, f"one store again after {damage.__name__}")
+        wait_until(lambda: one_store(nodes), f"one store again after {damage.__name__}")
         assert read(gamma, "datacenter.cfg") == f"keyboard: after {damage.__name__}\n"
         quarantined = quarantine.listed(path_of(gamma))
         assert len(quarantined) == min(number, quarantine.KEPT_MAX) and quarantined[0].reason, damage.__name__
@@ -103,11 +104,11 @@ def test_an_older_copy_of_its_own_store_changes_nothing_in_the_cluster(nodes: li
     shutil.copy(path_of(gamma), tmp_path / "old.db")
     gamma.start()
     write(alpha, "datacenter.cfg", "keyboard: newer\n")
-    wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+    wait_until(lambda: one_store(nodes), "all have it")
     gamma.stop()
     shutil.copy(tmp_path / "old.db", path_of(gamma))
     gamma.start()
-    wait_until(lambda: one_store(nodes), SOON_S, "one store again")
+    wait_until(lambda: one_store(nodes), "one store again")
     assert {read(node, "datacenter.cfg") for node in nodes} == {"keyboard: newer\n"}
     assert "older copy" in quarantine.listed(path_of(gamma))[0].reason
 
@@ -117,13 +118,13 @@ def test_a_lost_write_ahead_log_is_detected_after_a_crash(nodes: list[Node]) -> 
     gamma.stop()
     gamma.start()  # a newly synchronized store is entirely in the WAL
     write(alpha, "datacenter.cfg", "keyboard: in the log\n")
-    wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+    wait_until(lambda: one_store(nodes), "all have it")
     assert gamma.process is not None
     gamma.process.kill()
     gamma.process.wait(20)
     (gamma.state / "store.db-wal").unlink()
     gamma.start()
-    wait_until(lambda: one_store(nodes), SOON_S, "one store again")
+    wait_until(lambda: one_store(nodes), "one store again")
     assert "lost its newest part" in quarantine.listed(path_of(gamma))[0].reason
 
 
@@ -134,18 +135,18 @@ def test_another_nodes_store_is_not_taken_for_its_own(nodes: list[Node]) -> None
     shutil.copy(path_of(beta), path_of(gamma))
     beta.start_without_waiting()
     gamma.start()
-    wait_until(lambda: one_store(nodes), SOON_S, "one store again")
+    wait_until(lambda: one_store(nodes), "one store again")
     assert "another node or cluster" in quarantine.listed(path_of(gamma))[0].reason
 
 
 def test_a_store_deleted_while_open_is_resynchronized(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
     write(alpha, "datacenter.cfg", "keyboard: before\n")
-    wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+    wait_until(lambda: one_store(nodes), "all have it")
     path_of(gamma).unlink()
-    wait_until(lambda: not store(gamma)["writable"], SOON_S, "it is noticed")
+    wait_until(lambda: not store(gamma)["writable"], "it is noticed")
     assert read(gamma, "datacenter.cfg") == "keyboard: before\n"
-    wait_until(lambda: path_of(gamma).exists() and one_store(nodes), SOON_S, "one store again")
+    wait_until(lambda: path_of(gamma).exists() and one_store(nodes), "one store again")
     write(gamma, "datacenter.cfg", "keyboard: written by gamma again\n")
     await_read(alpha, "datacenter.cfg", "keyboard: written by gamma again\n")
 
@@ -182,12 +183,12 @@ def test_a_forged_store_with_valid_checksums_is_outvoted(nodes: list[Node]) -> N
     alpha, _, gamma = nodes
     for number, damage in enumerate((forge_a_file, raise_the_counter), 1):
         write(alpha, "datacenter.cfg", f"keyboard: true {number}\n")
-        wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+        wait_until(lambda: one_store(nodes), "all have it")
         gamma.stop()
         damage(path_of(gamma))
         gamma.start()
-        wait_until(lambda: bool(quarantine.listed(path_of(gamma))), SOON_S, f"{damage.__name__} is noticed")
-        wait_until(lambda: one_store(nodes), SOON_S, "one store again")
+        wait_until(lambda: bool(quarantine.listed(path_of(gamma))), f"{damage.__name__} is noticed")
+        wait_until(lambda: one_store(nodes), "one store again")
         assert {read(node, "datacenter.cfg") for node in nodes} == {f"keyboard: true {number}\n"}
         assert "differ from the majority's" in quarantine.listed(path_of(gamma))[0].reason
         shutil.rmtree(quarantine.folder_of(path_of(gamma)))
@@ -196,12 +197,12 @@ def test_a_forged_store_with_valid_checksums_is_outvoted(nodes: list[Node]) -> N
 def test_a_scrub_detects_corruption_and_the_node_resynchronizes(nodes: list[Node]) -> None:
     alpha, _, gamma = nodes
     write(alpha, "datacenter.cfg", "keyboard: unmistakable\n")
-    wait_until(lambda: one_store(nodes), SOON_S, "all have it")
+    wait_until(lambda: one_store(nodes), "all have it")
     assert gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"] == []
     corrupt_word(gamma, b"unmistakable")
     found = gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"]
     assert len(found) == 1
-    wait_until(lambda: bool(quarantine.listed(path_of(gamma))) and one_store(nodes), SOON_S, "one store again")
+    wait_until(lambda: bool(quarantine.listed(path_of(gamma))) and one_store(nodes), "one store again")
     assert quarantine.listed(path_of(gamma))[0].reason == found[0]
     assert {read(node, "datacenter.cfg") for node in nodes} == {"keyboard: unmistakable\n"}
     assert gamma.client.call(StoreHealth(scrub=True))["scrub"]["findings"] == []

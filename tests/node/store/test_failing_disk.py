@@ -12,9 +12,9 @@ from pathlib import Path
 import pytest
 
 from cluster.errors import StoreRefusal
-from tests.membership.test_killed_daemon import wait_until
-from tests.node.trio import SOON_S, one_store, outcome, read, store, trio, write
+from tests.node.trio import one_store, outcome, read, store, trio, write
 from tests.store.failing import Failing, compiled
+from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -34,10 +34,10 @@ def test_a_failed_write_is_never_acknowledged_and_the_store_is_reopened(
 
         for nth in (1, 3):
             failing.fail(nth)
-            wait_until(is_noticed, SOON_S, f"{call} {nth} is noticed")
+            wait_until(is_noticed, f"{call} {nth} is noticed")
             error = outcome(gamma, "motd", "not now")
             assert isinstance(error, StoreRefusal) and error.errno == errno.EIO
             write(alpha, "motd", f"after {call} {nth}")
             failing.mend()
-            wait_until(lambda: one_store(nodes), 2 * SOON_S, f"gamma is back after {call} {nth}")
+            wait_until(lambda: one_store(nodes), f"gamma is back after {call} {nth}")
             assert read(gamma, "motd") == f"after {call} {nth}"

@@ -12,8 +12,9 @@ from cluster.control.task_requests import TaskList
 from cluster.engine import wire
 from cluster.node.access.passwords import prepare_hash
 from tests import preloaded
-from tests.membership.test_killed_daemon import PASSWORD, Node, wait_until
+from tests.membership.test_killed_daemon import PASSWORD, Node
 from tests.node import trio
+from tests.waiting import wait_until
 
 
 class PausableNode(Node):
@@ -60,7 +61,7 @@ def two_nodes(folder):
             node.start()
         assert trio.finish(alpha, alpha.client.call(CreateCluster("demo"))["upid"]) == "OK"
         assert trio.join(beta, alpha) == "OK"
-        wait_until(lambda: is_connected(nodes), trio.SOON_S, "both nodes are online")
+        wait_until(lambda: is_connected(nodes), "both nodes are online")
         storage = f"dir: nas\n\tpath {folder}/nas\n\tcontent images\n\tshared 1\n"
         trio.write(alpha, "storage.cfg", storage)
         trio.await_read(beta, "storage.cfg", storage)
