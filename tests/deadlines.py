@@ -20,7 +20,7 @@ PROGRESS_WAITS = {
     "tests.browser.keyed:Keyed.arrived",
     "tests.browser.on_its_way:OnItsWay.await_made",
     "tests.browser.site:await_live",
-    "tests.browser.test_real_machine:opened",
+    "tests.browser.actions:opened",
     "tests.scenarios.healing:await_write",
     "tests.scenarios.healing:watch_healing",
     "tests.scenarios.healing:watch_writing",

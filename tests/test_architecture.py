@@ -10,13 +10,12 @@ import re
 import subprocess
 import sys
 from collections.abc import Callable, Iterator, Mapping
-from functools import cache
 from pathlib import Path
 
 import pytest
 
-ROOT = Path(__file__).resolve().parent.parent
-ROOMS = ("cluster", "datacenter", "demo", "installer", "lab", "quire", "script", "tests")
+from tests.sources import FILES, MODULES, ROOT, below, name_of, parsed
+
 LINES_MAX = 700  # a file that long has surely got a second job; a shorter one is divided by its jobs, not by its length
 
 IMPURE = {"asyncio", "time", "random", "os", "socket", "sqlite3", "threading", "subprocess", "secrets", "datetime"}
@@ -65,39 +64,7 @@ SITE_MAY_SEE = {
 SITE_EXCEPTIONS = {"datacenter/management/commands/runnode.py"}
 
 
-def tracked() -> list[Path]:
-    listed = subprocess.run(
-        ["git", "ls-files", "-z", "--cached", "--others", "--exclude-standard"],
-        cwd=ROOT,
-        capture_output=True,
-        text=True,
-        check=True,
-    )
-    return [ROOT / name for name in listed.stdout.split("\0") if name and (ROOT / name).is_file()]
-
-
-def is_python(path: Path) -> bool:
-    if path.suffix == ".py":
-        return True
-    return path.parent.name == "script" and "python" in path.read_text(encoding="utf-8").partition("\n")[0]
-
-
-FILES = tracked()
-MODULES = sorted(path for path in FILES if path.relative_to(ROOT).parts[0] in (*ROOMS, "manage.py") and is_python(path))
 TEMPLATES = sorted(path for path in FILES if path.suffix == ".html")
-
-
-def name_of(path: Path) -> str:
-    return path.relative_to(ROOT).as_posix()
-
-
-def below(room: str) -> list[Path]:
-    return [path for path in MODULES if name_of(path).startswith(f"{room}/")]
-
-
-@cache
-def parsed(path: Path) -> ast.Module:
-    return ast.parse(path.read_text(encoding="utf-8"), name_of(path))
 
 
 def imports(path: Path) -> Iterator[str]:
@@ -125,6 +92,10 @@ def offenders(paths: list[Path], forbidden: Callable[[str], bool]) -> list[str]:
 
 
 # --- arrows -----------------------------------------------------------------------------------------------------------
+
+
+def test_no_test_module_is_imported():
+    assert offenders(MODULES, lambda module: top(module) == "tests" and ".test_" in module) == []
 
 
 def test_the_replica_is_pure() -> None:

@@ -5,12 +5,12 @@ Where possible, a guarantee has both a test of the pure logic and a scenario on 
 
 from __future__ import annotations
 
-import ast
 import re
-from functools import cache
 from pathlib import Path
 
 import pytest
+
+from tests.sources import functions
 
 TESTS = Path(__file__).resolve().parent
 CONTRACT = TESTS.parent / "docs/internals/contract.md"
@@ -123,12 +123,6 @@ CHECKS: dict[str, tuple[str, ...]] = {
         "scenarios/test_store_appends.py::test_no_append_is_lost_or_duplicated_when_corosync_is_killed",
     ),
 }
-
-
-@cache
-def functions(path: Path) -> frozenset[str]:
-    tree = ast.parse(path.read_text(encoding="utf-8"))
-    return frozenset(node.name for node in tree.body if isinstance(node, ast.FunctionDef | ast.AsyncFunctionDef))
 
 
 @pytest.mark.parametrize("clause", CHECKS)

@@ -4,7 +4,7 @@ import ast
 import re
 from functools import cache
 
-from tests.test_architecture import below, name_of, parsed
+from tests.sources import below, name_of, parsed
 
 # Everything that stores a config which its caller supplies or edits.
 WRITES = re.compile(

@@ -12,7 +12,7 @@ import pytest
 from cluster.control.blocking import BlockingClient
 from cluster.control.replication_requests import ReplicationJobs
 from demo.visitor import ROOT
-from tests.datacenter import test_launcher_services as launcher
+from tests.datacenter import launched as launcher
 from tests.datacenter.served import Served
 from tests.waiting import wait_until
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import re
 from pathlib import Path
 
-from tests.test_contract import functions
+from tests.sources import functions
 
 TESTS = Path(__file__).resolve().parent
 FOLDERS = ("browser", "scenarios", "scenarios")  # of the page, of pvecm, of the API

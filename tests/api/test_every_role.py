@@ -33,7 +33,7 @@ from datacenter import gateway
 from datacenter.access import tickets
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
-from tests.api.test_matrix import may
+from tests.api.addresses import may
 from tests.node.alone import Alone, alone
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]

@@ -17,14 +17,14 @@ from datacenter.access import rights
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
 from docgen import permissions
+from tests.api.addresses import address, may
 from tests.api.conftest import Api
-from tests.api.fake_node import UPID, FakeNode
+from tests.api.fake_node import FakeNode
 from tests.cast import ALICE
 
 # A role of one's own, and none at all, beside every built-in one.
 ROLES = {**BUILT_IN, "Keeper": frozenset({"Sys.Modify", "Realm.Allocate", "Permissions.Modify"}), "none": frozenset()}
 METHODS = ("get", "post", "put", "delete")
-IN_PATH = {"node": "alpha", "upid": UPID, "userid": "bob@pve", "realm": "pve", "storage": "local", "iface": "eth0"}
 
 
 @pytest.fixture(scope="module")
@@ -38,22 +38,6 @@ def nothing_kept() -> Iterator[None]:
     rights.forget_all()
     yield
     rights.forget_all()
-
-
-def address(path: str) -> str:
-    steps = (IN_PATH.get(step.strip("{}"), "thing") if step.startswith("{") else step for step in path.split("/"))
-    return "/".join(steps)
-
-
-def may(permission: Any, privileges: frozenset[str]) -> bool:
-    if "check" not in permission:
-        return bool(permission["user"] != "root@pam")
-    word, *rest = permission["check"]
-    if word == "perm":
-        wanted = set(rest[1])
-        return bool(wanted & privileges) if "any" in rest else wanted <= privileges
-    parts = [may(each, privileges) for each in rest]
-    return all(parts) if word == "and" else any(parts)
 
 
 @pytest.mark.parametrize("role", ROLES)

@@ -10,10 +10,10 @@ import pytest
 
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
+from tests.api.addresses import address
 from tests.api.conftest import Api, body
 from tests.api.fake_node import FakeNode
 from tests.api.reference import ANSWERED, REFUSED
-from tests.api.test_matrix import address
 
 
 @pytest.fixture(scope="module")

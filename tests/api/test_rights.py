@@ -19,7 +19,7 @@ from datacenter.access import tickets
 from datacenter.api.table import ENDPOINTS
 from tests.api.conftest import Api, body, check_type, data
 from tests.cast import ALICE, BOB
-from tests.node.access.test_requests import PASSWORD
+from tests.node.access.accounts import PASSWORD
 from tests.node.alone import Alone, alone
 
 ROOT = "root@pam"

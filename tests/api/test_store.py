@@ -3,9 +3,6 @@
 from __future__ import annotations
 
 import base64
-from collections.abc import AsyncIterator
-from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -13,35 +10,12 @@ from cluster.replica.log import chained
 from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Write, digest_of, encode_body
 from cluster.store.base import Conflict
-from datacenter import gateway
-from datacenter.access import tickets
 from tests.api.conftest import Api, body, data
-from tests.api.fake_node import FakeNode
+from tests.api.store_client import FILE
+from tests.api.store_client import root as root
+from tests.api.store_client import store as store
 from tests.cast import ALICE
-from tests.node.alone import Alone, alone
-
-FILE = "/quire/store/file"
-
-
-@pytest.fixture
-async def store(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    settings.ROOT_URLCONF = "tests.api.urls"
-    settings.QUIRE_SOCKET = str(tmp_path / "site.sock")
-    tickets.forget_all()
-    async with alone(tmp_path / "alpha") as real:
-        table = real.daemon.handlers
-        fake = FakeNode(
-            tmp_path / "site.sock", {kind: each for kind, each in table.items() if "Store" in kind.__name__}
-        )
-        await fake.start()
-        yield real
-        await gateway.client().close()
-        await fake.stop()
-
-
-@pytest.fixture
-def root(store: Alone) -> Api:
-    return Api().sign_in()
+from tests.node.alone import Alone
 
 
 async def test_a_file_is_written_read_compared_and_brought_back(root: Api) -> None:

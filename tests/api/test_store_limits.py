@@ -7,7 +7,7 @@ import base64
 import pytest
 
 from tests.api.conftest import Api, body, data
-from tests.api.test_store import FILE, root, store
+from tests.api.store_client import FILE, root, store
 
 __all__ = ["root", "store"]
 

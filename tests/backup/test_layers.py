@@ -14,7 +14,7 @@ from cluster.errors import TaskFailed
 from cluster.process.blocking import output
 from cluster.storage import images
 from cluster.storage.definition import Storage
-from tests.storage.test_untrusted import qcow2_with_data_file
+from tests.storage.images import qcow2_with_data_file
 
 
 def make(path: Path, *options: str) -> None:

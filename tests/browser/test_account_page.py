@@ -11,6 +11,7 @@ from playwright.sync_api import Browser, Page, expect, sync_playwright
 
 from demo import pages
 from demo.browser import CHROMIUM, FLAGS, visitor_context
+from tests.browser.actions import sign_out
 from tests.scenarios.conftest import NETWORK, demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
@@ -45,12 +46,6 @@ def arrive(page: Page) -> None:
     """The page is there, and its scripts listen."""
     expect(pages.heading(page, "Two-factor authentication")).to_be_visible()
     pages.await_live(page)
-
-
-def sign_out(page: Page) -> None:
-    page.locator(".user-button").click()
-    page.get_by_role("button", name="Sign out").click()
-    expect(page.get_by_role("button", name="Sign in", exact=True)).to_be_visible()
 
 
 def test_a_key_and_an_authenticator_are_added_and_asked_for(browser: Browser) -> None:

@@ -12,15 +12,14 @@ from demo import pages
 from demo.machines import COUNTER, Machine, lab_of
 from demo.visitor import eventually
 from lab import libvirt, pebble
+from tests.browser.actions import SOON_S, at, opened, opened_by, run_task, send
 from tests.browser.life import signed_in_again
 from tests.browser.menus import action
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import hosts_with_libvirt
-from tests.scenarios.test_consoles import heard, shell
+from tests.scenarios.consoles import heard, shell
 
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
-SOON_S = 120
 REFUSAL = """path => new Promise((resolve) => {
   new WebSocket(`wss://${location.host}${path}`).onmessage = (event) => resolve(JSON.parse(event.data).code);
 })"""
@@ -36,13 +35,6 @@ def hosts():
 def counter(hosts):
     """A VM that writes to a local disk on gamma."""
     return Machine(hosts.first, 100).create(image=COUNTER, name="web").migrate(hosts["gamma"])
-
-
-def run_task(dialog):
-    dialog.locator("[type=submit]").click()
-    expect(dialog.locator(".log")).to_contain_text("TASK ", timeout=1000 * SOON_S)
-    expect(dialog.locator(".log")).to_contain_text("TASK OK")
-    dialog.locator("footer").get_by_role("button", name="Close").click()
 
 
 def test_root_gets_a_shell_on_another_node_and_the_cluster_log_records_it(hosts, visitor):

@@ -11,6 +11,7 @@ from typing import Any
 import pytest
 from playwright.sync_api import Page, expect
 
+from tests.browser.actions import row, submit
 from tests.browser.conftest import Visitor
 from tests.browser.keyed import Keyed
 from tests.browser.menus import action
@@ -55,15 +56,6 @@ def hook() -> Iterator[tuple[str, list[Any]]]:
 @pytest.fixture
 def page(node: Services, visitor: Visitor) -> Page:
     return authenticate(visitor(), node.url)
-
-
-def row(page: Page, name: str) -> Any:
-    return page.locator(".table-sheet tbody tr", has=page.locator("th", has_text=name))
-
-
-def submit(page: Page) -> None:
-    page.locator("dialog[open] [type=submit]").click()
-    expect(page.locator("dialog[open]")).to_have_count(0)
 
 
 def test_a_target_is_added_tried_and_removed(node: Services, page: Page, hook: tuple[str, list[Any]]) -> None:

@@ -10,9 +10,9 @@ from playwright.sync_api import expect
 
 from demo.containers import Container
 from demo.machines import Machine
+from tests.browser.actions import at, opened, send
 from tests.browser.conftest import Visitor
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, send
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]

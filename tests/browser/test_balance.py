@@ -5,8 +5,8 @@ import pytest
 from playwright.sync_api import expect
 
 from demo.visitor import eventually
+from tests.browser.actions import at, send
 from tests.browser.conftest import Visitor
-from tests.browser.test_real_machine import at, send
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]

@@ -5,9 +5,9 @@ from playwright.sync_api import expect
 
 from demo import ceph
 from tests.browser import ceph_pages
+from tests.browser.actions import at
 from tests.browser.keyed import Keyed
 from tests.browser.menus import action
-from tests.browser.test_real_machine import at
 from tests.browser.walk import CEPH, DIALOG, DIALOG_WIDTHS, Walk, navigate
 from tests.scenarios.conftest import demo_of
 

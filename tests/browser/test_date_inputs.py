@@ -3,8 +3,8 @@
 import pytest
 from playwright.sync_api import expect
 
+from tests.browser.actions import at, opened
 from tests.browser.conftest import Visitor
-from tests.browser.test_real_machine import at, opened
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]

@@ -10,10 +10,10 @@ from cluster.availability.settings import MAX_WORKERS
 from cluster.control.store_requests import StoreWrite
 from demo.availability import SOON_S, runs_on
 from demo.visitor import Visit, eventually
+from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.conftest import Visitor
 from tests.browser.menus import action, create_item
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 

@@ -16,14 +16,14 @@ from lab import guest
 from lab.appliances import BACKUP, MAC, pack_ova, pack_vma
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from lab.containers import build_template
+from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.menus import create_item
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.cheap import EXHAUSTIVE
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.image_server import STREAMED, image_server
-from tests.scenarios.test_linux_guest import start_until
+from tests.scenarios.steps import start_until
 
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(900)]
 

@@ -4,8 +4,8 @@ import pytest
 from playwright.sync_api import Locator, Page, expect
 
 from tests.browser import looked
+from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.conftest import Visitor
-from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]

@@ -11,8 +11,8 @@ from demo.availability import boot
 from demo.machines import LOCAL, Machine, furnish, lab_of
 from demo.visitor import Refused, eventually
 from lab import corosync
+from tests.browser.actions import at, opened_by
 from tests.browser.life import SOON_MS, SOON_S, asked_to_join, look, opened
-from tests.browser.test_real_machine import at, opened_by
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.evidence import ask
 from tests.scenarios.office import quicker

@@ -15,9 +15,10 @@ from demo import pages
 from demo.machines import COUNTER, LOCAL, Machine, lab_of, virt_install
 from demo.visitor import Visit, eventually
 from lab import guest
+from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.conftest import Visitor
-from tests.browser.menus import action, create_item
-from tests.browser.site import go, signed_in
+from tests.browser.menus import create_item
+from tests.browser.site import go
 from tests.scenarios.conftest import hosts_with_libvirt
 
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -29,26 +30,6 @@ SOON_S = 60.0
 def hosts() -> Iterator[Visit]:
     with hosts_with_libvirt(2) as here:
         yield here
-
-
-def at(visitor: Visitor, hosts: Visit, node: str, path: str) -> Page:
-    return signed_in(visitor(viewport={"width": 1440, "height": 900}), hosts[node].url + path, hosts.password)
-
-
-def opened(page: Page, button: str) -> Locator:
-    return opened_by(action(page.locator("#content"), re.compile(f"^{button}($|:)")))
-
-
-def opened_by(button: Locator) -> Locator:
-    dialog = button.page.locator("dialog[open]:not(.htmx-added)")
-    button.click()
-    expect(dialog).to_be_visible()
-    return dialog
-
-
-def send(dialog: Locator) -> None:
-    dialog.locator("[type=submit]").click()
-    expect(dialog).to_have_count(0)
 
 
 def answers(console: Page, line: str, answer: str) -> None:

@@ -9,11 +9,10 @@ from cluster.control.update_requests import RollingUpdate, Turn
 from cluster.node.updates.local import SOURCES_FAILED
 from cluster.updates import rolling
 from demo.visitor import Refused
-from tests.browser.test_administration import run_task
-from tests.browser.test_real_machine import at, opened, send
+from tests.browser.actions import at, opened, run_task, send
 from tests.packages.publisher import NEXT, publishing, upload
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.test_release_upload import root_of
+from tests.scenarios.steps import root_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]
 

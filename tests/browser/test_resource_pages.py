@@ -7,8 +7,8 @@ import tarfile
 import pytest
 from playwright.sync_api import expect
 
+from tests.browser.actions import at, opened, opened_by, send
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, opened_by, send
 from tests.scenarios.conftest import demo_of
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]

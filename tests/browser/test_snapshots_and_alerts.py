@@ -6,11 +6,11 @@ import pytest
 from playwright.sync_api import expect
 
 from cluster.control.store_requests import StoreRead, StoreWrite
+from tests.browser.actions import row, submit
 from tests.browser.furnished import administrator
 from tests.browser.menus import action
 from tests.browser.services import Services
 from tests.browser.site import authenticate, go
-from tests.browser.test_alerts_page import row, submit
 from tests.scenarios.evidence import ask
 
 pytestmark = [pytest.mark.browser, pytest.mark.slow]

@@ -18,10 +18,10 @@ from demo.places import Place
 from demo.sample_images import TEMPLATE, add_placeholder
 from demo.visitor import Visit, Visited, eventually
 from tests.browser import failing_node
+from tests.browser.actions import opened, opened_by, send
 from tests.browser.failing_node import STEP, reason
 from tests.browser.menus import action, create_item
 from tests.browser.site import POLL_MS, go, go_again, signed_in
-from tests.browser.test_real_machine import opened, opened_by, send
 from tests.browser.walk import ARRIVED
 from tests.cheap import EXHAUSTIVE
 from tests.forked_demo import ForkedDemo

@@ -18,7 +18,7 @@ from cluster.control.storage_requests import StorageAdd
 from cluster.storage import images
 from datacenter.api.local_call import local_call
 from tests.cli.node import ROOT, Ran, environment
-from tests.guests.test_cloud_init import KEY
+from tests.guests.examples import KEY
 from tests.node.alone import Alone, alone
 from tests.node.guests.simulated_node import TEMPLATE, simulated_node
 

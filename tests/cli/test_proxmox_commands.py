@@ -3,36 +3,17 @@
 import asyncio
 import json
 import re
-import shlex
 import subprocess
-import sys
 
 import pytest
 
 from cluster.storage import images
 from datacenter.api.local_call import local_call
-from tests.cli.node import ROOT, environment
+from tests.cli.shell import Shell
 from tests.node.alone import alone
 from tests.node.guests.simulated_node import TEMPLATE, simulated_node
 
 pytestmark = pytest.mark.slow
-
-
-class Shell:
-    def __init__(self, node):
-        self.node = node
-
-    async def __call__(self, line, stdin="", *, fails=False):
-        """The output, or the error output of a command that must fail."""
-        program, *words = shlex.split(line)
-        command = [sys.executable, "-m", f"cluster.cli.{program.replace('-', '_')}", *words]
-        variables = environment(self.node.daemon.options.socket)
-        done = await asyncio.to_thread(
-            subprocess.run, command, input=stdin, cwd=ROOT, env=variables, capture_output=True, text=True, timeout=120
-        )
-        assert bool(done.returncode) == fails and "Traceback" not in done.stderr, f"{line}\n{done.stdout}{done.stderr}"
-        self.warnings = done.stderr
-        return done.stderr if fails else done.stdout
 
 
 @pytest.fixture

@@ -3,7 +3,7 @@
 import pytest
 
 from datacenter.api.local_call import local_call
-from tests.cli.test_proxmox_commands import Shell
+from tests.cli.shell import Shell
 from tests.node.alone import alone
 
 pytestmark = pytest.mark.slow

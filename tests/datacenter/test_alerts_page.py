@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from cluster.formats.sections import parse
-from tests.datacenter.test_config_page import Reader, text
-from tests.datacenter.test_events_page import node, root
+from tests.datacenter.event_pages import node, root
+from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone
 
 __all__ = ["node", "root"]

@@ -10,34 +10,18 @@ from django.urls import reverse
 from cluster.ceph.maps import Daemon
 from cluster.errors import Conflict
 from cluster.storage.ceph import lockout
-from datacenter import gateway
-from datacenter.access import rights, tickets
 from datacenter.nodes.power import has_ceph
 from datacenter.tasks import receipts
 from tests.browser.walk import CEPH
-from tests.cast import ALICE
+from tests.datacenter.ceph_rig import rig as rig
 from tests.datacenter.dialog_form import errors, open_form, submit
-from tests.datacenter.reader import Reader, text
-from tests.datacenter.test_untranslated import marking, unmarked  # noqa: F401
-from tests.node.alone import Alone
-from tests.node.ceph.rig import NETWORK, ROOT, WAIT_S, cluster
+from tests.datacenter.reader import text
+from tests.datacenter.translations import marking, unmarked  # noqa: F401
+from tests.node.ceph.rig import NETWORK, WAIT_S
 from tests.waiting import until
 
 pytestmark = pytest.mark.slow
 PAGE = "/datacenter/ceph"
-
-
-@pytest.fixture
-async def rig(made_trio, tmp_path, settings):
-    tickets.forget_all()
-    rights.forget_all()
-    async with cluster(made_trio, tmp_path) as started:
-        node = Alone(started["alpha"])
-        settings.QUIRE_SOCKET = str(node.daemon.options.socket)
-        await node.write("user.cfg", f"user:{ALICE}:1:0::::::\nacl:1:/:{ALICE}:PVEAuditor:\n")
-        started.root, started.auditor = Reader(node, ROOT), Reader(node, ALICE)
-        yield started
-        await gateway.client().close()
 
 
 async def shown(rig, tab, words, present=True):

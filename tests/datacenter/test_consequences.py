@@ -7,10 +7,9 @@ import pytest
 from cluster.control.alert_requests import AlertSet
 from cluster.errors import InvalidInput
 from tests.datacenter.dialog_form import errors, save, submit
+from tests.datacenter.guest_pages import FILE, admin, checked
 from tests.datacenter.reader import Reader
-from tests.datacenter.test_create_vm import admin, checked
-from tests.datacenter.test_machine_settings import FILE
-from tests.datacenter.test_self_service import bob_with, node
+from tests.datacenter.self_service import bob_with, node
 from tests.node.alone import Alone
 
 __all__ = ["admin", "node"]

@@ -13,23 +13,16 @@ from cluster.message import Message
 from datacenter.guest_forms.create_series import expand
 from datacenter.guest_forms.create_vm import URL, choices
 from datacenter.templatetags.quire import sentence
-from tests.datacenter.dialog_form import errors, open_form, save, submit
+from tests.datacenter.dialog_form import errors, save, submit
 from tests.datacenter.guest_list import wait_for_statuses
+from tests.datacenter.guest_pages import CREATE, KEY, KEYS, checked, created, shows
+from tests.datacenter.guest_pages import admin as admin
 from tests.datacenter.reader import Reader
-from tests.datacenter.test_machine_settings import KEY, created, shows
-from tests.datacenter.test_self_service import POOL_ADMIN, bob_with, node, post
+from tests.datacenter.self_service import POOL_ADMIN, bob_with, node, post
 from tests.node.alone import Alone
 
 __all__ = ["node"]
-CREATE, KEYS = "/create/vm", "/account/ssh-keys/add"
 ROBOT = f"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{'B' * 43} robot"
-
-
-@pytest.fixture
-async def admin(node: Alone) -> Reader:
-    user = await bob_with(node, "/:bob@pve:Administrator")
-    await shows(user, CREATE, '<option value="vm"')
-    return user
 
 
 async def make_template(node: Alone, user: Reader, **settings: object) -> None:
@@ -38,10 +31,6 @@ async def make_template(node: Alone, user: Reader, **settings: object) -> None:
     assert await post(user, "qemu/900/template") == 200
     await wait_for_statuses(user, {900: "template"})
     await created(node, 900)
-
-
-async def checked(user: Reader, url: str, **typed: str | list[str]) -> str:
-    return await user.page(url.partition("?")[0], check="1", **await open_form(user, url) | typed)
 
 
 @pytest.mark.parametrize(

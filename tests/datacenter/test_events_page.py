@@ -5,35 +5,18 @@ from __future__ import annotations
 import csv
 import io
 import json
-from collections.abc import AsyncIterator
-from pathlib import Path
-from typing import Any
 
 import pytest
 
 from cluster.control.access_requests import UserAdd
 from cluster.events import timeline
 from cluster.events.recorded import Recorded
-from datacenter import gateway
-from datacenter.access import tickets
-from tests.datacenter.test_config_page import Reader, text
-from tests.node.alone import Alone, alone
+from tests.datacenter.event_pages import node as node
+from tests.datacenter.event_pages import root as root
+from tests.datacenter.reader import Reader, text
+from tests.node.alone import Alone
 
 PLACE = "/datacenter/events"
-
-
-@pytest.fixture
-async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    settings.QUIRE_SOCKET = tmp_path / "alpha" / "control.sock"
-    tickets.forget_all()
-    async with alone(tmp_path / "alpha") as running:
-        yield running
-        await gateway.client().close()
-
-
-@pytest.fixture
-def root(node: Alone) -> Reader:
-    return Reader(node, "root@pam")
 
 
 async def test_what_happened_is_shown_with_who_did_it(node: Alone, root: Reader) -> None:

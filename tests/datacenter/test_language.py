@@ -17,9 +17,8 @@ from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Fragments, Resync
 from tests.datacenter.conftest import Visitor, text
 from tests.datacenter.fake_daemon import FakeDaemon
+from tests.datacenter.translations import CATALOGUES, ROOT
 
-ROOT = Path(__file__).resolve().parents[2]
-CATALOGUES = sorted(ROOT.glob("locale/*/LC_MESSAGES/django.po"))
 IN_IT = re.compile(r"%\(\w+\)s|\{\w+\}|</?\w+")
 
 

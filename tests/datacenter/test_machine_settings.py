@@ -10,26 +10,32 @@ from typing import Any
 import pytest
 
 from cluster.guests.config import parse
-from cluster.guests.keys import Kind
 from cluster.node.outgoing.web_file import WebFiles
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.dialog_form import errors, open_form, post_form, save, submit
 from tests.datacenter.guest_list import wait_for_statuses
+from tests.datacenter.guest_pages import (
+    CLOUD_INIT,
+    CONTAINER_FILE,
+    FILE,
+    HARDWARE,
+    KEY,
+    OPTIONS,
+    config,
+    created,
+    shows,
+)
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 from tests.node.outgoing.web import served
-from tests.waiting import until
 
-FILE, CONTAINER_FILE = "nodes/alpha/qemu-server/100.conf", "nodes/alpha/lxc/200.conf"
 WEB = "name: web\ncores: 2\nmemory: 512\nnet0: virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1\nwarp: 9\n"
 PROXY = (
     "hostname: proxy\nenv: A=1\0B=2\nfeatures: mount=nfs,nesting=1\nmp0: /mnt/data,mp=/data\nunprivileged: 1\n"
     "net0: name=eth0,bridge=vmbr0,gw=192.0.2.1,hwaddr=BC:24:11:00:00:02,ip=192.0.2.10/24,rate=5,type=veth\n"
     "rootfs: vm:200/vm-200-disk-0.raw,size=1G\n"
 )
-HARDWARE, OPTIONS, CLOUD_INIT = (f"/machines/100/{name}" for name in ("hardware", "options", "cloud-init"))
-KEY = f"ssh-ed25519 AAAAC3NzaC1lZDI1NTE5AAAAI{'A' * 43} alice@example.org"
 
 
 @pytest.fixture
@@ -48,28 +54,6 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
 @pytest.fixture
 def root(node: Alone) -> Reader:
     return Reader(node, "root@pam")
-
-
-def config(node: Alone, file: str = FILE) -> dict[str, str]:
-    kind = Kind.CONTAINER if "/lxc/" in file else Kind.MACHINE
-    return parse(node.daemon.local_store.tree.read(file) or b"", kind).main
-
-
-async def shows(user: Reader, url: str, words: str) -> None:
-    async def is_shown() -> bool:
-        return words in await user.page(url)
-
-    await until(is_shown)
-
-
-async def created(node: Alone, vmid: int) -> dict[str, str]:
-    file = f"nodes/alpha/qemu-server/{vmid}.conf"
-
-    async def is_complete() -> bool:
-        return "lock" not in config(node, file)
-
-    await until(is_complete)
-    return config(node, file)
 
 
 async def test_every_dialog_that_is_saved_unchanged_leaves_the_file_alone(node: Alone, root: Reader) -> None:

@@ -1,8 +1,8 @@
 """The URLs of dialogs that have moved since release 0.3.0."""
 
 from tests.datacenter.reader import Reader
-from tests.datacenter.test_storage_pages import node as node
-from tests.datacenter.test_storage_pages import shown
+from tests.datacenter.storage_pages import node as node
+from tests.datacenter.storage_pages import shown
 
 
 async def test_volumes_are_deleted_at_the_former_urls(node, tmp_path):

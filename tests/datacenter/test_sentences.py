@@ -48,8 +48,8 @@ from datacenter.api import parameters
 from datacenter.api.monitoring.events import EventParameters
 from datacenter.language.translation import translate
 from datacenter.templatetags.quire import choice_label, sentence
-from tests.corosync.test_conf import EDITS, GOLDEN
-from tests.node.engine.test_configuration import DAMAGES
+from tests.corosync.examples import EDITS, GOLDEN
+from tests.node.engine.member import DAMAGES
 from tests.translatable import english_in, is_translatable
 
 NOW_S, DAY_S = 1_000_000.0, 86400.0

@@ -63,3 +63,7 @@ class WebSocketLine:
             self._received += part
         taken, self._received = self._received[:count], self._received[count:]
         return taken
+
+
+HOST = b"node.example:8006"
+OWN = b"https://node.example:8006"

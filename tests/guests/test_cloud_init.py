@@ -6,8 +6,7 @@ from urllib.parse import quote
 
 import pytest
 import yaml
-from cryptography.hazmat.primitives.asymmetric import ec, ed25519, rsa
-from cryptography.hazmat.primitives.serialization import Encoding, PublicFormat
+from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from cluster.errors import InvalidInput
 from cluster.guests import cloud_init
@@ -18,13 +17,8 @@ from cluster.guests.keys import Kind
 from cluster.guests.snapshots import kept_volumes
 from cluster.node.guests.runtime.cloud_init import kept
 from cluster.node.guests.runtime.password_hash import hashed
+from tests.guests.examples import KEY, public_key
 
-
-def public_key(private) -> str:
-    return private.public_key().public_bytes(Encoding.OpenSSH, PublicFormat.OpenSSH).decode()
-
-
-KEY = f"{public_key(ed25519.Ed25519PrivateKey.from_private_bytes(bytes(32)))} alice@example.org"
 CARD = "virtio=BC:24:11:00:00:0A,bridge=vmbr0"
 
 

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 from dataclasses import replace
-from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
@@ -11,11 +10,9 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.guests.config import parse
 from cluster.guests.domain import domain_xml
-from cluster.guests.machine import Node, describe
-from cluster.guests.source import Source
+from cluster.guests.machine import describe
+from tests.guests.examples import NODE, SOCKETS, domain
 
-NODE = Node(lambda volume: Source(f"/images/{volume}", "qcow2" if volume.endswith("qcow2") else "raw"))
-SOCKETS = Path("/run/quire/100")
 CONFIG = """\
 boot: order=scsi0;net0
 cores: 2
@@ -26,11 +23,6 @@ scsihw: virtio-scsi-single
 serial0: socket
 agent: 1
 """
-
-
-def domain(text: str, kvm: bool = True) -> ET.Element:
-    node = Node(NODE.source_of, has_kvm=kvm)
-    return ET.fromstring(domain_xml(describe(parse(text.encode()), 100, node), SOCKETS))
 
 
 def found(root: ET.Element, path: str) -> dict[str, str]:

@@ -7,23 +7,16 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.guests.config import parse
 from cluster.guests.config_volumes import volumes_of
-from cluster.guests.cpu import MODELS
 from cluster.guests.forecast import SWITCH_S, forecast
-from cluster.guests.migration import Host, Image, Migrant, Plan, Space
+from cluster.guests.migration import Image, Migrant, Plan, Space
 from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import emptying
-from cluster.guests.processors import Processor, common_model, read_processor
+from cluster.guests.processors import Processor, common_model
 from cluster.guests.required_cpu import RequiredCpu, at_next_start
+from tests.guests.examples import ALPHA, MIB, NEW, OLD
 from tests.translatable import is_translatable
 
-MIB = 1 << 20
 DISK = "local:100/vm-100-disk-0.qcow2"
-NEW, OLD = (
-    read_processor(f"vendor_id\t: Intel\nflags\t\t: {' '.join(MODELS[model]).replace('.', '_')}\n", frozenset(lacked))
-    for model, lacked in (("x86-64-v3", ()), ("x86-64-v2", ("Haswell",)))
-)
-STORAGES = {"local": Space(room=100 * MIB), "nas": Space(shared=True)}
-ALPHA = Host("alpha", processor=NEW, memory=900 * MIB, memory_free=800 * MIB, bridges=frozenset(), storages=STORAGES)
 
 
 def migrant(text: str, running: bool = True, guest_id: int = 100) -> Migrant:

@@ -9,7 +9,7 @@ from cluster.guests.config_volumes import volumes_of
 from cluster.guests.foreign_data import ForeignData
 from cluster.guests.migration import Image, Migrant, Replica, Space
 from cluster.guests.migration_planner import plan
-from tests.guests.test_migration import ALPHA, MIB
+from tests.guests.examples import ALPHA, MIB
 
 STORAGES = {
     "local": Space(),

@@ -9,7 +9,7 @@ from cluster.guests import adoption, creation
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.guests.vlans import bridge_of, vlan_of
-from tests.guests.test_domain import domain
+from tests.guests.examples import domain
 
 
 def vlan(nic):

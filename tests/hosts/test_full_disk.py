@@ -2,7 +2,7 @@
 
 from tests.hosts.lab import both_releases
 from tests.hosts.node import WAIT_S, wait_for
-from tests.scenarios.test_consoles import heard, shell
+from tests.scenarios.consoles import heard, shell
 
 VM, CONTAINER = 100, 101
 ISO = "/var/lib/vz/template/iso/old.iso"

@@ -9,14 +9,12 @@ import pytest
 
 from demo.visitor import Refused
 from lab import containers
-from lab.debian_hosts.host import frames
 from tests.hosts.lab import both_releases, in_parallel
 from tests.hosts.node import WAIT_S, Node, wait_for
+from tests.hosts.vlans import ARP, BEACON, MAC0, MAC1, SELF_TAGGED_BEACON, create_bridge_by_hand, expect, vlans
 from tests.vnets import TEMPLATE, Shell
 
-MAC0, MAC1 = "BC:24:11:00:00:01", "BC:24:11:00:00:02"
 NIC0, NIC1 = f"rtl8139={MAC0},bridge=vmbr0", f"rtl8139={MAC1},bridge=vmbr0"
-BEACON, SELF_TAGGED_BEACON, ARP = 0x88B5, 0x88B6, 0x0806  # the first two are sent by lab/beacon.s
 UNTAGGED = ()
 # In VLAN 20, from 10.20.0.9 for 10.20.0.2.
 TAGGED_ARP_REQUEST = bytes.fromhex(
@@ -24,28 +22,8 @@ TAGGED_ARP_REQUEST = bytes.fromhex(
 )
 
 
-def vlans(capture, mac, kind=BEACON):
-    """For each frame from this address, of this type or with None of any, its VLAN IDs."""
-    found = []
-    for frame in frames(capture):
-        if frame[6:12].hex(":") == mac.lower():
-            ids, rest = [], frame[12:]
-            while rest[:2] == b"\x81\x00":
-                ids, rest = [*ids, int.from_bytes(rest[2:4]) & 0xFFF], rest[4:]
-            if kind in (None, int.from_bytes(rest[:2])):
-                found.append(tuple(ids))
-    return found
-
-
 def history(capture, mac, kind=BEACON):
     return [ids for ids, _ in itertools.groupby(vlans(capture, mac, kind))]
-
-
-def expect(capture, mac, *ids, kind=BEACON):
-    """The next frames have these VLAN IDs."""
-    seen = len(vlans(capture, mac, kind))
-    wait_for(f"{mac} sends frames", lambda: len(vlans(capture, mac, kind)) > seen + 2, 300)
-    assert vlans(capture, mac, kind)[-1] == ids
 
 
 def add_bridge(node):
@@ -151,21 +129,6 @@ def test_a_vm_is_tagged_on_the_target_of_a_migration_even_if_the_previous_releas
         beta.task("/qemu/100/migrate", target="alpha", **migration)
         expect(wire, MAC0, 20)
         assert history(wire, MAC0, None) == [(20,)]
-
-
-def create_bridge_by_hand(node, filtering):
-    """As a network manager does: an existing vmbr0 is deleted first."""
-    node.shell(f"""
-        ip link delete vmbr0 || true
-        ip -batch - <<END
-            link add vmbr0 address $(cat /sys/class/net/eth0/address) up type bridge vlan_filtering {filtering}
-            address flush dev eth0
-            link set eth0 master vmbr0
-            address add {node.address}/24 dev vmbr0
-            route add default via 192.0.2.1
-END
-        bridge vlan add dev eth0 vid 2-99
-    """)
 
 
 def test_guests_on_two_nodes_share_a_vlan_zone_and_keep_a_connection_through_a_migration(lab, tmp_path):

@@ -9,7 +9,7 @@ from lab import containers
 from lab.debian_hosts.host import frames
 from tests.hosts.lab import both_releases
 from tests.hosts.node import WAIT_S, wait_for
-from tests.hosts.test_network import ARP, MAC0, create_bridge_by_hand, expect, vlans
+from tests.hosts.vlans import ARP, MAC0, create_bridge_by_hand, expect, vlans
 from tests.vnets import TEMPLATE, Shell
 
 MIB = 1 << 20

@@ -6,6 +6,7 @@ import urllib.parse
 from tests.hosts.lab import both_releases, in_parallel
 from tests.hosts.lockstep import Lockstep
 from tests.hosts.node import wait_for
+from tests.hosts.updates import notes
 
 NAS_LATE_S = 40
 SLOW_SERVICE = """
@@ -19,12 +20,6 @@ END
 systemctl start slow
 """
 TROUBLE = re.compile(r".*(?:Failed unmounting mnt-|[Tt]imed out\.|ordering cycle|not responding|'timeout').*")
-
-
-def notes(node, directory, vmid):
-    """How often a `button.s` has started, and how often it has shut down cleanly."""
-    disk = f"{directory}/images/{vmid}/vm-{vmid}-disk-0.raw"
-    return tuple(map(int, node.run("od", "-An", "-tu1", "-j512", "-N2", disk).split()))
 
 
 def latest_task(node, type_):

@@ -4,10 +4,9 @@ from cluster.version import VERSION
 from tests.hosts import package
 from tests.hosts.lab import in_parallel
 from tests.hosts.node import wait_for
-from tests.hosts.test_reboot import notes
-from tests.hosts.test_rolling_update import ROLLING, UPDATE_S, on_any, writing
+from tests.hosts.updates import ROLLING, UPDATE_S, notes, on_any, writing
+from tests.packages.checkout import repacked
 from tests.packages.publisher import changed, publishing
-from tests.packages.test_debian import repacked
 
 NEWER = f"{VERSION}+repository"  # sorts after the installed +hosts
 UNREACHABLE = "http://127.0.0.1:9/debian"

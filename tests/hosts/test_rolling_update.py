@@ -1,18 +1,12 @@
 """A rolling update with real apt, systemd and reboots, and the node actions that need a real host."""
 
-import contextlib
-import itertools
-import threading
-from concurrent.futures import ThreadPoolExecutor
-
 from lab.apt_repository import add_package, source_line
 from tests.hosts import package
 from tests.hosts.lab import both_releases, in_parallel
-from tests.hosts.node import PAUSE_S, wait_for
-from tests.hosts.test_reboot import notes
-from tests.scenarios.test_consoles import heard, shell
+from tests.hosts.node import wait_for
+from tests.hosts.updates import ROLLING, UPDATE_S, notes, on_any, writing
+from tests.scenarios.consoles import heard, shell
 
-ROLLING, UPDATE_S = "/cluster/updates/rolling", 7200
 NAME = "lab-microcode"  # a name that calls for a reboot
 # On alpha, which starts the update, it restarts the services as the packages of Quire and corosync do.
 POSTINST = """#!/bin/sh -e
@@ -32,34 +26,6 @@ def offer_update(nodes, folder):
         node.shell(f"dpkg -i /srv/apt/{old.name}; echo local >/etc/lab.conf")
 
     in_parallel(prepare, nodes)
-
-
-def on_any(nodes, call):
-    """As a client that knows all addresses. A node that is rebooting must not hold it up."""
-    for node in nodes:
-        with contextlib.suppress(AssertionError):
-            return wait_for("a response", lambda node=node: [call(node.api)], 0)[0]
-    return None
-
-
-@contextlib.contextmanager
-def writing(nodes):
-    """Yields whether each write was acknowledged, by path."""
-    outcomes, stop = {}, threading.Event()
-
-    def write():
-        for path in map("written-{}".format, itertools.count()):
-            outcomes[path] = on_any(nodes, lambda api, path=path: api.put("/quire/store/file", path=path, content=path))
-            if stop.wait(2 * PAUSE_S):
-                return
-
-    with ThreadPoolExecutor(1) as thread:
-        running = thread.submit(write)
-        try:
-            yield outcomes
-        finally:
-            stop.set()
-            running.result()
 
 
 def test_three_hosts_are_updated_and_rebooted_and_a_failed_package_stops_the_run(lab, tmp_path):

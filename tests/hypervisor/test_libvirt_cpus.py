@@ -7,7 +7,7 @@ import pytest
 from cluster.guests.required_cpu import RequiredCpu
 from cluster.hypervisor import saved_image
 from cluster.hypervisor.topology_flags import TopologyFlags
-from tests.node.guests.test_real_hardware import daemon, host
+from tests.node.guests.real_host import daemon, host
 
 __all__ = ["daemon", "host"]
 pytestmark = [pytest.mark.slow, pytest.mark.corosync]

@@ -1,6 +1,7 @@
 """An answer file and a server for the installer's tests."""
 
-from installer import answer, planner
+from installer import answer, executor, planner
+from installer.actions import File
 from installer.model import Addressing, Disk, Lease, Machine, Nic, Region
 
 PASSWORD = "correct horse"
@@ -43,3 +44,9 @@ def machine(*disks, nics=None):
 
 def plan(text, *disks, nics=None, seed=b"seed", **options):
     return planner.plan(answer.parse(text.encode()), machine(*disks, nics=nics), seed, **options)
+
+
+def files(planned, root):
+    for action in (each for step in planned.steps for each in step.actions if isinstance(each, File)):
+        executor.write(action, root)
+    return {f"/{each.relative_to(root)}": each.read_text() for each in root.rglob("*") if each.is_file()}

@@ -6,11 +6,10 @@ import pytest
 
 from cluster.errors import InvalidInput
 from cluster.first_boot import section
-from installer import executor, layout, planner
-from installer.actions import File
+from installer import layout, planner
 from installer.disk_choice import INCOMPLETE
 from installer.model import Region
-from tests.installer.examples import ANSWER, NEWER, OLD, PASSWORD, disk, installed, nic, plan
+from tests.installer.examples import ANSWER, NEWER, OLD, PASSWORD, disk, files, installed, nic, plan
 
 OVERWRITE, REINSTALL = ANSWER + "overwrite = true\n", ANSWER + f'overwrite-uuid = "{OLD}"\n'
 BOTH = REINSTALL + "overwrite = true\n"
@@ -20,12 +19,6 @@ DATA = Region(("zfs_member",), "tank")
 
 def filtered(lines):
     return ANSWER.replace('disk-list = ["sda"]', lines)
-
-
-def files(planned, root):
-    for action in (each for step in planned.steps for each in step.actions if isinstance(each, File)):
-        executor.write(action, root)
-    return {f"/{each.relative_to(root)}": each.read_text() for each in root.rglob("*") if each.is_file()}
 
 
 @pytest.mark.parametrize(

@@ -12,7 +12,7 @@ from markdown.extensions.toc import slugify
 from datacenter.help.topics import TOPICS, section_for
 from tests.datacenter.conftest import Visitor, daemon, text, visitor
 from tests.manual.pages import FENCE, ROOT
-from tests.security.test_urls import FOR_STRANGERS, PAGES, filled
+from tests.security.urls import FOR_STRANGERS, PAGES, filled
 
 __all__ = ["daemon", "visitor"]
 NO_PAGES = ("session/", "menus/", "manual")

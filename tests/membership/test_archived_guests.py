@@ -8,8 +8,8 @@ from cluster.replica.operations import Remove, Write
 from cluster.replica.tree import Tree
 from cluster.store_files import guest_lifecycle, guest_rights, trash_rights
 from cluster.store_files.guest_rights import GuestRights
-from tests.membership.test_remove_node import remove, undo
-from tests.store_files.test_guest_lifecycle import BOB, CONFIG, USERS, commit, files_of, grant, users_of
+from tests.membership.workflows import remove, undo
+from tests.store_files.examples import BOB, CONFIG, USERS, commit, files_of, grant, users_of
 
 FIREWALL, RULES, ARCHIVE = "firewall/400.fw", b"[RULES]\n", "priv/removed/gamma/guests/"
 

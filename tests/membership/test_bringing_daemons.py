@@ -7,9 +7,9 @@ import pytest
 from cluster.control.membership_requests import JoinCluster, JoinInfo, Plan, PlanImport, UndoJoin
 from cluster.control.task_requests import TaskLog
 from cluster.secret import Secret
-from tests.membership.test_killed_daemon import PASSWORD, Node
-from tests.membership.test_leaving_daemons import finish, pair, state
-from tests.node.trio import await_read, read, write
+from tests.membership.daemon_pair import pair, state
+from tests.membership.daemons import PASSWORD, Node
+from tests.node.trio import await_read, finish, read, write
 from tests.waiting import wait_until
 
 __all__ = ["pair"]

@@ -16,8 +16,8 @@ from cluster.membership.links.plan import LinkPlan, plan_links
 from cluster.membership.links.trial import Trial
 from cluster.membership.workflow.journal import Journal
 from cluster.model import LinkState, Revision, StoreState
+from tests.membership.examples import cluster, moved
 from tests.membership.fake_clock import JumpingClock
-from tests.membership.test_link_plan import cluster, moved
 from tests.membership.world import Story
 
 

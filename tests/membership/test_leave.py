@@ -4,8 +4,7 @@ import pytest
 
 from cluster.corosync import conf
 from cluster.errors import NoQuorum, OutcomeUnknown, Unavailable
-from cluster.membership.removal.leave import leave
-from tests.membership.world import Story
+from tests.membership.workflows import do_leave
 
 # The leaving node's methods, in the order it first uses them, with what is left behind when one fails.
 BEFORE_THE_REMOVAL = ["store_read", "store_state", "online_nodes", "commit_removal"]
@@ -17,12 +16,6 @@ async def three(world):
     await world.three_nodes()
     world.gamma.disk.store.files["nodes/alpha/pve-ssl.pem"] = b"alpha's"
     return world
-
-
-async def do_leave(world, host, force=False, even_if_alive=False):
-    story = Story()
-    await leave(host, force, world.journal(host), story, world.clock, even_if_alive)
-    return story
 
 
 def names_listed(host):

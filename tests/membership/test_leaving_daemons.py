@@ -8,7 +8,6 @@ from pathlib import Path
 import pytest
 
 from cluster.control.membership_requests import (
-    CreateCluster,
     FormerStores,
     JoinInfo,
     LeaveCluster,
@@ -18,14 +17,13 @@ from cluster.control.membership_requests import (
     UndoRemoval,
 )
 from cluster.control.session_requests import CheckTicket, Login
-from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
-from cluster.engine import wire
 from cluster.errors import Conflict, NoQuorum, NotFound, NotInCluster, Unauthenticated, Unavailable
 from cluster.membership import roles
 from cluster.membership.removal import tombstone
-from cluster.node.access.passwords import prepare_hash
-from tests.membership.test_killed_daemon import PASSWORD, Node
+from tests.membership.daemon_pair import pair as pair
+from tests.membership.daemon_pair import state
+from tests.membership.daemons import PASSWORD, Node
 from tests.node.trio import finish, join
 from tests.node.trio import trio as woken
 from tests.waiting import wait_until
@@ -35,10 +33,6 @@ pytestmark = [pytest.mark.slow]
 
 def leave(node: Node, **wishes: bool) -> str:
     return finish(node, node.client.call(LeaveCluster(**wishes))["upid"])
-
-
-def state(node: Node):
-    return node.client.call(Status())["cluster"]
 
 
 def write(node: Node, text: str) -> None:
@@ -56,22 +50,6 @@ def trio(made_trio: Path, tmp_path: Path) -> Iterator[list[Node]]:
     """alpha, beta and gamma in one cluster."""
     with woken(made_trio, tmp_path) as nodes:
         yield nodes
-
-
-@pytest.fixture
-def pair(tmp_path: Path) -> Iterator[list[Node]]:
-    """alpha in a cluster, beta stand-alone."""
-    (tmp_path / "hash").write_text(prepare_hash(PASSWORD, cheap=True))
-    nodes = [Node(name, place, tmp_path) for place, name in enumerate(("alpha", "beta"), 101)]
-    try:
-        for node in nodes:
-            node.start()
-        assert finish(nodes[0], nodes[0].client.call(CreateCluster("demo"))["upid"]) == "OK"
-        yield nodes
-    finally:
-        for node in nodes:
-            node.stop()
-        wire.end(tmp_path / "wire.sock")
 
 
 def test_a_node_leaves_keeps_its_content_and_comes_back_under_its_name(trio):

@@ -10,21 +10,11 @@ from cluster.membership.links import trial as link_trial
 from cluster.membership.links.change import unheard
 from cluster.membership.links.plan import LinkSpec, parse_link_spec, plan_links, way_back
 from cluster.membership.versions import repaired
-from cluster.model import Link, LinkState, Node
+from cluster.model import LinkState
 from cluster.replica.operations import Mkdir, Write
 from cluster.replica.tree import Tree
+from tests.membership.examples import cluster, moved
 from tests.replica.trees import do
-
-
-def cluster(links: int = 2) -> conf.Document:
-    def node(name: str, number: int) -> Node:
-        return Node(name, number, 1, tuple(Link(link, f"10.{link}.0.{number}") for link in range(links)))
-
-    return conf.add_node(conf.new("office", node("alpha", 1)), node("beta", 2))
-
-
-def moved(number: int, network: int) -> LinkSpec:
-    return LinkSpec(number, {"alpha": f"10.{network}.0.1", "beta": f"10.{network}.0.2"})
 
 
 def test_all_links_move_one_after_the_other_and_the_way_back_is_above_them_all() -> None:

@@ -1,6 +1,5 @@
 """The withdrawal policy on a simulated network. `tests/scenarios/test_partial_partitions.py` uses real corosync."""
 
-import itertools
 import random
 
 import pytest
@@ -10,24 +9,9 @@ from cluster.membership.partitions.choice import choose
 from cluster.membership.partitions.connectivity import FRESH_TICKS, MEMORY_TICKS, Connectivity
 from cluster.membership.partitions.reports import Report, Standing
 from cluster.membership.partitions.withdrawal import HOLD_TICKS, UNHELPFUL_TICKS, Withdrawal, is_enabled
+from tests.membership.examples import directed, has_connected_majority, is_connected, subsets
 
 SETTLED = 20  # ticks; corosync's first membership change takes 28
-
-
-def directed(nodes):
-    return list(itertools.permutations(nodes, 2))
-
-
-def subsets(items):
-    return [set(each) for size in range(len(items) + 1) for each in itertools.combinations(items, size)]
-
-
-def is_connected(group, cuts):
-    return cuts.isdisjoint(directed(group))
-
-
-def has_connected_majority(nodes, cuts):
-    return any(is_connected(each, cuts) for each in itertools.combinations(nodes, len(nodes) // 2 + 1))
 
 
 class Mesh:

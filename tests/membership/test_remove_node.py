@@ -10,12 +10,12 @@ from cluster.membership import waiting
 from cluster.membership.links import trial
 from cluster.membership.removal.plan import plan_removal
 from cluster.membership.removal.remove_node import read_plan, removal_cleanup, remove_node
-from cluster.membership.removal.undo import removed_nodes, undo_removal
+from cluster.membership.removal.undo import removed_nodes
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import fitted
 from cluster.model import Link, Node
-from tests.membership.test_leave import do_leave
-from tests.membership.test_witness_rule import RECORD
+from tests.membership.examples import RECORD
+from tests.membership.workflows import do_leave, remove, undo
 
 ALPHA, BETA, GAMMA, DELTA = (Node(name, place, 1) for place, name in enumerate(("alpha", "beta", "gamma", "delta"), 1))
 
@@ -24,11 +24,6 @@ ALPHA, BETA, GAMMA, DELTA = (Node(name, place, 1) for place, name in enumerate((
 async def three(world):
     await world.three_nodes()
     return world
-
-
-def remove(world, node, asked=None):
-    host = asked or world.alpha
-    return remove_node(host, world.additions[host.name], world.clock, node, "root@pam")
 
 
 def names_listed(host):
@@ -270,10 +265,6 @@ def test_the_last_node_has_nothing_to_be_taken_out_of():
 # --- what it leaves behind, and the way back --------------------------------------------------------------------------
 
 STORAGE = b"dir: tank\n\tnodes gamma\n\ndir: all\n\tnodes beta,gamma\n"
-
-
-def undo(world, node):
-    return undo_removal(world.alpha, world.additions["alpha"], world.clock, node, "root@pam")
 
 
 async def test_what_named_the_node_is_cleaned_and_archived_with_the_removal(three):

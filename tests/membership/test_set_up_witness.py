@@ -15,6 +15,7 @@ from cluster.membership.workflow.journal import Journal
 from cluster.membership.workflow.steps import roll_back
 from cluster.model import Link, Node
 from cluster.witness.agent import line_to_paste
+from tests.membership.examples import document_of
 from tests.membership.fake_clock import JumpingClock
 from tests.membership.fake_host import Killed
 from tests.membership.fake_witness_host import CONFIGURATION, FakeWitnessHost
@@ -24,18 +25,6 @@ WITNESS = "10.0.0.9"
 LINE = line_to_paste(WITNESS, 5402, ":".join(["AB"] * 32), "t" * 43)
 # Every method with an effect: a daemon may die, or the method fail, before it and after it.
 EFFECTS = ["enrol", "commit_witness", "cluster_log", "witness_seen", "witness_votes"]
-NAMES = ["alpha", "beta", "gamma", "delta"]
-
-
-def document_of(count: int, **quorum: str) -> conf.Document:
-    document = conf.new("demo", Node("alpha", 1, 1, (Link(0, "10.0.0.1"),)))
-    for number in range(2, count + 1):
-        document = conf.add_node(document, Node(NAMES[number - 1], number, 1, (Link(0, f"10.0.0.{number}"),)))
-    section = document.root.only("quorum")
-    assert section is not None
-    for key, value in quorum.items():
-        section = section.with_value(key, value)
-    return conf.Document(document.root.with_sections("quorum", [section]))
 
 
 class Stage:

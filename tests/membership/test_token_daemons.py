@@ -13,8 +13,8 @@ from cluster.control.token_requests import TokenCreate, TokenRows
 from cluster.engine import wire
 from cluster.node.access.passwords import prepare_hash
 from cluster.secret import Secret
-from tests.membership.test_killed_daemon import PASSWORD, Node, wait_for_death
-from tests.membership.test_leaving_daemons import finish
+from tests.membership.daemons import PASSWORD, Node, wait_for_death
+from tests.node.trio import finish
 from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow]

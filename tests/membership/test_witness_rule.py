@@ -15,9 +15,8 @@ from cluster.membership.removal.undo import undo_removal
 from cluster.membership.votes import witness_rule
 from cluster.membership.votes.witness_rule import PATH, WitnessRecord, advice, algorithm_for, fitted, read_invitation
 from cluster.model import Link, Node
-from tests.membership.test_set_up_witness import document_of
+from tests.membership.examples import RECORD, document_of
 
-RECORD = WitnessRecord("r1", "10.0.0.9", "ffsplit", "demo", b"ca", b"bundle", "root@pam", 1.0)
 LMS = WitnessRecord("r2", "10.0.0.9", "lms", "demo", b"ca", b"bundle", "root@pam", 1.0)
 
 

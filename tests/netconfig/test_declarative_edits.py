@@ -7,7 +7,7 @@ from cluster.netconfig.declarative import ini
 from cluster.netconfig.network_manager import plan as profile_plan
 from cluster.netconfig.network_manager import profiles
 from cluster.netconfig.networkd import files, plan, units
-from tests.netconfig.test_ifupdown import NICS
+from tests.netconfig.examples import NICS
 from tests.network.host.hosts import BRIDGE, edited
 
 NETWORK = """\

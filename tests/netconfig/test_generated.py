@@ -7,7 +7,7 @@ import pytest
 from cluster.errors import InvalidInput
 from cluster.netconfig import generated, tools
 from cluster.netconfig.ifupdown import manager
-from tests.netconfig.test_ifupdown import NICS, STATIC, read
+from tests.netconfig.examples import NICS, STATIC, read
 from tests.network.host.hosts import BRIDGE, edited
 
 HEADER = "# This file is generated from information provided by the datasource.  Changes\n"

@@ -3,48 +3,19 @@
 import re
 
 import pytest
-from msgspec.structs import replace
 
 from cluster.errors import InvalidInput
-from cluster.netconfig.ifupdown import config, editor
-from cluster.netconfig.ifupdown.syntax import Document
-from cluster.network.host import takeover
-from cluster.network.host.model import Interface, Route
-from tests.network.host.hosts import BRIDGE, MAC1, MAC2, edited
+from cluster.network.host.model import Route
+from tests.netconfig.examples import STATIC, change, read
+from tests.network.host.hosts import BRIDGE, MAC2
 
-NICS = {name: Interface(name=name, type="eth", mac=mac) for name, mac in (("eno1", MAC1), ("eno2", MAC2))}
 HEAD = "# Written by the installer\nsource interfaces.d/*\n\nauto lo\niface lo inet loopback\n\n"
-STATIC = """\
-auto eno2
-iface eno2 inet static
-    address 192.0.2.7/24
-    gateway 192.0.2.1
-    dns-nameservers 192.0.2.53
-    up ip route add 198.51.100.0/24 via 192.0.2.2 dev eno2
-"""
 
 
 @pytest.fixture
 def main(tmp_path):
     (tmp_path / "interfaces.d").mkdir()
     return tmp_path / "interfaces"
-
-
-def read(main, native=False):
-    return config.read(Document(main, native=native), NICS)
-
-
-def change(main, *calls, native=False):
-    """Write the change, and return the files that it touched."""
-    layout = NICS | {
-        name: replace(each, mac=each.mac or NICS.get(name, each).mac) for name, each in read(main, native).items()
-    }
-    wanted, document = edited(layout, *calls), Document(main, native=native)
-    editor.edit(document, takeover.completed(wanted.before, wanted.after))
-    files = document.changed()
-    for path, content in files.items():
-        path.write_bytes(content)
-    return list(files)
 
 
 @pytest.mark.parametrize(

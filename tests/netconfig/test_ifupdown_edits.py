@@ -5,7 +5,7 @@ import difflib
 import pytest
 
 from cluster.errors import InvalidInput
-from tests.netconfig.test_ifupdown import change, read
+from tests.netconfig.examples import change, read
 
 UP = "auto eno1\niface eno1 inet static\n  address 198.51.100.30/27\n  gateway 198.51.100.1\n"
 STANDBY = "iface eno1:1 inet static\n  address 198.51.100.20/32\n"

@@ -9,11 +9,11 @@ from cluster.availability.master_role import MasterRole
 from cluster.control import availability_requests as requests
 from cluster.control import guest_requests as guests
 from cluster.control.store_requests import StoreRead
-from cluster.control.task_requests import TaskStatus
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.node.availability.fence_devices import devices
 from cluster.secret import Secret
 from tests.node.alone import alone
+from tests.node.operations import run_task, wait_for_state
 from tests.waiting import until
 
 
@@ -23,21 +23,6 @@ async def node(tmp_path: Path):
         for vmid in (100, 101):
             await running.write(f"nodes/alpha/qemu-server/{vmid}.conf", f"name: guest{vmid}\nmemory: 64\n")
         yield running
-
-
-async def wait_for_state(node, vmid: int, state: str, status: str) -> None:
-    async def matches() -> bool:
-        row = next(each for each in await node.ask(guests.Guests()) if each["vmid"] == vmid)
-        return (row.get("hastate"), row["status"]) == (state, status)
-
-    await until(matches)
-
-
-async def run_task(node, request) -> tuple[str, str]:
-    upid = (await node.ask(request))["upid"]
-    await node.daemon.tasks.wait(upid, 60)
-    task = await node.ask(TaskStatus(upid))
-    return task.type, task.status
 
 
 async def test_an_ha_guest_is_started_and_restarted_when_it_dies(node) -> None:

@@ -23,10 +23,9 @@ from datacenter.access import tickets
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.full_disk import SHORTAGES, fill, free, small_disk
-from tests.node.access.test_requests import PASSWORD, ROOT
-from tests.node.access.test_second_factors import code, finish, half, with_authenticator
+from tests.node.access.accounts import PASSWORD, ROOT, code, finish, half, with_authenticator
 from tests.node.alone import Alone, alone
-from tests.node.certificates.test_custom import CURVE, pair
+from tests.node.certificates.pairs import CURVE, pair
 from tests.waiting import until
 
 pytestmark = pytest.mark.slow

@@ -9,7 +9,7 @@ from cluster.control.update_requests import ControlUpdate, RollingUpdate, Turn
 from cluster.node.updates import steps
 from cluster.updates import rolling
 from tests.node.alone import alone
-from tests.waiting import until
+from tests.node.operations import ended, run
 
 pytestmark = pytest.mark.slow
 
@@ -18,19 +18,6 @@ pytestmark = pytest.mark.slow
 async def node(tmp_path):
     async with alone(tmp_path) as started:
         yield started
-
-
-async def ended(node):
-    read = node.daemon.updates.record.read
-    await until(lambda: read().state != "running", "the update did not end")
-    return read()
-
-
-async def run(node, *turns, user="root@pam", age_s=0, **fields):
-    start_s = int(time.time()) - age_s
-    record = RollingUpdate("1", user, start_s, start_s, turns, **fields)
-    await node.write(rolling.PATH, codec.pack_json(record).decode())
-    return await ended(node)
 
 
 async def test_an_update_that_missed_its_time_waits_to_be_resumed(tmp_path, time_machine):

@@ -3,7 +3,7 @@
 import pytest
 
 from tests.node.sdn.conftest import root as root
-from tests.node.sdn.test_config import stored
+from tests.node.sdn.files import stored
 
 pytestmark = pytest.mark.slow
 

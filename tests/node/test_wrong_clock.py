@@ -28,8 +28,7 @@ from cluster.replica.machine import CONFIGURATION
 from cluster.secret import Secret
 from tests.cast import ALICE
 from tests.control.tls import answer, saying, tls_server
-from tests.node.access.test_requests import PASSWORD
-from tests.node.access.test_second_factors import written
+from tests.node.access.accounts import PASSWORD, written
 from tests.node.aging import let_pass
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office

@@ -16,7 +16,7 @@ from cluster.engine import wire
 from cluster.errors import QuireError
 from cluster.node.access.passwords import prepare_hash
 from tests import leaks
-from tests.membership.test_killed_daemon import PASSWORD, Node
+from tests.membership.daemons import PASSWORD, Node
 from tests.waiting import wait_until
 
 SOON_S = 60.0  # on two busy cores; a few seconds on idle ones

@@ -25,3 +25,16 @@ def git(folder: Path, *words: str) -> str:
     done = subprocess.run(["git", *words], cwd=folder, capture_output=True, text=True, timeout=30)
     assert done.returncode == 0, done.stderr
     return done.stdout
+
+
+def repacked(package: Path, folder: Path, *changes: tuple[str, str]) -> Path:
+    """The package with other lines in its control file."""
+    subprocess.run(["dpkg-deb", "--raw-extract", package, folder], check=True, timeout=60)
+    control = folder / "DEBIAN/control"
+    for before, after in changes:
+        assert before in control.read_text()
+        control.write_text(control.read_text().replace(before, after))
+    other = folder.with_suffix(".deb")
+    subprocess.run(["dpkg-deb", "--root-owner-group", "-Znone", "--build", folder, other], check=True, timeout=60)
+    shutil.rmtree(folder)
+    return other

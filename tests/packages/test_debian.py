@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import re
-import shutil
 import subprocess
 import threading
 from collections.abc import Iterator
@@ -14,6 +13,7 @@ import pytest
 from cluster.version import VERSION
 from demo.sample_images import upload_placeholder
 from demo.visitor import eventually
+from tests.packages.checkout import repacked
 from tests.packages.debian_host import MAKE_S, DebianHost, begin_to_make
 from tests.places import on_the_machines_network
 
@@ -81,19 +81,6 @@ def build(version: str) -> Path:
     assert done.returncode == 0, done.stderr
     (package,) = (ROOT / "dist").glob(f"quire_{version}_*.deb")
     return package
-
-
-def repacked(package: Path, folder: Path, *changes: tuple[str, str]) -> Path:
-    """The package with other lines in its control file."""
-    subprocess.run(["dpkg-deb", "--raw-extract", package, folder], check=True, timeout=60)
-    control = folder / "DEBIAN/control"
-    for before, after in changes:
-        assert before in control.read_text()
-        control.write_text(control.read_text().replace(before, after))
-    other = folder.with_suffix(".deb")
-    subprocess.run(["dpkg-deb", "--root-owner-group", "-Znone", "--build", folder, other], check=True, timeout=60)
-    shutil.rmtree(folder)
-    return other
 
 
 @pytest.fixture(scope="module")

@@ -11,8 +11,8 @@ from cluster.guests.machine import Node, describe
 from cluster.guests.passthrough import Assigned
 from cluster.guests.source import Source
 from tests.hypervisor.pci import pci_devices
-from tests.node.guests.test_real_hardware import daemon, host
-from tests.peers.test_guest_machines import CASES, STARTING, machine_of
+from tests.node.guests.real_host import daemon, host
+from tests.peers.configs import CASES, STARTING, machine_of
 
 __all__ = ["daemon", "host"]
 pytestmark = [pytest.mark.slow, pytest.mark.corosync, pytest.mark.timeout(300)]

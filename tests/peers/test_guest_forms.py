@@ -11,7 +11,7 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from tests.datacenter.guest_form_checks import check_round_trip, dialogs
 from tests.peers import peer_data
-from tests.peers.test_setting_values import configs
+from tests.peers.configs import configs
 
 # Settings that differ only in these are checked once.
 PARTICULARS = re.compile(r"[\w-]+:[^,]+|size=\w+|[0-9a-f-]{36}")

@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 
 import pytest
 
@@ -11,17 +10,9 @@ from cluster.guests import creation, schema
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from tests.peers import peer_data
+from tests.peers.configs import configs
 
 CPU_MODELS = b"cpu-model: qemu64\n\ncpu-model: alldefault\n"
-
-
-def configs(data: object) -> Iterator[str]:
-    if isinstance(data, dict):
-        for key, value in data.items():
-            yield from [value] if key == "config" and isinstance(value, str) else configs(value)
-    elif isinstance(data, list):
-        for item in data:
-            yield from configs(item)
 
 
 @pytest.mark.parametrize(

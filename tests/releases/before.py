@@ -34,3 +34,11 @@ def release_before(version: str = VERSION) -> Iterator[Path]:
         unpack(f"{version}.tar.xz", Path(folder))
         Path(folder, ".venv").symlink_to(ROOT / ".venv")
         yield Path(folder)
+
+
+def without_new_fields(now, then):
+    if isinstance(now, dict) and isinstance(then, dict):
+        return {key: without_new_fields(value, then[key]) for key, value in now.items() if key in then}
+    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
+        return list(map(without_new_fields, now, then))
+    return now

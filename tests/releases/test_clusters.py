@@ -22,11 +22,11 @@ from tests import node_logs
 from tests.first_boot.demo_nodes import ANSWER_FILE, PASSWORD, boot, lose, settings_in
 from tests.forked_demo import forked_visit
 from tests.installer import examples
-from tests.installer.test_planner import files
+from tests.installer.examples import files
 from tests.releases import before
 from tests.releases import sample_cluster as sample
+from tests.releases.before import without_new_fields
 from tests.releases.sample_cluster import NETWORK, NODE, PAUSED, SCHEDULED, SCHEDULES, snapshots
-from tests.releases.test_nodes import without_new_fields
 from tests.scenarios.evidence import ask
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]

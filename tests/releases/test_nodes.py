@@ -11,6 +11,7 @@ from demo.visitor import eventually
 from tests.forked_demo import forked_visit
 from tests.places import own_network
 from tests.releases import before
+from tests.releases.before import without_new_fields
 from tests.releases.sample_node import DELETED, NODE, PASSWORD, PLANNED, POOL, RESPONSES, TRASHED, USER, VM
 
 pytestmark = pytest.mark.slow
@@ -38,14 +39,6 @@ def node(state):
 @pytest.fixture
 def alice(node):
     return replace(node, user=USER, password=PASSWORD).sign_in()
-
-
-def without_new_fields(now, then):
-    if isinstance(now, dict) and isinstance(then, dict):
-        return {key: without_new_fields(value, then[key]) for key, value in now.items() if key in then}
-    if isinstance(now, list) and isinstance(then, list) and len(now) == len(then):
-        return list(map(without_new_fields, now, then))
-    return now
 
 
 def test_the_api_returns_what_the_release_returned(state, node):

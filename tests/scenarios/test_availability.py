@@ -27,14 +27,14 @@ from demo.places import OWN_STATE
 from demo.visitor import Visit, eventually
 from lab import faults, libvirt, processes
 from lab.power import Power, powered
+from tests.browser.actions import at, opened, send
 from tests.browser.conftest import Visitor, browser, visitor
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, send
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.evidence import ask
 from tests.scenarios.office import quicker
-from tests.scenarios.test_witness import Site
+from tests.scenarios.qdevice_site import Site
 
 __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]

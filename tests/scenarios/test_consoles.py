@@ -4,19 +4,18 @@ from __future__ import annotations
 
 import contextlib
 import json
-import socket
 from collections.abc import Iterator
-from urllib.parse import quote, urlencode, urlsplit
+from urllib.parse import quote, urlencode
 
 import pytest
 
-from demo.visitor import TRUSTING, Refused, Visit, Visited, eventually
-from tests.datacenter.websocket_line import CLOSE, WebSocketLine
+from demo.visitor import Refused, Visit, Visited, eventually
+from tests.datacenter.websocket_line import WebSocketLine
 from tests.scenarios.conftest import demo_of
+from tests.scenarios.consoles import BINARY, ENDED, REFUSED, heard, opened
 
 pytestmark = [pytest.mark.slow]
 
-BINARY, REFUSED, ENDED = 0x2, 4400, 4410
 MACHINE = "/nodes/alpha/qemu/100"
 
 
@@ -39,38 +38,11 @@ def node(request: pytest.FixtureRequest, cluster: Visit) -> Visited:
     return cluster[request.param]
 
 
-@contextlib.contextmanager
-def opened(node: Visited, path: str, cookie: str, timeout_s: float = 20, **headers: str) -> Iterator[WebSocketLine]:
-    where = urlsplit(node.url)
-    with TRUSTING.wrap_socket(socket.create_connection((where.hostname, where.port), timeout=timeout_s)) as line:
-        yield WebSocketLine(line, path, cookie, **headers)
-
-
 def client(node: Visited, port: int, ticket: str) -> contextlib.AbstractContextManager[WebSocketLine]:
     """As a program that signed in over the API comes for what it asked for."""
     query = urlencode({"port": port, "vncticket": ticket}, quote_via=quote)
     path = f"/api2/json{MACHINE}/vncwebsocket?{query}"
     return opened(node, path, node.headers["Cookie"], Sec_WebSocket_Protocol="binary")
-
-
-@contextlib.contextmanager
-def shell(node: Visited, name: str, timeout_s: float = 20) -> Iterator[WebSocketLine]:
-    """The shell of the node `name`, as an API client opens it."""
-    offer = node.post(f"/nodes/{name}/termproxy")
-    query = urlencode({"port": offer["port"], "vncticket": offer["ticket"]})
-    with opened(node, f"/api2/json/nodes/{name}/vncwebsocket?{query}", node.headers["Cookie"], timeout_s) as line:
-        line.send(f"{offer['user']}:{offer['ticket']}\n".encode())
-        assert line.receive() == (BINARY, b"OK")
-        yield line
-
-
-def heard(line: WebSocketLine, what: bytes) -> bytes:
-    found = b""
-    while what not in found:
-        kind, data = line.receive()
-        assert kind != CLOSE, (found, data)
-        found += data
-    return found
 
 
 def test_a_terminal_signs_in_types_and_is_answered(node: Visited) -> None:

@@ -12,28 +12,13 @@ from lab.hosts import Lab
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 from tests.scenarios.office import quicker
+from tests.scenarios.steps import SOON_S, enable_firewall
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
-SOON_S = 90
 SEND = (
     "import socket, sys; s = socket.socket(socket.AF_INET, socket.SOCK_DGRAM); s.bind((sys.argv[1], 0));"
     " s.sendto(b'x', (sys.argv[2], 5405))"
 )
-
-
-def enable_firewall(node):
-    """Everything on the links' networks is blacklisted, and both policies drop."""
-    node.post("/cluster/firewall/ipset", name="blacklist")
-    node.post("/cluster/firewall/ipset/blacklist", cidr="10.77.0.0/16")
-    node.put("/cluster/firewall/options", enable=1, policy_out="DROP")
-    await_firewall(node)
-
-
-def await_firewall(node):
-    def is_loaded():
-        return "node_in" in node.command("nft", "list table inet quire_firewall").stdout
-
-    eventually(f"{node.name} filters", is_loaded, SOON_S)
 
 
 def reaches_corosync(sender, source, receiver, dest):

@@ -22,12 +22,12 @@ from lab.appliances import pack_ova
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
 from tests.places import on_the_machines_network
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.steps import BOOT_S, start_until
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(3000)]
 
 IMAGE = "local:import/debian.qcow2.xz"
 BRIDGE, HOST_ADDRESS, ADDRESS = "vmbr9", "198.51.100.1", "198.51.100.7"
-BOOT_S = 1200.0  # Secure Boot has taken eight minutes on a busy machine
 EFIVARS = "/sys/firmware/efi/efivars"
 VENDOR = "6f1d4a52-7c1e-4b7e-9a53-0d2c8e5b3f10"
 SECURE_BOOT = f"{EFIVARS}/SecureBoot-8be4df61-93ca-11d2-aa0d-00e098032b8c"
@@ -111,19 +111,6 @@ def newest_note(machine, disk):
     script = 'qemu-img convert -O raw "$0" /run/flat && grep -ao "note-00[0-9]" /run/flat; rm /run/flat'
     found = machine.node.command("sh", "-c", script, path_of(machine.node, machine.config()[disk]), timeout_s=120)
     return max(found.stdout.split())
-
-
-def start_until(machine, text):
-    """Start a VM, and wait until its serial port has printed `text`."""
-    started = machine.node.task_end(machine.node.post(f"{machine.path}/status/start"))
-    assert started.startswith(("OK", "WARNINGS"))
-    printed = b""
-    with machine.serial() as serial:
-        serial.settimeout(BOOT_S)
-        while text not in printed:
-            piece = serial.recv(4096)
-            assert piece, printed
-            printed += piece
 
 
 def check_agent(machine):

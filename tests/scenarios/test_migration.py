@@ -16,7 +16,6 @@ import subprocess
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
 from datetime import UTC, datetime
-from pathlib import Path
 
 import pytest
 
@@ -25,15 +24,29 @@ from cluster.node.migration import qemu_certificates
 from cluster.node.migration.direct import PORTS
 from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
-from lab import faults, guest, libvirt, pings, processes, threads
+from lab import guest, libvirt, pings, processes, threads
 from lab.kernel import enter_netns, nft
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.migrations import (
+    FILLED_MIB,
+    IDS,
+    RAM_MIB,
+    SLOW_KIB_S,
+    SOON_S,
+    connections,
+    images,
+    is_receiving_memory,
+    migrated,
+    qemus,
+    settled,
+    sockets,
+    strike,
+)
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
-IDS, SOON_S = itertools.count(100), 120.0
 EMPTY_QCOW2_BYTES = 256 << 10
 VICTIMS = ("alpha daemon", "beta daemon", "beta qemu", "alpha network", "alpha task")
 TRANSFERS = ("memory", "disks")
@@ -43,7 +56,6 @@ if EXHAUSTIVE:  # some minutes
     FAULTS = [*itertools.product((*VICTIMS, "beta libvirtd"), ("memory", "paused", "gone"), ("local", "shared"))]
     FAULTS += [(victim, "disks", "local") for victim in (*VICTIMS, "beta libvirtd")]
     FINAL_FAULTS += ["network"]
-RAM_MIB, FILLED_MIB, SLOW_KIB_S = 40, 16, 2048
 DIRECT, TUNNEL = "Sending directly to QEMU", "Using the slower tunnel"
 
 
@@ -59,28 +71,6 @@ def web(hosts: Visit) -> Iterator[Machine]:
     for name in hosts.nodes:
         for pid in libvirt.machines(lab_of(hosts), name).values():
             processes.send(pid, signal.SIGKILL)
-
-
-def qemus(hosts: Visit, vmid: int) -> dict[str, int]:
-    return {name: pid for name in hosts.nodes if (pid := libvirt.machines(lab_of(hosts), name).get(vmid))}
-
-
-def images(hosts: Visit, vmid: int) -> dict[str, Path]:
-    folders = {name: lab_of(hosts).path(name, LOCAL) for name in hosts.nodes} | {"shared": hosts.state / "shared"}
-    return {name: path for name, folder in folders.items() for path in folder.glob(f"images/{vmid}/*.qcow2")}
-
-
-def settled(hosts: Visit, vmid: int) -> Machine:
-    """One node has it, unlocked and running, and no other has anything of it."""
-
-    def owner() -> str:
-        rows = [row for node in hosts.nodes.values() for row in node.get("/cluster/resources", type="vm")]
-        told = {(row["node"], row["status"], "lock" in row) for row in rows if row["vmid"] == vmid}
-        name = min(told)[0]
-        is_alone = [*qemus(hosts, vmid)] == [name] and [*images(hosts, vmid)] in ([name], ["shared"])
-        return name if told == {(name, "running", False)} and is_alone else ""
-
-    return Machine(hosts[eventually("it is settled", owner, SOON_S, pause_s=0.3)], vmid)
 
 
 def has_lost_nothing(hosts: Visit, machine: Machine, before: int) -> None:
@@ -306,12 +296,6 @@ def test_memory_and_disks_share_the_bandwidth_limit(hosts: Visit, web: Machine) 
     assert seconds >= 0.8 * (3 * FILLED_MIB << 20) / limit  # QEMU starts each stream with a burst
 
 
-def migrated(machine: Machine, target: str, **more: int) -> str:
-    """Returns the task's log."""
-    machine.done(upid := machine.node.post(f"{machine.path}/migrate", target=target, online=1, **more))
-    return " ".join(machine.node.task_log(upid))
-
-
 def start_filled(hosts: Visit, web: Machine, storage: str, *, with_disk: bool, **more: str) -> tuple[int, str]:
     """Returns the guest's count, and the digest of the random bytes in its memory."""
     web.create(storage=storage, image=COUNTER, memory=RAM_MIB, start=0, **more)
@@ -348,40 +332,5 @@ def large_send_buffers(hosts: Visit) -> Iterator[None]:
         hosts.first.command("sysctl", f"{key}={usual}").check_returncode()
 
 
-def sockets(hosts: Visit, state: str) -> list[list[str]]:
-    """Those of beta's QEMU on the migration ports, as `ss` lists them."""
-    ports = f"sport >= :{PORTS[0]} and sport <= :{PORTS[-1]}"
-    listed = hosts["beta"].command("ss", "-Htnpi", "--oneline", "state", state, ports).stdout
-    return [[state, *line.split()] for line in listed.splitlines() if "qemu" in line]
-
-
-def connections(hosts: Visit) -> list[list[str]]:
-    return sockets(hosts, "established")
-
-
-def is_receiving_memory(hosts: Visit) -> bool:
-    """The main channel and the multifd channels share a port, and are past their handshakes."""
-    found = [(each[3], re.search(r"bytes_received:(\d+)", " ".join(each))) for each in connections(hosts)]
-    ports = [port for port, _ in found]
-    return any(ports.count(port) >= 2 and size and int(size[1]) > 300_000 for port, size in found)
-
-
 def is_being_filled(hosts: Visit, vmid: int) -> bool:
     return all(path.stat().st_size > EMPTY_QCOW2_BYTES for path in images(hosts, vmid).values())
-
-
-def strike(hosts: Visit, web: Machine, upid: str, name: str, what: str) -> None:
-    lab = lab_of(hosts)
-    if what == "daemon":
-        hosts[name].kill()
-        hosts[name].start_again()
-    elif what == "qemu":
-        processes.send(libvirt.machines(lab, name)[web.vmid], signal.SIGKILL)
-    elif what == "libvirtd":
-        libvirt.kill(lab, name)
-        libvirt.start(lab, name)
-    elif what == "task":
-        web.node.delete(f"/nodes/{name}/tasks/{upid}")
-    else:
-        with faults.isolated(lab, name):
-            web.node.task_end(upid, SOON_S)

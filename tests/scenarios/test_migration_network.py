@@ -22,7 +22,7 @@ from demo.visitor import Refused, eventually
 from lab import libvirt
 from lab.kernel import ip, nft
 from tests.scenarios.conftest import hosts_with_libvirt
-from tests.scenarios.test_replication import ended, kept, log
+from tests.scenarios.replicas import ended, kept, log
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 

@@ -10,8 +10,8 @@ from demo.machines import Machine
 from demo.visitor import ROOT, eventually
 from tests.releases import before
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.test_replication import copy_now, ended, log
-from tests.scenarios.test_upgrade import exchange
+from tests.scenarios.replicas import copy_now, ended, log
+from tests.scenarios.updates import exchange
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(400)]
 

@@ -12,10 +12,10 @@ from demo.partitions import SOON_S, await_majority, is_withdrawn
 from demo.visitor import eventually
 from lab import corosync, faults
 from lab.kernel import nft
+from tests.browser.actions import at
 from tests.browser.conftest import browser, visitor
-from tests.browser.test_real_machine import at
 from tests.cheap import EXHAUSTIVE
-from tests.membership.test_partitions import directed, has_connected_majority, subsets
+from tests.membership.examples import directed, has_connected_majority, subsets
 from tests.scenarios.conftest import IDLE_TURNS, demo_of, set_totem
 from tests.scenarios.load import Load
 from tests.scenarios.office import NAMES, office_of

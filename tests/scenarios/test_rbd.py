@@ -15,10 +15,10 @@ from lab import libvirt, processes
 from lab.appliances import BACKUP, pack_ova, pack_vma
 from lab.ceph import POOL
 from lab.power import powered
+from tests.browser.actions import at, opened, send
 from tests.browser.conftest import browser, visitor
 from tests.browser.menus import action
 from tests.browser.site import go
-from tests.browser.test_real_machine import at, opened, send
 from tests.ceph import rbd_settings, running_ceph
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.office import quicker

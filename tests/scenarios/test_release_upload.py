@@ -2,7 +2,6 @@
 
 import os
 from dataclasses import replace
-from pathlib import Path
 
 import pytest
 
@@ -11,7 +10,8 @@ from cluster.updates.release import KEYRING
 from demo.visitor import Refused
 from tests.packages.publisher import NEXT, publishing, upload
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.test_rolling_update import ROLLING, SOON_S, ends
+from tests.scenarios.steps import root_of
+from tests.scenarios.updates import ROLLING, SOON_S, ends
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
@@ -39,10 +39,6 @@ def alpha(cluster, publisher, archive):
     for node in cluster.nodes.values():
         publisher.install_keyring(root_of(node))
     return cluster.first
-
-
-def root_of(node):
-    return Path(node.socket).parent / "simulated-root"
 
 
 def releases(node):

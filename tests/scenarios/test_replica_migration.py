@@ -21,8 +21,8 @@ from demo.visitor import Visit, eventually
 from lab import guest, libvirt, processes
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
-from tests.scenarios.test_migration import RAM_MIB, is_receiving_memory, migrated, qemus, settled, strike
-from tests.scenarios.test_replication import MIB, SOON_S, copy_now, image, job, kept, move_file
+from tests.scenarios.migrations import RAM_MIB, is_receiving_memory, migrated, qemus, settled, strike
+from tests.scenarios.replicas import MIB, SOON_S, copy_now, image, job, kept, move_file
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(1200 if EXHAUSTIVE else 400)]
 

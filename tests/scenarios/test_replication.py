@@ -5,12 +5,9 @@ With LAB_EVERY_KILL more faults strike in the middle of a run. `tests/node/repli
 
 from __future__ import annotations
 
-import itertools
 import subprocess
 import sys
 from collections.abc import Iterator
-from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -21,10 +18,10 @@ from demo.visitor import Visit, eventually
 from lab import faults, guest, libvirt
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.replicas import IDS, MIB, SOON_S, copy_now, ended, image, job, kept, log, move_file
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
-IDS, SOON_S, MIB = itertools.count(100), 120.0, 1 << 20
 FAULTS = ["alpha daemon", "beta full"]
 if EXHAUSTIVE:
     FAULTS += ["beta daemon", "beta network", "alpha libvirtd"]
@@ -41,44 +38,6 @@ def pvesr(one: Machine, *words: str) -> str:
     ran = one.node.command(*command, *words, timeout_s=120)
     assert ran.returncode == 0, ran.stderr + ran.stdout
     return str(ran.stdout)
-
-
-def job(one: Machine) -> str:
-    return f"/nodes/{one.node.name}/replication/{one.vmid}-0"
-
-
-def log(one: Machine) -> str:
-    return "\n".join(line["t"] for line in one.node.get(f"{job(one)}/log"))
-
-
-def ended(one: Machine, before: str = "") -> dict[str, Any]:
-    """How the job stands after a run whose log is another than `before`."""
-
-    def look() -> dict[str, Any]:
-        text, told = log(one), one.node.get(f"{job(one)}/status")
-        has_ended = "end replication job" in text and "will be retried" not in text
-        return told if text != before and has_ended and "pid" not in told else {}
-
-    try:
-        return eventually("the run has ended", look, SOON_S, pause_s=0.2)
-    finally:
-        print(log(one))
-
-
-def copy_now(one: Machine) -> dict[str, Any]:
-    before = log(one)
-    one.node.post(f"{job(one)}/schedule_now")
-    told = ended(one, before)
-    assert "error" not in told
-    return told
-
-
-def image(hosts: Visit, name: str, vmid: int, file: str) -> Path:
-    return lab_of(hosts).path(name, f"{LOCAL}/images/{vmid}/vm-{vmid}-{file}")
-
-
-def kept(hosts: Visit, name: str, vmid: int, file: str = "*") -> list[Path]:
-    return sorted(lab_of(hosts).path(name, f"{LOCAL}/images/copies/{vmid}").glob(f"vm-{vmid}-{file}/*"))
 
 
 def scribble(hosts: Visit, machine: Machine, pattern: int, length: int) -> None:
@@ -198,10 +157,3 @@ def test_a_running_container_is_started_from_its_copy(hosts: Visit) -> None:
     first, second = (int(box.sh(f"tail -n 1 {path}")) for path in ("/a", "/data/b"))
     assert box.sh("md5sum /data/large") == digest and first - second in (0, 1)
     box.do("status/stop")
-
-
-def move_file(hosts: Visit, one: Machine, folder: str, name: str) -> None:
-    """By hand, as after its node has died."""
-    there = f"/etc/pve/nodes/{name}/{folder}"
-    lab_of(hosts).output(name, ["mkdir", "-p", there])
-    lab_of(hosts).output(name, ["mv", f"/etc/pve/nodes/{one.node.name}/{folder}/{one.vmid}.conf", there])

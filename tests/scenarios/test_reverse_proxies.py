@@ -18,13 +18,13 @@ from playwright.sync_api import Page, expect
 
 from demo import pages
 from demo.visitor import Visited, eventually
+from tests.browser.actions import sign_out
 from tests.browser.conftest import Visitor, browser, visitor
-from tests.browser.test_account_page import sign_out
 from tests.datacenter.served import trusting, write_certificate
 from tests.packages.publisher import publishing, upload
 from tests.places import own_port
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.test_release_upload import root_of
+from tests.scenarios.steps import root_of
 
 __all__ = ["browser", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.slow, pytest.mark.timeout(300)]

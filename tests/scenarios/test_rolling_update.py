@@ -7,9 +7,9 @@ import pytest
 from demo.machines import Machine
 from demo.visitor import Refused, eventually
 from tests.scenarios.conftest import demo_of
+from tests.scenarios.updates import ROLLING, SOON_S, ends, reaches
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
-ROLLING, SOON_S = "/cluster/updates/rolling", 90
 
 
 @pytest.fixture(scope="module")
@@ -25,14 +25,6 @@ def create(node, vmid, **settings):
     machine = Machine(node, vmid)
     machine.done(node.post(f"/nodes/{node.name}/qemu", vmid=vmid, memory=64, scsi0="local:0.01", **settings))
     return machine
-
-
-def reaches(node, condition):
-    return eventually("the update", lambda: condition(run := node.get(ROLLING)) and run, SOON_S, 0.05)
-
-
-def ends(node):
-    return reaches(node, lambda run: run["state"] not in ("running", "pausing"))
 
 
 def steps(run):

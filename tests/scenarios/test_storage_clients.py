@@ -16,7 +16,7 @@ from pve_exporter.collector import CollectorsOptions, collect_pve
 from demo.visitor import eventually
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import demo_of
-from tests.storage.test_untrusted import DISK, SECRET, image, sparse_vmdk_with_flat_extent
+from tests.storage.images import DISK, SECRET, image, sparse_vmdk_with_flat_extent
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Unverified HTTPS request")]
 

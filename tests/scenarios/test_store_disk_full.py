@@ -20,12 +20,12 @@ from cluster.control import check_requests, status_requests, store_requests
 from cluster.errors import NoQuorum, OutcomeUnknown, StoreRefusal
 from demo.places import OWN_STATE
 from demo.visitor import eventually
+from tests.scenarios.consoles import heard, shell
 from tests.scenarios.evidence import ask
 from tests.scenarios.filler import filling_up
 from tests.scenarios.healing import PAUSE_S, await_one_store, await_write, watch_healing
 from tests.scenarios.load import FAILED, OK, UNKNOWN, Load
 from tests.scenarios.office import NAMES, Office
-from tests.scenarios.test_consoles import heard, shell
 
 BALLAST = f"{OWN_STATE}/ballast"
 FULL_S = 30.0

@@ -10,11 +10,11 @@ import pytest
 from cluster.control import store_requests
 from cluster.replica.tree import ENTRIES_MAX
 from demo.visitor import PVECM, Visit, eventually
-from tests.node.store.test_store_exchange import make
+from tests.node.store.databases import make
 from tests.scenarios.conftest import NETWORK, demo_of
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store
-from tests.scenarios.test_store_limits import BLOCK, refusal
+from tests.scenarios.steps import BLOCK, refusal
 
 pytestmark = [pytest.mark.slow, pytest.mark.exhaustive, pytest.mark.timeout(900)]
 

@@ -5,7 +5,6 @@ What the tree itself refuses is tried in `tests/replica/test_limits.py`; here it
 
 from __future__ import annotations
 
-import errno
 import json
 import sys
 from collections.abc import Iterator
@@ -15,15 +14,14 @@ from typing import Any
 import pytest
 
 from cluster.control import store_requests
-from cluster.errors import QuireError, StoreRefusal
 from cluster.replica.tree import ENTRIES_MAX, FILE_SIZE_MAX, TREE_SIZE_MAX
 from demo.visitor import Visited
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store
 from tests.scenarios.office import Office, office_of
+from tests.scenarios.steps import BLOCK, refusal
 
 SETTLED_S = 90.0
-BLOCK = 4096
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 
 # Run on a node, against its mount: what each call fails with, as JSON. Everything it made is removed again.
@@ -100,17 +98,6 @@ def run(node: Visited, program: str, *words: str) -> Any:
     ran = node.command(sys.executable, "-c", program, *words, timeout_s=300)
     assert ran.returncode == 0, ran.stderr
     return json.loads(ran.stdout)
-
-
-def refusal(node: Visited, path: str, data: bytes) -> str:
-    """What a write through the control socket is answered with."""
-    try:
-        ask(node, store_requests.StoreWrite(path, data))
-    except StoreRefusal as refused:
-        return errno.errorcode[refused.errno]
-    except QuireError as error:
-        return error.code
-    return "done"
 
 
 # --- on real corosync, with mounts ------------------------------------------------------------------------------------

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import signal
 import time
 from collections.abc import Iterator
 from pathlib import Path
@@ -10,14 +9,13 @@ from pathlib import Path
 import pytest
 
 from demo.visitor import ROOT, Visited, eventually
-from lab import processes
 from tests.releases import before
 from tests.scenarios.load import Load
 from tests.scenarios.office import NAMES, Office, office_of
-from tests.scenarios.test_firewall import await_firewall, enable_firewall
+from tests.scenarios.steps import await_firewall, enable_firewall
+from tests.scenarios.updates import WRITES_S, exchange
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(600)]
-STOPS_S, WRITES_S = 30.0, 60.0
 
 
 @pytest.fixture(scope="module")
@@ -30,15 +28,6 @@ def checkout() -> Iterator[Path]:
 def office(checkout: Path) -> Iterator[Office]:
     with office_of(disk_mib=64, program=(str(checkout / ".venv/bin/python"), str(checkout / "script/demo"))) as here:
         yield here
-
-
-def exchange(node: Visited, program: Path, other: Path) -> None:
-    """As a package does it: the service stops, the program is another, the service starts."""
-    processes.send(node.pid, signal.SIGTERM)
-    assert not processes.wait_gone([node.pid], STOPS_S), f"{node.name} does not stop"
-    starts = Path(node.run[0])
-    starts.write_text(starts.read_text().replace(str(program), str(other)))
-    node.start_again()
 
 
 def advised(node: Visited) -> str:

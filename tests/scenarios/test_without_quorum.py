@@ -11,9 +11,9 @@ from demo.containers import Container
 from demo.machines import Machine, furnish, lab_of
 from demo.visitor import eventually
 from lab import faults
+from tests.browser.actions import at
 from tests.browser.conftest import browser, visitor
-from tests.browser.test_real_machine import at
-from tests.node.alerts.test_delivery import Target
+from tests.node.alerts.receivers import Target
 from tests.scenarios.conftest import demo_of, form_quietly
 from tests.scenarios.office import quicker
 

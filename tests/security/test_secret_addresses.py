@@ -21,8 +21,7 @@ from cluster.store_files.masks import MASK
 from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.reader import Reader, text
-from tests.node.alerts.test_delivery import mail_server, mail_to
-from tests.node.alerts.test_retries import FAILED
+from tests.node.alerts.receivers import FAILED, mail_server, mail_to
 from tests.node.alone import alone
 from tests.security.listener import listening
 from tests.security.populated import ROOT, Site

@@ -19,7 +19,7 @@ from demo.backups import FILES_S
 from tests.datacenter.reader import Reader
 from tests.security import markers
 from tests.security.populated import DISK, ROOT, Site, api_url, populated
-from tests.security.test_urls import PAGES, filled
+from tests.security.urls import PAGES, filled
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(900)]
 

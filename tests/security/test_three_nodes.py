@@ -30,9 +30,8 @@ from cluster.node.access.passwords import prepare_hash
 from cluster.secret import Secret
 from demo.visitor import Refused, Visited
 from tests.cast import ALICE, CHARLIE
-from tests.membership.test_killed_daemon import Node
-from tests.membership.test_leaving_daemons import finish
-from tests.node.trio import NAMES
+from tests.membership.daemons import Node
+from tests.node.trio import NAMES, finish
 from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]

@@ -5,13 +5,12 @@ An address that is new is refused to strangers and to users without rights, or i
 
 from __future__ import annotations
 
-from collections.abc import AsyncIterator, Iterator
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
 import pytest
 from django.test import AsyncClient
-from django.urls import URLPattern, URLResolver, get_resolver
 
 from cluster.control import access_requests as ask
 from datacenter import gateway
@@ -21,18 +20,8 @@ from datacenter.api.table import ENDPOINTS
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
+from tests.security.urls import FOR_STRANGERS, FOUND, PAGES, filled
 
-FILLED = {
-    "name": "alpha", "action": "add", "upid": "UPID:alpha:1:1:1:x::root@pam:", "conflict_id": "0" * 16, "tab": "tasks",
-    "form": "json", "kind": "text", "node": "alpha", "storage": "local",
-}  # fmt: skip
-# For whoever comes: what lets one in, what a browser asks for by itself, other nodes, who bring a proof, and what
-# refuses strangers in its own way (tests/datacenter/test_metrics.py).
-FOR_STRANGERS = {
-    "session/sign-in", "session/second-step", "session/again", "session/openid", "session/openid/back",
-    "session/renew-after-join", "session/language", "favicon.ico", "peer/history", "peer/events", "peer/standing",
-    "live", "metrics",
-}  # fmt: skip
 # For whoever is signed in: one's own, what the API sifts by rights, and what tells nothing of the cluster.
 FOR_ALL_SIGNED_IN = {
     "", "account", "datacenter/permissions", "datacenter/options", "datacenter/tasks", "datacenter/api",
@@ -42,27 +31,6 @@ FOR_ALL_SIGNED_IN = {
     *(f"datacenter/backup/{part}" for part in ("next-runs", "retention", "pruning", "files", "picture")),
 }  # fmt: skip
 WITHOUT_TOKEN = FOR_STRANGERS - {"session/language", "session/openid/back", "favicon.ico", "live", "metrics"}
-
-
-def addresses(resolver: Any, start: str = "") -> Iterator[tuple[str, URLPattern]]:
-    for each in resolver.url_patterns:
-        text = start + str(each.pattern)
-        if isinstance(each, URLResolver):
-            yield from addresses(each, text)
-        else:
-            yield text, each
-
-
-FOUND = dict(addresses(get_resolver("datacenter.urls")))
-PAGES = [text for text in FOUND if not text.startswith("api2/")]
-
-
-def filled(text: str) -> str:
-    text = text.replace("<path:", "<str:")
-    for name, value in FILLED.items():
-        text = text.replace(f"<str:{name}>", value).replace("<int:vmid>", "100")
-    assert "<" not in text, f"say in FILLED what stands in {text}"
-    return f"/{text}"
 
 
 def within(text: str, places: set[str]) -> bool:

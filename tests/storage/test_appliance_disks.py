@@ -12,7 +12,7 @@ from cluster.errors import InvalidInput
 from cluster.storage import untrusted
 from cluster.storage.appliances import import_metadata
 from lab.appliances import OVF, VMDK
-from tests.storage.test_appliances import repack
+from tests.storage.images import repack
 
 FILE, DISK = '<File id="file2" href="data.vhd"/>', '<Disk diskId="disk2" fileRef="file2" capacity="512"/>'
 ITEM = "<Item><HostResource>ovf:/disk/disk2</HostResource><ResourceType>17</ResourceType></Item>"

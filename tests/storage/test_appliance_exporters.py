@@ -11,7 +11,7 @@ from cluster.appliances.vmx import read_vmx
 from cluster.errors import InvalidInput
 from cluster.storage import names, untrusted
 from cluster.storage.appliances import import_metadata
-from tests.storage.test_appliances import repack
+from tests.storage.images import repack
 
 
 def item(type_, **fields):

@@ -1,9 +1,7 @@
 """OVA, OVF and VMX files, as they are exported and as they may be crafted."""
 
 import gzip
-import io
 import os
-import tarfile
 from pathlib import Path
 
 import pytest
@@ -13,6 +11,7 @@ from cluster.errors import InvalidInput
 from cluster.storage import progress, untrusted
 from cluster.storage.appliances import import_metadata
 from lab.appliances import MAC, OVF, VMDK, pack_ova
+from tests.storage.images import repack
 
 DISK = os.urandom(100_000).ljust(1 << 20, b"\0") * 4
 VMX = f"""displayName = "Büro"
@@ -33,17 +32,6 @@ ethernet0.generatedAddress = "{MAC}"
 def ova(tmp_path):
     (tmp_path / "disk.raw").write_bytes(DISK)
     return pack_ova(tmp_path / "disk.raw", tmp_path / "web.ova")
-
-
-def repack(ova, files, ovf=OVF):
-    """A text is the target of a link."""
-    with tarfile.open(ova, "w") as archive:
-        for name, content in {"web.ovf": ovf.encode(), **files}.items():
-            entry = tarfile.TarInfo(name)
-            if isinstance(content, str):
-                entry.type, entry.linkname, content = tarfile.SYMTYPE, content, b""
-            entry.size = len(content)
-            archive.addfile(entry, io.BytesIO(content))
 
 
 def imported(path):

@@ -6,7 +6,7 @@ import pytest
 
 from cluster.storage.definition import storages
 from cluster.storage.secrets import with_secrets
-from tests.storage.test_secrets import KEY
+from tests.storage.examples import KEY
 
 OLD_KEY = "AQAAAAAAAAAAABAAEREREREREREREREREREREQ=="
 

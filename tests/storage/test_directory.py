@@ -15,16 +15,12 @@ import pytest
 from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
 from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
-from cluster.storage.kinds import CONTENT
 from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import Volumes
+from tests.storage.examples import file
+from tests.storage.examples import storage as storage
 
 GIB = 1 << 30
-
-
-@pytest.fixture
-def storage(tmp_path: Path) -> Storage:
-    return storages(f"dir: data\n\tpath {tmp_path}\n\tcontent {','.join(CONTENT)}\n".encode())[1]
 
 
 @pytest.fixture
@@ -36,13 +32,6 @@ def volumes(storage: Storage) -> DirectoryVolumes:
 def either(request: pytest.FixtureRequest, storage: Storage) -> Volumes:
     """The real one and the one that is only remembered."""
     made: Volumes = request.param(storage)
-    return made
-
-
-def file(storage: Storage, path: str, data: bytes = b"x") -> Path:
-    made = Path(storage.path, path)
-    made.parent.mkdir(parents=True, exist_ok=True)
-    made.write_bytes(data)
     return made
 
 

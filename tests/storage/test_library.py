@@ -14,7 +14,7 @@ from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.kinds import CONTENT
 from cluster.storage.names import place_of
 from cluster.storage.volumes import act
-from tests.storage.test_untrusted import DISK, image, imported, qemu_img
+from tests.storage.images import DISK, image, imported, qemu_img
 
 
 @pytest.fixture

@@ -6,8 +6,8 @@ from cluster.errors import InvalidInput
 from cluster.formats.ceph_monitors import mon_host
 from cluster.storage.definition import storages
 from cluster.storage.secrets import KEYRING, stored_form, with_secrets
+from tests.storage.examples import KEY, OTHER
 
-KEY, OTHER = "AQAAAAAAAAAAABAAAQIDBAUGBwgJCgsMDQ4PEA==", "AQAAAAAAAAAAABAAERERERERERERERERERERER=="
 OWN = f'[client.quire]\n\tkey = {KEY}\n\tcaps mon = "profile rbd"\n'
 
 

@@ -2,9 +2,7 @@
 
 import gzip
 import os
-import random
 import struct
-import subprocess
 import tarfile
 import zipfile
 from pathlib import Path
@@ -16,11 +14,19 @@ from cluster.storage import untrusted
 from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.kinds import CONTENT
-
-MIB = 1 << 20
-DISK = random.Random(0).randbytes(70_000).ljust(4 * MIB - 4, b"\0") + b"last"
-SECRET = b"the host's secret".ljust(MIB, b".")
-COMPRESSORS = {"xz": "xz", "gz": "gzip", "zst": "zstd", "bz2": "bzip2"}
+from tests.storage.images import (
+    COMPRESSORS,
+    DISK,
+    MIB,
+    SECRET,
+    compressed,
+    descriptor,
+    image,
+    imported,
+    qcow2_with_data_file,
+    qemu_img,
+    sparse_vmdk_with_flat_extent,
+)
 
 
 @pytest.fixture
@@ -36,42 +42,8 @@ def secret(tmp_path):
     return path
 
 
-def qemu_img(*words):
-    subprocess.run(["qemu-img", *map(str, words)], check=True, capture_output=True, timeout=60)
-
-
-def image(path, format, *options):
-    path.parent.mkdir(parents=True, exist_ok=True)
-    raw = path.with_name("original")
-    raw.write_bytes(DISK)
-    qemu_img("convert", "-f", "raw", "-O", format, *(f"-o{each}" for each in options), raw, path)
-    raw.unlink()
-    return path
-
-
-def compressed(path, ending):
-    packed = path.with_name(f"{path.name}.{ending}")
-    packed.write_bytes(subprocess.run([COMPRESSORS[ending], "-1c", path], check=True, capture_output=True).stdout)
-    path.unlink()
-    return packed
-
-
-def imported(volumes, source):
-    return Path(volumes.look(volumes.copy(100, str(source), "", "raw"))[1])
-
-
 def leftovers(tmp_path):
     return [path for path in (tmp_path / "data").rglob("*") if path.is_file()]
-
-
-def descriptor(extent):
-    return f'# Disk DescriptorFile\nversion=1\nCID=1\nparentCID=ffffffff\ncreateType="vmfs"\n\n{extent}\n'.encode()
-
-
-def sparse_vmdk_with_flat_extent(path, secret):
-    header = struct.pack("<4sIIQQQQ", b"KDMV", 1, 3, 0, 128, 1, 20)
-    path.write_bytes(header.ljust(512, b"\0") + descriptor(f'RW 2048 FLAT "{secret}" 0').ljust(10240, b"\0"))
-    return "vmdk"
 
 
 def vmdk_descriptor(path, secret):
@@ -81,12 +53,6 @@ def vmdk_descriptor(path, secret):
 
 def qcow2_with_backing_file(path, secret):
     qemu_img("create", "-f", "qcow2", "-b", secret, "-F", "raw", path)
-    return "qcow2"
-
-
-def qcow2_with_data_file(path, secret):
-    qemu_img("create", "-f", "qcow2", "-o", f"data_file={secret},data_file_raw=on", path, MIB)
-    secret.write_bytes(SECRET)
     return "qcow2"
 
 

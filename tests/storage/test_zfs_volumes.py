@@ -2,13 +2,12 @@
 
 import pytest
 
-from cluster.storage.definition import storages
 from cluster.storage.pools import zfs
 from cluster.storage.pools.zfs_volumes import ZfsVolumes
+from tests.storage.examples import STORAGE
 
 NAME = "subvol-100-disk-1"
 REPLICA = f"tank/data/replica_{NAME}"
-STORAGE = next(each for each in storages(b"zfspool: tank\n\tpool tank/data\n") if each.name == "tank")
 STATUS = "  pool: tank\n state: ONLINE\n\nerrors: Permanent errors have been detected in the following files:\n\n"
 
 

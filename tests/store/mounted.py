@@ -128,3 +128,13 @@ def force_unmount(server: subprocess.Popen[str], path: Path, minor: int) -> None
         if pipe is not None:
             with contextlib.suppress(BrokenPipeError):
                 pipe.close()
+
+
+def errno_of(call: Callable[[], object]) -> int:
+    """The error a call fails with; 0 when it succeeds."""
+    try:
+        call()
+    except OSError as error:
+        assert error.errno is not None
+        return error.errno
+    return 0

@@ -16,8 +16,7 @@ import pytest
 
 from cluster.replica.entry import FILE_SIZE_MAX
 from cluster.store.mount.commits import PROPOSALS_MAX
-from tests.store.mounted import Mounted, mounted
-from tests.store.test_mount_errors import errno_of
+from tests.store.mounted import Mounted, errno_of, mounted
 from tests.waiting import wait_until
 
 

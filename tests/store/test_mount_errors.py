@@ -16,7 +16,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.store.mounted import Mounted, mounted
+from tests.store.mounted import Mounted, errno_of, mounted
 
 LIMIT = 1 << 20
 ROOT = Path(__file__).resolve().parents[2]
@@ -44,16 +44,6 @@ def mount(served: Mounted) -> Iterator[Mounted]:
     served.reset()
     yield served
     served.reset()
-
-
-def errno_of(call: Callable[[], object]) -> int:
-    """The error a call fails with; 0 when it succeeds."""
-    try:
-        call()
-    except OSError as error:
-        assert error.errno is not None
-        return error.errno
-    return 0
 
 
 def write(path: Path, data: bytes = b"x") -> None:

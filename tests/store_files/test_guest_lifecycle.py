@@ -7,20 +7,14 @@ import pytest
 from cluster.access import user_cfg
 from cluster.errors import Conflict, NotFound, StoreRefusal
 from cluster.node.store.operations import writes
-from cluster.replica.operations import Command, Remove, Rename
+from cluster.replica.operations import Remove, Rename
 from cluster.replica.tree import Tree
 from cluster.replication import moves
 from cluster.replication.records import jobs_of
 from cluster.store_files import advance_grants, guest_lifecycle, guest_rights
-from cluster.store_files.guest_rights import Entry, GuestRights
+from cluster.store_files.guest_rights import GuestRights
+from tests.store_files.examples import BOB, CONFIG, PEOPLE, TRASH, USERS, commit, files_of, grant, users_of
 
-CONFIG, TRASH = "nodes/alpha/qemu-server/400.conf", "nodes/alpha/deleted-guests/400-1.conf"
-PEOPLE = b"user:bob@pve:1:0::::::\nuser:eve@pve:1:0::::::\nuser:pat@pve:1:0::::::\n"
-USERS = PEOPLE + (
-    b"pool:lab::400,4000::\npool:new::::\nacl:1:/vms/400:bob@pve:PVEVMAdmin:\nacl:1:/vms/4000:eve@pve:PVEVMAdmin:\n"
-    b"acl:1:/pool/lab:pat@pve:PVEVMAdmin:\n"
-)
-BOB = Entry("bob@pve", "PVEVMAdmin", True)
 FILES = {
     CONFIG: b"name: web\n",
     "user.cfg": USERS,
@@ -34,25 +28,6 @@ FILES = {
     "ha/resources.cfg": b"vm: 400\n\nvm: 4000\n\tafter 400\n",
     "ha/rules.cfg": b"node-affinity: near\n\tnodes alpha\n\tresources vm:400,vm:4000\n",
 }
-
-
-def commit(tree, operations):
-    tree.apply(Command("request", 1, 0, "root@pam", "api", tuple(operations)))
-    return tree
-
-
-def files_of(tree):
-    return {tree.path_of(each.inode): each.data for each in tree.walk() if not each.is_dir}
-
-
-def users_of(tree):
-    return user_cfg.parse(tree.read("user.cfg"))
-
-
-def grant(tree, user):
-    data = tree.read("user.cfg") + f"acl:1:/vms/400:{user}:PVEVMAdmin:\n".encode()
-    noted = advance_grants.noted(tree, user_cfg.parse(data), "/vms/400", [user], ["PVEVMAdmin"], "root@pam")
-    commit(tree, writes({"user.cfg": data, **noted}))
 
 
 def administrators_in_trash(tree):

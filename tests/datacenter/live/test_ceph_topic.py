@@ -12,11 +12,9 @@ from datacenter.live import render, topics
 from datacenter.live.snapshot import Snapshot
 from datacenter.routing import sockets
 from datacenter.web.forward import Forwarder
-from tests.datacenter import test_ceph_pages
-from tests.datacenter.live.test_socket import HOST, OWN
+from tests.datacenter.ceph_rig import rig as rig
+from tests.datacenter.websocket_line import HOST, OWN
 from tests.node.ceph.rig import WAIT_S
-
-rig = test_ceph_pages.rig
 
 
 @pytest.mark.parametrize(("event", "is_due"), [("ceph", True), ("node", False)])

@@ -26,9 +26,8 @@ from datacenter.summary import live as summary
 from datacenter.templatetags.quire import mark
 from tests.datacenter.conftest import cookie_of, ticket
 from tests.datacenter.fake_daemon import FakeDaemon
+from tests.datacenter.websocket_line import HOST, OWN
 
-HOST = b"node.example:8006"
-OWN = b"https://node.example:8006"
 WAIT_S = 10
 
 Open = Callable[..., Awaitable[WebsocketCommunicator]]

@@ -16,7 +16,7 @@ from cluster.errors import Forbidden, NotFound, Unauthenticated
 from cluster.node.tasks.task_runner import TaskContext
 from cluster.secret import Secret
 from tests.cast import ALICE, BOB
-from tests.node.access.test_requests import PASSWORD, ROOT
+from tests.node.access.accounts import PASSWORD, ROOT
 from tests.node.alone import Alone, alone
 
 

@@ -11,25 +11,8 @@ import pytest
 from cluster.control.access_requests import AclChange, AclList
 from cluster.control.storage_requests import PoolChange
 from cluster.errors import Forbidden
+from tests.node.access.accounts import ADMIN, BOB, CAROL, POOL, POOL_ONLY, USERS
 from tests.node.alone import Alone, alone
-
-BOB, CAROL, ADMIN = "bob@pve", "carol@pve", "admin@pve"
-USERS = """\
-user:bob@pve:1:0::::::
-user:carol@pve:1:0::::::
-user:admin@pve:1:0::::::
-token:admin@pve!ci:0:1::
-group:staff:admin@pve,carol@pve::
-pool:lab::201::
-pool:lab/sub::::
-pool:prod::202::
-role:Empty::
-acl:1:/:admin@pve,admin@pve!ci:Administrator:
-acl:1:/vms/200:bob@pve:PVEVMAdmin:
-acl:1:/vms/202:bob@pve:PVEVMAdmin:
-acl:1:/storage/nas:bob@pve:PVEDatastoreAdmin:
-"""
-POOL, POOL_ONLY = "acl:1:/pool/lab:bob@pve:PVEPoolAdmin:", "acl:0:/pool/lab:bob@pve:PVEPoolAdmin:"
 
 REFUSED = {
     "add NoAccess": ("", AclChange(BOB, "/vms/200", ["NoAccess"], users=[CAROL])),

@@ -13,14 +13,12 @@ import pytest
 from cluster.access import hashes, user_cfg
 from cluster.control import access_requests as ask
 from cluster.control import membership_requests, realm_requests, session_requests, store_requests
-from cluster.control.request import Request
-from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound, QuireError, Unauthenticated
+from cluster.errors import Conflict, InvalidInput, NotFound, Unauthenticated
 from tests.cast import ALICE, BOB, CHARLIE
+from tests.node.access.accounts import PASSWORD, ROOT, refused
 from tests.node.access.conftest import PASSWORD as HOST_PASSWORD
 from tests.node.alone import CHEAP, Alone, alone
 
-ROOT = "root@pam"
-PASSWORD = "correct horse"
 OLD_HASHES = [  # of "an old password", as Proxmox VE and Debian wrote them: SHA-256, SHA-512, yescrypt
     "$5$saltsalt$8aywlnJqNHmL/qkpmp9vOHeQ19SQ4.W7OacXdl0ZuE0",
     "$6$saltsalt$oHrryZH7MsBufLJWT6pbsFWs31BbG2BCLAY93oEY2NUq1hBmpKMjfuzKfT2a09EZAlwH4aKslOZ0GEQ/Zr8ic.",
@@ -34,12 +32,6 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
         await running.ask(ask.UserAdd(ROOT, ALICE, PASSWORD))
         await running.ask(ask.UserAdd(ROOT, BOB, comment="a: 100%"))
         yield running
-
-
-async def refused(node: Alone, request: Request, error: type[QuireError] = Forbidden) -> str:
-    with pytest.raises(error) as caught:
-        await node.ask(request)
-    return caught.value.message
 
 
 async def login(node: Alone, user: str, password: str) -> dict[str, object]:

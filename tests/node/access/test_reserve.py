@@ -11,7 +11,7 @@ from cluster.control.access_requests import AclChange, GroupAdd, TokenAdd, Token
 from cluster.control.storage_requests import PoolAdd, PoolChange
 from cluster.errors import Conflict
 from cluster.store_files import guest_lifecycle
-from tests.node.access.test_delegation import ADMIN, BOB, CAROL, POOL, USERS
+from tests.node.access.accounts import ADMIN, BOB, CAROL, POOL, USERS
 from tests.node.alone import Alone, alone
 
 

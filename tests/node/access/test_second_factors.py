@@ -9,7 +9,6 @@ from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
 
-import pyotp
 import pytest
 import time_machine
 
@@ -19,18 +18,20 @@ from cluster.control import access_requests as ask
 from cluster.control import realm_requests, session_requests
 from cluster.errors import InvalidInput, NotFound, SecondFactorMissing, Unauthenticated
 from tests.cast import ALICE, BOB
+from tests.node.access.accounts import (
+    PASSWORD,
+    ROOT,
+    SECRET,
+    code,
+    finish,
+    half,
+    refused,
+    with_authenticator,
+    written,
+)
 from tests.node.access.security_key import SecurityKey
-from tests.node.access.test_requests import PASSWORD, ROOT, refused
 from tests.node.aging import let_pass
 from tests.node.alone import Alone, alone
-
-SECRET = "JBSWY3DPEHPK3PXPJBSWY3DPEHPK3PXP"
-ADDRESS = f"otpauth://totp/Quire:alice?secret={SECRET}&issuer=Quire"
-
-
-def code(ahead: int = 0) -> str:
-    totp = pyotp.TOTP(SECRET)
-    return totp.generate_otp(int(time.time()) // 30 + ahead)
 
 
 @pytest.fixture
@@ -39,23 +40,6 @@ async def node(tmp_path: Path) -> AsyncIterator[Alone]:
         await running.ask(ask.UserAdd(ROOT, ALICE, PASSWORD))
         await running.ask(ask.UserAdd(ROOT, BOB, PASSWORD))
         yield running
-
-
-async def with_authenticator(node: Alone) -> str:
-    """→ its id. The code it was proved by is of the step before, so that the one of now is still good."""
-    wanted = session_requests.FactorAdd(ALICE, ALICE, "totp", "phone", totp=ADDRESS, value=code(-1), password=PASSWORD)
-    made: str = (await node.ask(wanted))["id"]
-    return made
-
-
-async def half(node: Alone, user: str = ALICE) -> str:
-    answer = await node.ask(session_requests.Login(user, PASSWORD))
-    assert answer["NeedTFA"] == 1 and "cap" not in answer
-    return str(answer["ticket"])
-
-
-async def finish(node: Alone, half_ticket: str, answer: str, user: str = ALICE) -> Any:
-    return await node.ask(session_requests.Login(user, answer, "", half_ticket))
 
 
 async def test_whoever_has_an_authenticator_is_asked_for_its_code(node: Alone) -> None:
@@ -241,12 +225,6 @@ async def test_an_answer_given_at_another_site_is_refused(node: Alone) -> None:
 async def sign_in(node: Alone, user: str = ALICE) -> str:
     ticket: str = (await node.ask(session_requests.Login(user, PASSWORD, "10.0.0.9")))["ticket"]
     return ticket
-
-
-async def written(node: Alone) -> None:
-    writing = node.daemon.access.sessions._writing
-    if writing is not None:
-        await writing
 
 
 async def test_sessions_are_listed_and_ended_one_by_one(node: Alone) -> None:

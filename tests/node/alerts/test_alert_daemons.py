@@ -10,7 +10,7 @@ import pytest
 
 from cluster.control.alert_requests import Alerts, AlertSet, AlertTest
 from cluster.secret import Secret
-from tests.node.alerts.test_delivery import Target
+from tests.node.alerts.receivers import Target
 from tests.node.trio import trio
 from tests.waiting import wait_until
 

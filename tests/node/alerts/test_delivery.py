@@ -2,66 +2,24 @@
 
 from __future__ import annotations
 
-import contextlib
 import email
 import email.policy
-import http.server
 import json
 import socket
-import threading
 from collections.abc import Iterator
 from datetime import UTC, datetime, timedelta
 from typing import Any
 
 import pytest
-from aiosmtpd.controller import Controller
 
 from cluster.formats.sections import Section
 from cluster.node.alerts.delivery import deliver
 from cluster.node.outgoing.connection import may_be_reached
-from tests.places import own_port
+from tests.node.alerts.receivers import Mailbox, Target, mail_server, mail_to, section
+from tests.node.alerts.receivers import target as target
 
 VALUES = {"title": "[demo] Node gone", "text": 'gamma is "gone" – ü.', "kind": "node-gone", "node": "gamma",
           "cluster": "demo", "word": "raised"}  # fmt: skip
-
-
-class Target:
-    def __init__(self, address: str = "127.0.0.1") -> None:
-        self.asked: list[tuple[str, dict[str, str], bytes]] = []
-        self.status, self.location, self.body = 200, "", b"heard\x1b[31m"
-        outer = self
-
-        class Handler(http.server.BaseHTTPRequestHandler):
-            def do_POST(self) -> None:
-                body = self.rfile.read(int(self.headers["Content-Length"]))
-                outer.asked.append((self.path, dict(self.headers), body))
-                self.send_response(outer.status, self.path)
-                if outer.location:
-                    self.send_header("Location", outer.location)
-                self.end_headers()
-                self.wfile.write(outer.body)
-
-            do_GET = do_POST  # noqa: N815 - http.server's name
-
-            def log_message(self, *_arguments: Any) -> None:
-                pass
-
-        self.server = http.server.ThreadingHTTPServer((address, 0), Handler)
-        self.url = f"http://{address}:{self.server.server_port}"
-
-
-@pytest.fixture
-def target() -> Iterator[Target]:
-    made = Target()
-    thread = threading.Thread(target=made.server.serve_forever, args=(0.02,), daemon=True)
-    thread.start()
-    yield made
-    made.server.shutdown()
-    made.server.server_close()
-
-
-def section(kind: str, **given: str) -> Section:
-    return Section(kind, "ops", {"local": "1", **given})
 
 
 def test_a_webhook_gets_its_template_filled_and_its_secret(target: Target) -> None:
@@ -172,47 +130,10 @@ def test_what_ntfy_would_make_an_attachment_of_is_cut_and_says_where_the_rest_is
     assert headers["Click"] == where
 
 
-class Mailbox:
-    """A mail server that takes what it is sent, but for whom it does not know."""
-
-    def __init__(self) -> None:
-        self.mails: list[Any] = []
-        self.answer = "250 OK"
-        self.unknown: dict[str, str] = {}
-        self.port = ""
-
-    async def handle_RCPT(self, _server: Any, _session: Any, envelope: Any, address: str, _options: Any) -> str:
-        if address in self.unknown:
-            return self.unknown[address]
-        envelope.rcpt_tos.append(address)
-        return "250 OK"
-
-    async def handle_DATA(self, _server: Any, _session: Any, envelope: Any) -> str:
-        self.mails.append(envelope)
-        return self.answer
-
-
-@contextlib.contextmanager
-def mail_server() -> Iterator[Mailbox]:
-    made = Mailbox()
-    controller = Controller(made, hostname="127.0.0.1", port=own_port())
-    controller.start()
-    made.port = str(controller.port)
-    try:
-        yield made
-    finally:
-        controller.stop()
-
-
 @pytest.fixture
 def mailbox() -> Iterator[Mailbox]:
     with mail_server() as made:
         yield made
-
-
-def mail_to(mailbox: Mailbox, to: str) -> Section:
-    given = {"server": "127.0.0.1", "port": mailbox.port, "mode": "insecure", "from": "quire@b.example", "to": to}
-    return section("smtp", **given)
 
 
 def test_a_mail_server_takes_the_mail_or_says_why_not(mailbox: Mailbox) -> None:

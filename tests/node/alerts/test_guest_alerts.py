@@ -10,8 +10,7 @@ from cluster.control.alert_requests import Alerts, AlertSet
 from cluster.control.event_requests import ClusterEvents
 from cluster.control.guest_requests import CreateGuest
 from cluster.errors import InvalidInput
-from tests.node.alerts.test_delivery import target
-from tests.node.alerts.test_retries import FAILED
+from tests.node.alerts.receivers import FAILED, target
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 from tests.waiting import until

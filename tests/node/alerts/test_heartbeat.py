@@ -6,8 +6,7 @@ from cluster.control.alert_requests import AlertSet
 from cluster.control.event_requests import ClusterEvents
 from cluster.errors import Unavailable
 from cluster.node.alerts import heartbeat
-from tests.node.alerts.test_delivery import target
-from tests.node.alerts.test_retries import FAILED
+from tests.node.alerts.receivers import FAILED, target
 from tests.node.alone import alone
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import tree_of

@@ -7,12 +7,9 @@ from pathlib import Path
 
 from cluster.control.alert_requests import AlertSet
 from cluster.control.event_requests import ClusterEvents
-from cluster.model import TaskState
-from tests.node.alerts.test_delivery import mail_server, mail_to
+from tests.node.alerts.receivers import FAILED, mail_server, mail_to
 from tests.node.alone import alone
 from tests.waiting import until
-
-FAILED = TaskState("UPID:x", "alpha", 1, 1, 1, "clusterjoin", "", "root@pam", 2, "it broke")
 
 
 async def test_a_refused_recipient_gets_the_mail_later_and_the_others_no_second_one(tmp_path: Path) -> None:

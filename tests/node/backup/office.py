@@ -3,14 +3,17 @@
 from __future__ import annotations
 
 import subprocess
+from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
+
+import pytest
 
 from cluster.control import backup_requests as ask
 from cluster.control import guest_requests as guests
 from cluster.control.access_requests import AclChange, UserAdd
 from cluster.control.storage_requests import VolumeList
-from tests.node.alone import Alone
+from tests.node.alone import Alone, alone
 
 ROOT = "root@pam"
 
@@ -60,3 +63,11 @@ class Office:
         await self.ask(UserAdd(ROOT, user))
         for path, role in roles.items():
             await self.ask(AclChange(ROOT, path, [role], users=[user]))
+
+
+@pytest.fixture
+async def office(tmp_path: Path) -> AsyncIterator[Office]:
+    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
+        made = Office(node)
+        await made.machine()
+        yield made

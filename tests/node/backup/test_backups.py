@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import io
 import tarfile
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -16,21 +15,14 @@ from cluster.control.storage_requests import StorageAdd, StorageShow, VolumeChan
 from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound
 from cluster.hypervisor.base import Run
 from cluster.node.daemon import Daemon, Options
-from tests.node.alone import Alone, alone
+from tests.node.alone import Alone
 from tests.node.backup.office import ROOT, Office
+from tests.node.backup.office import office as office
 from tests.waiting import until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
 
 ALICE = "alice@pve"
-
-
-@pytest.fixture
-async def office(tmp_path: Path) -> AsyncIterator[Office]:
-    async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
-        made = Office(node)
-        await made.machine()
-        yield made
 
 
 def foreign_container(office: Office, settings: str, **files: bytes) -> str:

@@ -8,8 +8,10 @@ from cluster.control.backup_requests import RestoreBackup
 from cluster.control.guest_requests import UnlockGuest
 from cluster.control.storage_requests import StorageChange
 from cluster.errors import Conflict, NotFound, TaskFailed
-from tests.node.backup.office import ROOT
-from tests.node.backup.test_backups import office  # noqa: F401
+from tests.node.backup.office import (
+    ROOT,
+    office,  # noqa: F401
+)
 from tests.waiting import until
 
 pytestmark = pytest.mark.slow

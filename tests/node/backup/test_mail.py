@@ -10,7 +10,7 @@ from cluster.control.backup_requests import BackUp
 from cluster.control.job_requests import RunBackupJob
 from cluster.formats.sections import render
 from cluster.replica.operations import Write
-from tests.node.alerts.test_delivery import mail_server, mail_to
+from tests.node.alerts.receivers import mail_server, mail_to
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 

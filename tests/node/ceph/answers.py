@@ -60,3 +60,17 @@ class Answers(dict):
     def noout(self, host):
         self["osd dump"]["crush_node_flags"] = {host: ["noout"]}
         return self.warn("OSD_FLAGS", f"host {host} has flags noout")
+
+
+def answering(node, command, *answers):
+    """Replaces Ceph's next answers to a command."""
+    original, left = node.client.command, list(answers)
+
+    async def replaced(prefix, /, **arguments):
+        if prefix != command or not left:
+            return await original(prefix, **arguments)
+        if isinstance(answer := left.pop(0), Exception):
+            raise answer
+        return answer
+
+    node.client.command = replaced

@@ -24,7 +24,7 @@ from cluster.node.certificates.first_start import certificate_paths
 from cluster.node.daemon import Daemon, Options
 from cluster.node.peer_lines import PeerLines
 from cluster.node.store import catch_up
-from tests.membership.test_killed_daemon import NETWORK as LOOPBACK
+from tests.membership.daemons import NETWORK as LOOPBACK
 from tests.waiting import until
 
 ROOT, NETWORK, WAIT_S = "root@pam", "127.20.0.0/24", 60.0

@@ -6,8 +6,8 @@ import pytest
 
 from cluster.ceph import config
 from cluster.ceph.maps import Daemon
+from tests.node.ceph.answers import answering
 from tests.node.ceph.steps import Killed, assert_consistent, hosts
-from tests.node.ceph.test_steps import answering
 
 OSD, MDS = Daemon("osd", "2"), Daemon("mds", "gamma")
 

@@ -7,7 +7,7 @@ from cluster.ceph import capacity, failures
 from cluster.ceph.maps import FileSystem, Pool, Service
 from cluster.ceph.operations import growth, replacement, retirement
 from cluster.ceph.operations.survey import disk_id
-from tests.node.ceph.test_operation_plans import DISK, NAMES, TIB, preflight, running
+from tests.node.ceph.plans import DISK, NAMES, TIB, preflight, running
 
 FOUR = (*NAMES, "delta")
 ONE_MDS = running(

@@ -5,7 +5,7 @@ import pytest
 from cluster.ceph.maps import Daemon, FileSystem, Service
 from cluster.ceph.operations import growth
 from cluster.ceph.operations.survey import disk_id
-from tests.node.ceph.test_operation_plans import DISK, NAMES, preflight, running
+from tests.node.ceph.plans import DISK, NAMES, preflight, running
 
 
 def add(check, name):

@@ -11,24 +11,11 @@ from cluster.ceph.maps import Daemon
 from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed, Unavailable
 from cluster.node.ceph.client import CephRefusal
 from cluster.replica.operations import Remove, Write
+from tests.node.ceph.answers import answering
 from tests.node.ceph.steps import NETWORK, assert_consistent, hosts
 
 OSDS = [Daemon("osd", str(each)) for each in range(3)]
 OTHER = "[global]\nfsid = 11111111-1111-1111-1111-111111111111\n"
-
-
-def answering(node, command, *answers):
-    """Replaces Ceph's next answers to a command."""
-    original, left = node.client.command, list(answers)
-
-    async def replaced(prefix, /, **arguments):
-        if prefix != command or not left:
-            return await original(prefix, **arguments)
-        if isinstance(answer := left.pop(0), Exception):
-            raise answer
-        return answer
-
-    node.client.command = replaced
 
 
 async def test_init_is_repeatable_and_can_run_on_all_nodes_at_once(tmp_path):

@@ -10,7 +10,7 @@ from datacenter import gateway
 from datacenter.access import tickets
 from tests.datacenter.reader import Reader
 from tests.node.alone import alone
-from tests.node.simulation.test_simulated_cluster import shows, simulated
+from tests.node.simulated import shows, simulated
 from tests.translatable import is_translatable
 
 pytestmark = pytest.mark.slow

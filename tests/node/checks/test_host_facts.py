@@ -7,49 +7,20 @@ import stat
 import subprocess
 import sys
 from pathlib import Path
-from types import SimpleNamespace
 
 import pytest
 
 from cluster.health.hosts.checks import check_host
 from cluster.health.hosts.facts import Kvm, Watchdog
-from cluster.hypervisor.simulated import SimulatedHypervisor
 from cluster.node.checks import host_facts
-from cluster.node.checks.host_facts import PACKAGE_FILES, HostCollector, HostFiles
-from cluster.node.options import Options
+from cluster.node.checks.host_facts import PACKAGE_FILES, HostFiles
 from cluster.storage.definition import storages
 from demo.visitor import ROOT
+from tests.node.checks.facts import collector, write
 
-NAS = "dir: {0}\n\tpath /mnt/nas/{0}\n\tcontent images\n\tshared 1\n\tnodes {1}\n\n"
-STORAGES = storages((NAS.format("here", "alpha") + NAS.format("elsewhere", "beta")).encode())
 MOUNTS = """40 1 0:40 / /var/lib/lxcfs rw,nosuid shared:1 - fuse.lxcfs lxcfs rw,user_id=0
 41 1 0:41 / /mnt/nas rw shared:2 - nfs nas:/export rw,vers=3,local_lock=none
 """
-
-
-def write(root, path, text=""):
-    file = root / path
-    file.parent.mkdir(parents=True, exist_ok=True)
-    file.write_text(text)
-    return file
-
-
-def collector(root, hypervisor=None, problem="", defined=STORAGES):
-    """The node's name resolves through the root's /etc/hosts."""
-    files = HostFiles(root)
-
-    async def resolve(name):
-        return files.hosts_entries(name)
-
-    options = Options("alpha", root, "10.0.0.1", engine="loopback", hypervisor="libvirt", watchdog="/run/pipe")
-    return HostCollector(
-        options,
-        hypervisor or SimulatedHypervisor(lambda: 0.0),
-        resolve,
-        SimpleNamespace(problem=problem),
-        lambda: defined,
-        files,
-    )
 
 
 def test_packages_are_recognized_by_their_files(tmp_path):

@@ -2,11 +2,8 @@
 
 from __future__ import annotations
 
-import asyncio
 import codecs
-import contextlib
 import errno
-from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
 import pytest
@@ -14,8 +11,6 @@ import pytest
 from cluster.control.membership_requests import AddNode, ClusterConfig, CreateCluster
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreCheck, StoreRead, StoreRestore
-from cluster.control.task_requests import TaskStatus
-from cluster.engine import wire
 from cluster.errors import Busy, Conflict, Forbidden, InvalidInput, QuireError
 from cluster.membership.keys import KEY
 from cluster.membership.links import trial
@@ -25,29 +20,11 @@ from cluster.node.store.applied import applied_everywhere
 from cluster.replica.operations import Remove, Rename, Write
 from cluster.replica.tree import AnyOperation
 from cluster.store.mount.results import errno_of
-from tests.corosync.test_conf import GOLDEN
-from tests.node.alone import Alone, alone
+from tests.corosync.examples import GOLDEN
+from tests.node.alone import Alone
+from tests.node.engine.member import DAMAGES, member
 
 CONFIGURATION = "corosync.conf"
-SOON_S = 30
-DAMAGES: dict[str, Callable[[str], str]] = {
-    "a brace is missing": lambda text: text.replace("}\n\nquorum", "\nquorum"),
-    "an invisible character": lambda text: text.replace("secauth: on", "secauth: on\N{ZERO WIDTH SPACE}"),
-    "a comment behind a value": lambda text: text.replace("secauth: on", "secauth: on  # note"),
-    "nothing in it": lambda text: "",
-    "no nodes": lambda text: text.replace("node {", "nobody {"),
-}
-
-
-@contextlib.asynccontextmanager
-async def member(folder: Path) -> AsyncIterator[Alone]:
-    async with alone(folder) as node:
-        upid = (await node.ask(CreateCluster("demo")))["upid"]
-        async with asyncio.timeout(SOON_S):
-            while (await node.ask(TaskStatus(upid))).end_time_s is None:  # noqa: ASYNC110 - there is no event for it
-                await asyncio.sleep(0.02)
-        yield node
-    wire.end(folder / "wire.sock")
 
 
 async def text_of(node: Alone) -> str:

@@ -8,7 +8,7 @@ from cluster.engine.base import EngineLost
 from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import Unavailable
 from cluster.node.engine.connection import Connection, NoService
-from tests.node.engine.test_configuration import member
+from tests.node.engine.member import member
 
 
 class Down(NoService):

@@ -7,7 +7,7 @@ import pytest
 
 from cluster.control.status_requests import ClusterLog, KeyRead, KeyWrite
 from cluster.errors import NotFound
-from tests.membership.test_killed_daemon import Node, begin_join, create, finished, node
+from tests.membership.daemons import Node, begin_join, create, finished, node
 from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow]

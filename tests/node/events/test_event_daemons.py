@@ -13,7 +13,7 @@ from cluster.control.status_requests import Status
 from cluster.engine import wire, wire_frames
 from cluster.errors import QuireError
 from cluster.events.partitions import SHORTEST_S
-from tests.membership.test_killed_daemon import Node
+from tests.membership.daemons import Node
 from tests.node.trio import NAMES, trio, write
 from tests.waiting import wait_until
 

@@ -199,3 +199,6 @@ class Office:
 
     async def names_on(self, storage: str) -> list[str]:
         return [each["name"] for each in await self.volumes.look(storage, "list")]
+
+
+ROOT, PATH = "root@pam", "nodes/alpha/qemu-server/100.conf"

@@ -6,6 +6,8 @@ import contextlib
 from collections.abc import AsyncIterator
 from pathlib import Path
 
+from cluster.control import guest_requests as ask
+from cluster.control.container_requests import CreateContainer
 from cluster.node.api_handlers import LocalApi
 from cluster.node.daemon import Daemon, Options
 from tests.node.alone import Alone
@@ -27,3 +29,10 @@ async def simulated_node(folder: Path, api: LocalApi | None = None) -> AsyncIter
         yield office
     finally:
         await daemon.stop()
+
+
+async def create(office: Office, guest_id: int, type_: str = "qemu", **values: str) -> None:
+    if type_ == "qemu":
+        await office.done(ask.CreateGuest({"scsi0": "local:1", "net0": "virtio", **values}, guest_id))
+    else:
+        await office.done(CreateContainer(TEMPLATE, {"net0": "name=eth0"}, guest_id))

@@ -22,7 +22,7 @@ from cluster.node.guests.lifecycle.deleted import KEPT_S
 from cluster.node.guests.runtime.power import release
 from tests.node.aging import let_pass
 from tests.node.backup.office import ROOT
-from tests.node.snapshots.test_scheduler import office  # noqa: F401
+from tests.node.snapshots.clocked import office  # noqa: F401
 from tests.waiting import until
 
 pytestmark = pytest.mark.slow

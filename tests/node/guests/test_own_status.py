@@ -3,8 +3,7 @@
 import pytest
 
 from cluster.control import guest_requests as ask
-from tests.node.guests.simulated_node import simulated_node
-from tests.node.guests.test_stored_mistakes import create
+from tests.node.guests.simulated_node import create, simulated_node
 
 pytestmark = pytest.mark.slow
 

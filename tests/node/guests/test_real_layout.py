@@ -12,7 +12,7 @@ import pytest
 from cluster.errors import QuireError
 from lab.cloud_image import cloud_image
 from tests.hypervisor.pci import pci_devices
-from tests.node.guests.test_real_hardware import daemon, host
+from tests.node.guests.real_host import daemon, host
 from tests.places import on_the_machines_network
 from tests.releases.before import release_before
 

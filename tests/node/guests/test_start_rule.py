@@ -10,10 +10,9 @@ from cluster.guests.keys import Kind
 from cluster.guests.without_quorum import Guest, boot_wait_s, refusal
 from cluster.hypervisor.base import Run
 from cluster.replica.operations import Mkdir, Remove, Rename, Write
-from tests.node.guests.office import CONFIG
+from tests.node.guests.office import CONFIG, PATH, ROOT
 from tests.waiting import until
 
-ROOT, PATH = "root@pam", "nodes/alpha/qemu-server/100.conf"
 JOB = b"local: 100-0\n\ttarget beta\n\nlocal: 200-0\n\ttarget beta\n"
 
 

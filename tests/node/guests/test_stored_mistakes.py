@@ -9,10 +9,9 @@ import pytest
 
 from cluster.control import guest_requests as ask
 from cluster.control.backup_requests import RestoreBackup
-from cluster.control.container_requests import CreateContainer
 from cluster.errors import InvalidInput
 from tests.node.backup.office import Office
-from tests.node.guests.simulated_node import TEMPLATE, simulated_node
+from tests.node.guests.simulated_node import create, simulated_node
 
 pytestmark = pytest.mark.slow
 
@@ -25,13 +24,6 @@ UNREADABLE = "Owner is me\n"
 async def office(tmp_path: Path) -> AsyncIterator[Office]:
     async with simulated_node(tmp_path / "alpha") as started:
         yield started
-
-
-async def create(office: Office, guest_id: int, type_: str = "qemu", **values: str) -> None:
-    if type_ == "qemu":
-        await office.done(ask.CreateGuest({"scsi0": "local:1", "net0": "virtio", **values}, guest_id))
-    else:
-        await office.done(CreateContainer(TEMPLATE, {"net0": "name=eth0"}, guest_id))
 
 
 @pytest.mark.parametrize("type_", ["qemu", "lxc"])

@@ -6,7 +6,7 @@ from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.node.guests.runtime.strays import Strays
 from cluster.replica.operations import Remove, Rename
-from tests.node.guests.test_start_rule import PATH, ROOT
+from tests.node.guests.office import PATH, ROOT
 
 
 async def do(office, action):

@@ -7,7 +7,7 @@ from cluster.control.update_requests import Turn
 from cluster.errors import Conflict
 from cluster.node.host import kernel_modules
 from tests.node.alone import alone
-from tests.node.test_rolling_update import run
+from tests.node.operations import run
 
 OLD, NEW = "6.12.9+deb13-amd64", "6.12.48+deb13-amd64"
 LOADED = """zfs 4018176 6 - Live 0x0 (POE)

@@ -5,7 +5,7 @@ import pytest
 from cluster.health.hosts.checks import check_host
 from cluster.node.host import raid
 from tests.node.alone import alone
-from tests.node.checks.test_host_facts import collector, write
+from tests.node.checks.facts import collector, write
 from tests.waiting import until
 
 MDSTAT = """Personalities : [raid0] [raid1]

@@ -15,7 +15,7 @@ from cluster.node.host.release_source import ReleaseSource
 from cluster.node.host.system import RealSystem
 from cluster.updates import release
 from tests.node.alone import alone
-from tests.node.host.test_apt import install, offer, root  # noqa: F401
+from tests.node.host.apt_root import install, offer, root  # noqa: F401
 from tests.packages.publisher import PAST, changed, members, packed, publishing
 from tests.waiting import until
 

@@ -13,7 +13,7 @@ import pytest
 from cluster.control.status_requests import Status
 from cluster.control.store_requests import StoreWrite
 from cluster.corosync import conf
-from tests.membership.test_killed_daemon import Node
+from tests.membership.daemons import Node
 from tests.node.trio import make_trio, one_store, read, trio
 from tests.waiting import wait_until
 

@@ -17,7 +17,7 @@ from cluster.node.membership.member_queries import Responses
 from cluster.node.membership.readmission import OFFER_EVERY, Readmission
 from cluster.node.options import Options
 from cluster.replica.tree import Tree
-from tests.corosync.test_conf import GOLDEN
+from tests.corosync.examples import GOLDEN
 
 BASE = conf.parse(GOLDEN)
 OWN = BASE.nodes()[0]

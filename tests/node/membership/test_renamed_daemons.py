@@ -16,9 +16,8 @@ from cluster.control.task_requests import TaskList, TaskStatus
 from cluster.errors import QuireError
 from cluster.node.certificates.certificate_authority import fingerprint
 from demo.visitor import eventually
-from tests.membership.test_killed_daemon import Node
-from tests.membership.test_leaving_daemons import finish
-from tests.node.trio import SOON_S, one_store, read, trio, write
+from tests.membership.daemons import Node
+from tests.node.trio import SOON_S, finish, one_store, read, trio, write
 from tests.waiting import wait_until
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]

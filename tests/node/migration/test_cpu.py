@@ -19,7 +19,7 @@ from cluster.node.availability.inventory import inventory
 from cluster.node.guests.status.cpu_watch import CpuWatch
 from cluster.node.guests.status.watch import GuestWatch
 from tests.node.migration.hall import ROOT
-from tests.node.migration.test_ha_rules import TOGETHER, protect, write
+from tests.node.migration.steps import TOGETHER, protect, write
 from tests.translatable import is_translatable
 
 

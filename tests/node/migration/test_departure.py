@@ -15,18 +15,7 @@ from cluster.node.guests.tasks import Account
 from cluster.node.migration import calls, steering, tunnel
 from cluster.node.migration.planning import Wish
 from tests.node.migration.hall import ROOT, Hall
-
-DISK = "local/images/100/vm-100-disk-0.raw"
-
-
-def is_settled(hall: Hall, run: Run | None = Run.RUNNING) -> str:
-    """→ the owner."""
-    found = hall.alpha.files.find(100)
-    assert "lock" not in found.config.main and not found.config.special
-    assert hall.images() == {f"{found.node}/{DISK}": True}
-    assert hall.machines() == ({found.node: run} if run else {})
-    assert not any(node.migration.leftovers.of(100) or node.hypervisor.migrator.marked for node in hall.nodes.values())
-    return found.node
+from tests.node.migration.steps import is_settled
 
 
 @pytest.mark.parametrize("run", [Run.RUNNING, Run.PAUSED, None])

@@ -5,13 +5,12 @@ from types import SimpleNamespace
 
 import pytest
 
-from cluster.availability import resources, rules, status
 from cluster.availability.agent import Agent
 from cluster.availability.effects import GuestAction, Observation
 from cluster.availability.files import COMMANDS, Files
 from cluster.availability.inputs import Host
 from cluster.availability.master_role import MasterRole
-from cluster.availability.status import ACTIVE, AgentStatus, Disarm, Service, Status
+from cluster.availability.status import Disarm
 from cluster.availability.timing import Timing
 from cluster.control.migration_requests import MigrateGuest
 from cluster.errors import Conflict, Forbidden, StoreRefusal
@@ -20,31 +19,12 @@ from cluster.node.availability.editor import Editor
 from cluster.node.availability.interceptor import Interceptor
 from cluster.node.availability.inventory import inventory
 from cluster.node.migration.maintenance import Selection
-from cluster.replica.operations import Mkdir, Write
+from cluster.replica.operations import Write
 from tests.node.migration.hall import ROOT, Hall, Node
+from tests.node.migration.steps import TOGETHER, protect, write
 
 APART = "resource-affinity: web-apart\n\taffinity negative\n\tresources vm:100,vm:101\n"
-TOGETHER = "resource-affinity: web-near\n\taffinity positive\n\tresources vm:100,vm:101\n"
 HOME = "node-affinity: home\n\tnodes alpha\n\tresources vm:100\n"
-
-
-async def write(hall: Hall, path: str, data: bytes) -> None:
-    await hall.store.propose([Mkdir(path.rpartition("/")[0], parents=True), Write(path, data)], ROOT)
-
-
-async def protect(hall: Hall, rule: str, *nodes: Node, **more) -> None:
-    """Start VM 100, 101 and so on, one on each of `nodes`, as HA guests."""
-    for guest_id, node in enumerate(nodes, 100):
-        await node.make(guest_id)
-    services = {
-        f"vm:{each}": Service("started", node.name, str(each), running=1) for each, node in enumerate(nodes, 100)
-    }
-    now = Status("alpha", node_status=dict.fromkeys(hall.nodes, "online"), service_status=services, **more)
-    await write(hall, status.PATH, status.render(now))
-    await write(hall, resources.PATH, "".join(f"vm: {sid[3:]}\n\tstate started\n\n" for sid in services).encode())
-    await write(hall, rules.PATH, rule.encode())
-    for name in hall.nodes:
-        await write(hall, status.agent_path(name), status.render(AgentStatus(ACTIVE, "active")))
 
 
 def view(hall: Hall) -> tuple[Files, Observation]:

@@ -3,7 +3,7 @@
 import pytest
 
 from cluster.node.availability.inventory import is_pinned
-from tests.node.migration.test_ha_rules import write
+from tests.node.migration.steps import write
 
 DISK = "sata1: local:100/vm-100-disk-0.raw\n"
 

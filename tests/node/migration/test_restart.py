@@ -10,7 +10,7 @@ from cluster.errors import Conflict, QuireError
 from cluster.hypervisor.base import Run
 from cluster.node.migration.maintenance import Selection
 from tests.node.migration.hall import CONTENT, ROOT, Hall
-from tests.node.migration.test_departure import is_settled
+from tests.node.migration.steps import is_settled
 
 
 @pytest.mark.slow

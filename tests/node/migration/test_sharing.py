@@ -8,7 +8,7 @@ from cluster.control.guest_requests import CloneGuest, CreateGuest
 from cluster.node.guests.lifecycle.provisioning import OtherNode
 from cluster.node.migration.sharing import SharedAccess
 from tests.node.migration.hall import ROOT, Hall
-from tests.node.simulation.test_simulated_cluster import shows, simulated
+from tests.node.simulated import shows, simulated
 
 
 @pytest.mark.parametrize("is_container", [False, True])

@@ -15,7 +15,7 @@ from cluster.hypervisor.base import Run
 from cluster.node.power.shutdown import timeout_s
 from cluster.node.power.systemd import action_of
 from tests.node.alone import alone
-from tests.node.test_availability import run_task, wait_for_state
+from tests.node.operations import run_task, wait_for_state
 from tests.waiting import until
 
 CONFIGS = {

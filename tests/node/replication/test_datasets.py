@@ -14,12 +14,11 @@ from cluster.replication import moves, records
 from cluster.storage.pools import zfs_properties, zfs_volumes
 from cluster.storage.pools.zfs import ZfsPool
 from tests.node.migration.hall import ROOT
-from tests.node.replication import test_runs
-from tests.storage.test_zfs_volumes import STORAGE
+from tests.node.replication.steps import hall as hall
+from tests.storage.examples import STORAGE
 
 pytestmark = pytest.mark.slow
 
-hall = test_runs.hall
 NAME = "vm-100-disk-0"
 VOLUME = f"tank:{NAME}"
 

@@ -8,13 +8,11 @@ from cluster.membership.join import in_use
 from cluster.node.guests.config.files import written
 from cluster.replica.operations import Rename, Write
 from tests.node.migration.hall import ROOT
-from tests.node.replication import test_runs
-from tests.node.replication.test_migration import fail_before_commit
-from tests.node.replication.test_runs import write
+from tests.node.replication.steps import copied as copied
+from tests.node.replication.steps import fail_before_commit, write
+from tests.node.replication.steps import hall as hall
 
 pytestmark = pytest.mark.slow
-
-hall, copied = test_runs.hall, test_runs.copied
 
 
 async def archive(hall):

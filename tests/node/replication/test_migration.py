@@ -16,17 +16,15 @@ from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.replication.messages import CopyCall, LendCopy
 from cluster.node.replication.replicas import replica_times
-from cluster.node.replication.run import Run as SyncRun
 from cluster.storage import images
 from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.node.migration.hall import ROOT
-from tests.node.replication import test_runs
 from tests.node.replication.hall import CopyHall
-from tests.node.replication.test_runs import qemu, write
+from tests.node.replication.steps import copied as copied
+from tests.node.replication.steps import fail_before_commit, qemu, write
+from tests.node.replication.steps import hall as hall
 
 pytestmark = pytest.mark.slow
-
-hall, copied = test_runs.hall, test_runs.copied
 
 
 async def test_the_replica_becomes_the_disk_and_the_disk_becomes_the_replica(copied: CopyHall) -> None:
@@ -83,12 +81,6 @@ async def test_a_truncated_vmdk_replica_is_not_patched(hall: CopyHall, tmp_path:
         await hall.later()
         await hall.recover_on("beta")
     qemu("qemu-img", "compare", model, hall.disk("beta", "b.vmdk"))
-
-
-async def fail_before_commit(hall: CopyHall) -> None:
-    write(hall.disk("beta"), 0, b"never committed")
-    with patch.object(SyncRun, "_committing", side_effect=TaskFailed("no quorum")):
-        assert (await hall.later())["error"] == "no quorum"
 
 
 @pytest.mark.parametrize("moment", ["before the cleanup", "before the sync", "during the sync"])

@@ -4,8 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import random
-import subprocess
-from collections.abc import AsyncIterator
 from pathlib import Path
 
 import pytest
@@ -20,40 +18,15 @@ from cluster.storage.replicas.chunks import CHUNK_BYTES
 from tests.cheap import EXHAUSTIVE
 from tests.node.migration.hall import CONTENT, ROOT
 from tests.node.replication.hall import CopyHall
+from tests.node.replication.steps import copied as copied
+from tests.node.replication.steps import hall as hall
+from tests.node.replication.steps import qemu, write
 
 pytestmark = pytest.mark.slow
 
 STEPS = ["alpha asks ReceiveCopy", "alpha before propose", "alpha after propose"]
 if EXHAUSTIVE:
     STEPS += ["alpha asks PrepareCopy", "alpha asks CopyDigests", "beta receives", "alpha asks SettleCopy"]
-
-
-@pytest.fixture
-async def hall(tmp_path: Path) -> AsyncIterator[CopyHall]:
-    made = CopyHall(tmp_path)
-    yield made
-    await made.rest()
-
-
-@pytest.fixture
-async def copied(hall: CopyHall) -> CopyHall:
-    """The stopped machine 100 on alpha has a copy on beta."""
-    await hall.alpha.make(runs=False)
-    await hall.add()
-    assert "error" not in await hall.later()
-    return hall
-
-
-def write(path: Path, offset: int, data: bytes) -> bytes:
-    """→ all of it."""
-    with path.open("r+b") as file:
-        file.seek(offset)
-        file.write(data)
-    return path.read_bytes()
-
-
-def qemu(*words: object) -> None:
-    subprocess.run([str(word) for word in words], check=True, capture_output=True, timeout=60)
 
 
 async def test_later_runs_send_only_what_has_changed_also_of_a_disk_that_grew(copied: CopyHall) -> None:

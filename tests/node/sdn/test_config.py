@@ -7,15 +7,11 @@ import pytest
 from cluster.network.sdn.applied import applied
 from cluster.network.sdn.model import PortForward
 from tests.node.sdn.conftest import SUBNET
+from tests.node.sdn.files import SDN, VNETS, ZONES, stored
 
 pytestmark = pytest.mark.slow
 
-SDN, ZONES, VNETS = "/cluster/sdn", "/cluster/sdn/zones", "/cluster/sdn/vnets"
 FORWARDS = "/cluster/sdn/port-forwards"
-
-
-def stored(root, path):
-    return root.office.daemon.local_store.tree.read(path).decode()
 
 
 def forwards(root):

@@ -4,7 +4,7 @@ import pytest
 
 from cluster.network.sdn.applied import applied
 from tests.node.sdn.conftest import SUBNET
-from tests.node.sdn.test_config import SDN, VNETS, ZONES, stored
+from tests.node.sdn.files import SDN, VNETS, ZONES, stored
 
 pytestmark = pytest.mark.slow
 

@@ -2,43 +2,21 @@
 
 from __future__ import annotations
 
-import asyncio
-import contextlib
 import threading
-from collections.abc import AsyncIterator, Callable
 from pathlib import Path
 
 import pytest
 
 from cluster.availability import master_role
 from cluster.model import ClusterState
-from cluster.node.daemon import Daemon, Options
 from cluster.node.metrics.rings import Ring, Shape
 from cluster.node.simulation import history, plan
 from cluster.node.simulation.figures import Host
 from cluster.node.simulation.world import World
-from tests.node.alone import Alone
+from tests.node.simulated import shows, simulated
 from tests.waiting import until
 
 NOON = 1_790_000_000.0
-
-
-@contextlib.asynccontextmanager
-async def simulated(folder: Path, count: int) -> AsyncIterator[Alone]:
-    folder.mkdir(mode=0o750, exist_ok=True)
-    daemon = Daemon(Options("alpha", folder, "127.0.0.1", engine="simulated", simulated_nodes=count, seed=7))
-    await daemon.start()
-    try:
-        yield Alone(daemon)
-    finally:
-        await daemon.stop()
-
-
-async def shows(node: Alone, holds: Callable[[ClusterState], bool]) -> ClusterState:
-    async with asyncio.timeout(30):
-        while (state := node.daemon.publisher.state) is None or not holds(state):  # noqa: ASYNC110
-            await asyncio.sleep(0.02)
-    return state
 
 
 async def test_its_nodes_are_members_and_a_write_is_kept_by_all_of_them(tmp_path: Path) -> None:

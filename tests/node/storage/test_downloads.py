@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import gzip
 import hashlib
-from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -17,8 +16,9 @@ from cluster.node.storage.uploads import Uploads
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.volumes import act
 from tests.node.guests.office import Tasks
-from tests.node.outgoing.web import DATA, Web, served
-from tests.storage.test_directory import file, storage  # noqa: F401
+from tests.node.outgoing.web import DATA, Web
+from tests.node.storage.web import web as web
+from tests.storage.examples import file, storage  # noqa: F401
 
 MIB = 1 << 20
 SUM = hashlib.sha512(DATA).hexdigest()
@@ -32,12 +32,6 @@ class Real:
 
     async def work(self, _storage: str, name: str, /, **given: object) -> object:
         return act(self.volumes, name, given)
-
-
-@pytest.fixture
-def web() -> Iterator[Web]:
-    with served() as made:
-        yield made
 
 
 @pytest.fixture

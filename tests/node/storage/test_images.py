@@ -18,9 +18,9 @@ from cluster.storage.definition import storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.kinds import CONTENT
 from cluster.storage.volumes import act
-from tests.node.storage.test_downloads import web  # noqa: F401
-from tests.storage.test_directory import file
-from tests.storage.test_untrusted import DISK, compressed, descriptor, image, imported
+from tests.node.storage.web import web  # noqa: F401
+from tests.storage.examples import file
+from tests.storage.images import DISK, compressed, descriptor, image, imported
 
 
 class Task:

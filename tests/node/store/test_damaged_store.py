@@ -16,7 +16,7 @@ from cluster.control.check_requests import CheckNode
 from cluster.control.store_requests import StoreConflicts, StoreHealth
 from cluster.store import quarantine, schema
 from cluster.store.load import load
-from tests.membership.test_killed_daemon import Node
+from tests.membership.daemons import Node
 from tests.node.trio import await_read, one_store, read, store, trio, write
 from tests.waiting import wait_until
 

@@ -7,7 +7,7 @@ import re
 import sqlite3
 import subprocess
 from base64 import b64encode
-from collections.abc import AsyncIterator, Iterable
+from collections.abc import AsyncIterator
 from contextlib import closing
 from pathlib import Path
 from typing import Any
@@ -22,16 +22,8 @@ from cluster.replica.operations import Mkdir, Remove, Rename, Touch, Write
 from cluster.store.dump import DATABASE, unpack
 from tests.cli.node import Ran, pvecm
 from tests.node.alone import CHEAP, Alone, alone
+from tests.node.store.databases import TABLE, make
 
-# The table as Proxmox VE's own daemon makes it, written from its description.
-TABLE = """CREATE TABLE tree (
-  inode INTEGER PRIMARY KEY NOT NULL,
-  parent INTEGER NOT NULL CHECK(typeof(parent)=='integer'),
-  version INTEGER NOT NULL CHECK(typeof(version)=='integer'),
-  writer INTEGER NOT NULL CHECK(typeof(writer)=='integer'),
-  mtime INTEGER NOT NULL CHECK(typeof(mtime)=='integer'),
-  type INTEGER NOT NULL CHECK(typeof(type)=='integer'),
-  name TEXT NOT NULL, data BLOB)"""
 SECRET = "GEZDGNBVGY3TQOJQGEZDGNBVGY3TQOJQ"
 ROOT = (0, 0, 12, 1, 1700000000, 8, "__version__", None)
 # Rows in no order of parents: a child may come before its directory.
@@ -44,14 +36,6 @@ GOOD: list[tuple[Any, ...]] = [
     (8, 6, 8, 1, 5, 4, "alpha", b""),
     (9, 8, 9, 1, 5, 4, "qemu-server", None),
 ]
-
-
-def make(path: Path, rows: Iterable[tuple[Any, ...]], table: str = TABLE) -> Path:
-    with closing(sqlite3.connect(path)) as connection:
-        connection.execute(table)
-        connection.executemany("INSERT INTO tree VALUES (?, ?, ?, ?, ?, ?, CAST(? AS TEXT), ?)", rows)
-        connection.commit()
-    return path
 
 
 def dump(path: Path) -> list[tuple[Any, ...]]:

@@ -17,8 +17,8 @@ from lab.ceph_tools import CephTools
 from lab.guest import SECTOR
 from lab.power import powered
 from tests.browser import ceph_pages
+from tests.browser.actions import at
 from tests.browser.conftest import browser, patience, visitor
-from tests.browser.test_real_machine import at
 from tests.scenarios.ceph import playbooks
 from tests.scenarios.ceph.cluster import ceph_hosts
 from tests.scenarios.ceph.kills import daemons_killed

@@ -12,7 +12,7 @@ from cluster.control.task_requests import TaskList
 from cluster.engine import wire
 from cluster.node.access.passwords import prepare_hash
 from tests import preloaded
-from tests.membership.test_killed_daemon import PASSWORD, Node
+from tests.membership.daemons import PASSWORD, Node
 from tests.node import trio
 from tests.waiting import wait_until
 
