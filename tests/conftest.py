@@ -24,9 +24,11 @@ from tests import leaks, node_logs, preloaded
 from tests.cheap import EXHAUSTIVE, make_secrets_cheap
 from tests.places import leave_the_machines_network
 
-# This health check measures elapsed time, so it fails on a busy machine.
-hypothesis.settings.register_profile("untimed", suppress_health_check=[hypothesis.HealthCheck.too_slow])
-hypothesis.settings.load_profile("untimed")
+# A result must depend on neither the machine's load nor chance. LAB_EVERY_KILL tries new examples.
+hypothesis.settings.register_profile(
+    "repeatable", deadline=None, derandomize=not EXHAUSTIVE, suppress_health_check=[hypothesis.HealthCheck.too_slow]
+)
+hypothesis.settings.load_profile("repeatable")
 
 # In this order do they run; unmarked tests come before all of these. Several processes take them from the other end, so
 # that the last to be taken are short and none of the processes ends long after the others. Before all they
@@ -158,6 +160,26 @@ def cheap_secrets() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         make_secrets_cheap(patch)
         yield
+
+
+@pytest.fixture(scope="session", autouse=True)
+def no_access_caches():
+    from tests import access_caches  # needs the site's settings
+
+    with pytest.MonkeyPatch.context() as patch:
+        access_caches.set_lifetime(patch, access_caches.EXPIRED_S)
+        yield
+
+
+@pytest.fixture
+def lasting_access_caches(monkeypatch):
+    """For tests of the caches themselves: an entry stays until the site drops it."""
+    from datacenter.access import tickets
+    from tests import access_caches
+
+    access_caches.set_lifetime(monkeypatch, access_caches.FOREVER_S)
+    yield
+    tickets.forget_all()
 
 
 @pytest.fixture(scope="session")

@@ -140,8 +140,8 @@ def _serve(line: socket.socket, with_site: bool) -> None:
         importlib.import_module(name)
     importlib.import_module("cluster.corosync.library").ffi()
     _make_secrets_cheap()
-    for name in SITE_MODULES if with_site else ():
-        importlib.import_module(name)
+    if with_site:
+        _load_site()
     assert threading.active_count() == 1 and "twisted.internet.reactor" not in sys.modules
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # watchers bury themselves
     while True:
@@ -153,6 +153,16 @@ def _serve(line: socket.socket, with_site: bool) -> None:
             _watch(descriptors[0], descriptors[1:], *json.loads(asked))
         for descriptor in descriptors:
             os.close(descriptor)
+
+
+def _load_site() -> None:
+    import pytest
+
+    for name in SITE_MODULES:
+        importlib.import_module(name)
+    from tests import access_caches
+
+    access_caches.set_lifetime(pytest.MonkeyPatch(), access_caches.EXPIRED_S)
 
 
 def _make_secrets_cheap() -> None:

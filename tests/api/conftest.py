@@ -14,7 +14,6 @@ from django.http import HttpResponse
 from django.test import AsyncClient
 
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.api.dispatch import find
 from tests.api.fake_node import CSRF, TICKETS, FakeNode
 
@@ -85,7 +84,6 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[FakeNode]:
     settings.ROOT_URLCONF = "tests.api.urls"
     settings.QUIRE_SOCKET = str(tmp_path / "control.sock")
     settings.QUIRE_LOGIN_DELAY_S = 0
-    tickets.forget_all()
     fake = FakeNode(tmp_path / "control.sock")
     await fake.start()
     yield fake

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.api.conftest import Api
 from tests.api.fake_node import FakeNode
 from tests.node.alone import Alone, alone
@@ -19,7 +18,6 @@ FILE = "/quire/store/file"
 async def store(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
     settings.ROOT_URLCONF = "tests.api.urls"
     settings.QUIRE_SOCKET = str(tmp_path / "site.sock")
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as real:
         table = real.daemon.handlers
         fake = FakeNode(

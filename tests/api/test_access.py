@@ -116,6 +116,7 @@ async def test_a_stale_cookie_does_not_stand_in_the_way_of_signing_in(stranger: 
     assert data(await stranger.post("/access/ticket", username=ROOT, password=PASSWORD))["username"] == ROOT
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_a_ticket_is_asked_about_once_in_a_while_not_at_every_request(api: Api, node: FakeNode) -> None:
     for _ in range(5):
         data(await api.get("/version"))

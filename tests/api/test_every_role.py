@@ -30,7 +30,6 @@ from cluster.access.privileges import BUILT_IN
 from cluster.control import access_requests as ask
 from cluster.node.access.tickets import issue_csrf_token
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
 from tests.api.addresses import may
@@ -67,7 +66,6 @@ class Caller:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         yield started

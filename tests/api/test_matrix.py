@@ -7,13 +7,11 @@ are looked at (403); one who may is told that `nonsense` is no parameter (400).
 from __future__ import annotations
 
 import json
-from collections.abc import Iterator
 from typing import Any
 
 import pytest
 
 from cluster.access.privileges import BUILT_IN
-from datacenter.access import rights
 from datacenter.api.openapi import document
 from datacenter.api.table import ENDPOINTS
 from docgen import permissions
@@ -31,13 +29,6 @@ METHODS = ("get", "post", "put", "delete")
 def operations() -> list[tuple[str, str, Any]]:
     paths = json.loads(document(ENDPOINTS, "1"))["paths"]
     return [(method, path, paths[path][method]["x-permission"]) for path in paths for method in paths[path]]
-
-
-@pytest.fixture(autouse=True)
-def nothing_kept() -> Iterator[None]:
-    rights.forget_all()
-    yield
-    rights.forget_all()
 
 
 @pytest.mark.parametrize("role", ROLES)

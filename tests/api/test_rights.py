@@ -15,7 +15,6 @@ import pytest
 from cluster.access.totp import Authenticator
 from cluster.replica.operations import Write
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.api.table import ENDPOINTS
 from tests.api.conftest import Api, body, check_type, data
 from tests.cast import ALICE, BOB
@@ -62,7 +61,6 @@ def conforms(path: str, answer: Any) -> None:
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
     settings.ROOT_URLCONF = "tests.api.urls"
     settings.QUIRE_LOGIN_DELAY_S = 0
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         yield started

@@ -3,7 +3,6 @@
 import pytest
 
 from datacenter import gateway
-from datacenter.access import rights, tickets
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone
@@ -12,8 +11,6 @@ from tests.node.ceph.rig import ROOT, cluster
 
 @pytest.fixture
 async def rig(made_trio, tmp_path, settings):
-    tickets.forget_all()
-    rights.forget_all()
     async with cluster(made_trio, tmp_path) as started:
         node = Alone(started["alpha"])
         settings.QUIRE_SOCKET = str(node.daemon.options.socket)

@@ -12,7 +12,6 @@ from django.http import HttpResponse
 from django.test import AsyncClient
 
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.access.cookie import PREFIX
 from tests.datacenter.fake_daemon import PASSWORD, ROOT, FakeDaemon, mark_of
 
@@ -65,7 +64,6 @@ def _named(headers: dict[str, str]) -> dict[str, str]:
 async def daemon(tmp_path: Path, settings: Any) -> AsyncIterator[FakeDaemon]:
     settings.QUIRE_SOCKET = str(tmp_path / "control.sock")
     settings.QUIRE_LOGIN_DELAY_S = 0
-    tickets.forget_all()
     fake = FakeDaemon(tmp_path / "control.sock")
     await fake.start()
     yield fake

@@ -7,7 +7,6 @@ from typing import Any
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 
@@ -15,7 +14,6 @@ from tests.node.alone import Alone, alone
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
     settings.QUIRE_SOCKET = tmp_path / "alpha" / "control.sock"
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as running:
         yield running
         await gateway.client().close()

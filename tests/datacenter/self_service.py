@@ -8,7 +8,6 @@ from urllib.parse import urlencode
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader, cookie_of
 from tests.node.alone import Alone, alone
 
@@ -17,7 +16,6 @@ POOL_ADMIN = "/pool/lab:bob@pve:PVEVMAdmin"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent images,iso,backup\n")

@@ -9,7 +9,6 @@ import pytest
 
 from cluster.control.access_requests import UserAdd
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
@@ -19,7 +18,6 @@ PLACE = "/datacenter/images/library"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent iso,import\n")

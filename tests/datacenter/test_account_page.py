@@ -19,7 +19,7 @@ from cluster.control import realm_requests, session_requests
 from cluster.errors import QuireError
 from cluster.secret import Secret
 from datacenter import gateway
-from datacenter.access import cookie, tickets
+from datacenter.access import cookie
 from datacenter.account.qr import code_of
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader, cookie_of, text
@@ -34,7 +34,6 @@ OWN_PAGE = {"Sec-Fetch-Site": "same-origin"}
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     settings.QUIRE_LOGIN_DELAY_S = 0
     async with alone(tmp_path / "alpha", password=PASSWORD) as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
@@ -155,7 +154,6 @@ async def test_a_new_password_ends_the_sessions_and_opens_the_door(node: Alone, 
     wrong = await alice.post(f"{PLACE}/me/password", **{**sent, "confirmation-password": "wrong horse"})
     assert wrong.status_code == 422 and 'data-field="confirmation-password"' in text(wrong)
     assert (await alice.post(f"{PLACE}/me/password", **sent))["HX-Redirect"] == PLACE
-    tickets.forget_all()
     assert "Sign in to" in text(await alice.get(PLACE))
     assert (await sign_in("another horse")).status_code == 303
 
@@ -222,7 +220,6 @@ async def test_sessions_are_listed_and_ended_one_by_one_and_all(node: Alone, ali
         await node.ask(session_requests.SessionList(ALICE, ALICE, ticket))
     assert (await alice.post(f"{PLACE}/sessions/end-all")).status_code == 422
     assert (await alice.post(f"{PLACE}/sessions/end-all", **CONFIRMED))["HX-Redirect"] == "/"
-    tickets.forget_all()
     assert "Sign in to" in text(await alice.get(PLACE))
 
 

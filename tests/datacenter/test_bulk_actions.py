@@ -11,7 +11,6 @@ import pytest
 
 from cluster.control.task_requests import TaskList
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
@@ -23,7 +22,6 @@ EVERY = "100.101.102"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         for vmid, name in ((100, "web"), (101, "mail"), (102, "db")):

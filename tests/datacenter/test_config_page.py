@@ -19,7 +19,6 @@ from cluster.replica.messages import Point
 from cluster.replica.operations import Command, Mkdir, Remove, Write, digest_of, encode_body
 from cluster.store.base import Conflict
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 
@@ -34,7 +33,6 @@ def field(page: str, name: str) -> str:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         for user in ("mallory@pve", "charlie@pve"):

@@ -10,7 +10,6 @@ import pytest
 
 from cluster.control import access_requests as ask
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.consoles.views import kinds_of
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
@@ -21,7 +20,6 @@ ROOT = "root@pam"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("nodes/alpha/qemu-server/100.conf", "name: web\nmemory: 64\nserial0: socket\n")

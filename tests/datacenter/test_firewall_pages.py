@@ -11,7 +11,6 @@ import pytest
 from cluster.control.firewall_requests import ExplainReach, ReadFirewall
 from cluster.message import Message
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
 
@@ -33,7 +32,6 @@ IN ACCEPT -p tcp -dport 80
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("firewall/cluster.fw", CONFIG)

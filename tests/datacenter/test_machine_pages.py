@@ -14,7 +14,6 @@ from cluster.control.guest_requests import ChangeGuest
 from cluster.errors import Forbidden
 from cluster.hypervisor.simulated import address_of
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.machines.actions import POWER
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
@@ -29,7 +28,6 @@ WEB = (
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("nodes/alpha/qemu-server/100.conf", WEB)

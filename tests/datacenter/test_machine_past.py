@@ -11,7 +11,6 @@ from typing import Any
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.machines.history import differences, settings_in
 from datacenter.machines.snapshots import in_tree
 from tests.datacenter.dialog_form import save
@@ -23,7 +22,6 @@ FILE, PLACE = "nodes/alpha/qemu-server/100.conf", "/machines/100"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write(FILE, "name: web\ncores: 2\n")

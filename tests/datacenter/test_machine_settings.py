@@ -12,7 +12,6 @@ import pytest
 from cluster.guests.config import parse
 from cluster.node.outgoing.web_file import WebFiles
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.dialog_form import errors, open_form, post_form, save, submit
 from tests.datacenter.guest_list import wait_for_statuses
 from tests.datacenter.guest_pages import (
@@ -40,7 +39,6 @@ PROXY = (
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         storage = f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent images,rootdir\n\n"

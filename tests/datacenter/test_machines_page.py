@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.dialog_form import save
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader
@@ -22,7 +21,6 @@ ONE = {"node": "alpha", "vmid": "100"}
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent images\n")

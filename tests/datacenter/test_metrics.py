@@ -16,7 +16,6 @@ from cluster.control import access_requests as ask
 from cluster.model import AlertState, ClusterState, LinkState, MachineState, NodeState, Quorum, StorageState, TaskState
 from cluster.replica.phases import Phase
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.live.snapshot import Snapshot
 from datacenter.metrics.families import PHASES, Exposition
 from tests.cast import ALICE
@@ -93,7 +92,6 @@ def test_a_name_that_needs_quoting_stays_one_label() -> None:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         yield started
@@ -131,7 +129,6 @@ async def test_a_token_reads_from_anywhere_if_its_user_may_see_the_cluster(node:
     token = {"Authorization": f"PVEAPIToken {made['full-tokenid']}={made['value']}"}
     assert (await scrape(OTHER, token)).status_code == 403
     await node.ask(ask.AclChange("root@pam", "/", ["PVEAuditor"], users=[ALICE]))
-    tickets.forget_all()
     assert (await scrape(OTHER, token)).status_code == 200
     assert (await scrape(OWN, {"Authorization": "PVEAPIToken alice@pve!scraper=wrong"})).status_code == 401
 

@@ -10,7 +10,6 @@ from typing import Any
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.dialog_form import errors, form_values, open_form, post_form, save, submit
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
@@ -21,7 +20,6 @@ USERS = "user:audit@pve:1:0::::::\nuser:nobody@pve:1:0::::::\nacl:1:/:audit@pve:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         yield started

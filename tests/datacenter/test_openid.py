@@ -23,7 +23,6 @@ from joserfc.jwk import RSAKey
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import cookie_of, text
 from tests.node.alone import Alone, alone
 
@@ -112,7 +111,6 @@ def provider() -> Iterator[Provider]:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any, provider: Provider) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     settings.QUIRE_LOGIN_DELAY_S = 0
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)

@@ -12,7 +12,6 @@ from cluster.control import access_requests as ask
 from cluster.control.store_requests import StoreRead, StoreWrite
 from cluster.errors import Forbidden
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.api.config.option_keys import OPTIONS
 from datacenter.options.labels import APPLIED, STORED_ONLY, Structured
 from datacenter.tasks.listing import chosen, task_of
@@ -25,7 +24,6 @@ PLACE, ROOT = "/datacenter/options", "root@pam"
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         yield started

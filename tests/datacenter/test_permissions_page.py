@@ -15,7 +15,6 @@ from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from cluster.control.sdn_requests import SdnCreate
 from datacenter import gateway, sheets, urls
-from datacenter.access import rights, tickets
 from datacenter.permissions import people
 from datacenter.sheets.page import UNFILTERED_ROWS_MAX, TablePage
 from tests.cast import ALICE, BOB
@@ -31,7 +30,6 @@ TABLES = ("users", "groups", "roles", "acl", "bridges", "tokens", "realms", "two
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", password=PASSWORD) as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.ask(ask.UserAdd(ROOT, ALICE, password="correct horse"))
@@ -237,7 +235,6 @@ async def test_a_page_one_may_not_look_at_says_what_it_takes(alice: Reader, path
 async def test_a_role_given_opens_the_page(node: Alone, alice: Reader) -> None:
     assert (await alice.get("/"))["Location"] == "/datacenter/machines"
     await node.ask(ask.AclChange(ROOT, "/", ["PVEAuditor"], users=[ALICE]))
-    rights.forget_all()  # or wait two seconds
     assert "Summary</a>" in await alice.page("/")
     assert "disabled" in await alice.page("/datacenter/options")
     assert (await alice.post("/datacenter/cluster/create", clustername="x")).status_code == 403

@@ -10,7 +10,7 @@ import pytest
 
 from cluster.control import session_requests
 from cluster.errors import Busy, Unavailable
-from datacenter.access import cookie, tickets
+from datacenter.access import cookie
 from datacenter.access.masking import uncovered
 from tests.datacenter.conftest import Visitor, cookie_of, text, ticket
 from tests.datacenter.fake_daemon import PASSWORD, ROOT, FakeDaemon
@@ -159,14 +159,11 @@ async def test_t26_two_clusters_behind_one_host_name_keep_their_sessions_apart(
     assert first.startswith("__Host-") and first != cookie_of(5)
     for life in (1, 5):
         daemon.life = life
-        tickets.forget_all()
         assert "<form" not in text(await stranger.get("/")), f"still signed in to the cluster of life {life}"
     daemon.life = 5
-    tickets.forget_all()
     stranger.headers["CSRFPreventionToken"] = f"{5:08X}:{ROOT}"
     await stranger.post("/session/sign-out")
     daemon.life = 1
-    tickets.forget_all()
     assert "<form" not in text(await stranger.get("/")), "signing out of one is not signing out of the other"
 
 

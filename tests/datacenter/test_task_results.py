@@ -12,7 +12,6 @@ import pytest
 
 from cluster.control.guest_requests import GuestConfig
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.machines import bulk
 from datacenter.tasks import receipts
 from tests.datacenter.reader import Reader
@@ -23,7 +22,6 @@ USERS = "user:alice@pve:1:0::::::\nuser:bob@pve:1:0::::::\nrole:Watcher:Sys.Audi
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.write("user.cfg", USERS)

@@ -19,7 +19,6 @@ from cluster.node.certificates import custom, own_files
 from cluster.node.options import Options
 from cluster.replica.operations import Write
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.full_disk import SHORTAGES, fill, free, small_disk
@@ -43,7 +42,6 @@ def disk(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Iterator[Path]:
 @pytest.fixture
 async def full(disk: Path, settings: Any) -> AsyncIterator[Alone]:
     """A running node with an ISO image, whose disk has filled up."""
-    tickets.forget_all()
     async with alone(disk) as node:
         settings.QUIRE_SOCKET = str(node.daemon.options.socket)
         add_image(disk, 3 << 20)

@@ -21,7 +21,6 @@ from cluster.node.daemon import Daemon, Options
 from cluster.node.host import packages
 from cluster.node.storage.catalog_handlers import TemplateCatalog
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.api.endpoint import Endpoint
 from tests.node.alone import Alone
 from tests.node.backup.office import Office
@@ -179,7 +178,6 @@ async def populated(folder: Path, settings: Any) -> AsyncIterator[Site]:
         Options("alpha", folder / "alpha", "127.0.0.1", "loopback", hypervisor="simulated", simulated_hardware=True)
     )
     settings.QUIRE_SOCKET = str(daemon.options.socket)
-    tickets.forget_all()
     await daemon.start()
     try:
         site = Site(Alone(daemon))

@@ -16,7 +16,6 @@ from cluster.control.store_requests import StoreWrite
 from cluster.errors import InvalidInput
 from cluster.node.tasks.task_runner import TaskContext
 from datacenter import gateway
-from datacenter.access import tickets
 from datacenter.templatetags.notes import markdown
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
@@ -35,7 +34,6 @@ OWN = re.compile(r"[#?]|/(?!/)")
 @contextlib.asynccontextmanager
 async def written(folder: Path, settings: Any, texts: list[str]) -> AsyncIterator[tuple[Alone, str]]:
     """A node with a user for each text, whose names and comment it is, and with all of them in what can be long."""
-    tickets.forget_all()
     async with alone(folder) as node:
         settings.QUIRE_SOCKET = str(node.daemon.options.socket)
         await node.ask(ask.GroupAdd(ROOT, "ops", comment=texts[0]))

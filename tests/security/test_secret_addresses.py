@@ -19,7 +19,6 @@ from cluster.formats import sections
 from cluster.secret import Secret
 from cluster.store_files.masks import MASK
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader, text
 from tests.node.alerts.receivers import FAILED, mail_server, mail_to
 from tests.node.alone import alone
@@ -38,7 +37,6 @@ Values = dict[str, str]
 async def site(tmp_path: Path, settings: Any) -> AsyncIterator[Site]:
     async with alone(tmp_path / "alpha") as node:
         settings.QUIRE_SOCKET = str(node.daemon.options.socket)
-        tickets.forget_all()
         await node.write("user.cfg", f"user:{EVE}:1:0::::::\nacl:1:/:{EVE}:Administrator:\n")
         yield Site(node)
         await gateway.client().close()

@@ -14,7 +14,7 @@ from django.test import AsyncClient
 
 from cluster.control import access_requests as ask
 from datacenter import gateway
-from datacenter.access import cookie, tickets
+from datacenter.access import cookie
 from datacenter.api.permission import Combined, Permission, Privileged, Who, Within
 from datacenter.api.table import ENDPOINTS
 from tests.cast import ALICE
@@ -44,7 +44,6 @@ def asked() -> list[str]:
 
 @pytest.fixture
 async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
-    tickets.forget_all()
     async with alone(tmp_path / "alpha") as started:
         settings.QUIRE_SOCKET = str(started.daemon.options.socket)
         await started.ask(ask.UserAdd("root@pam", ALICE))

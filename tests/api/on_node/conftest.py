@@ -3,7 +3,6 @@
 import pytest
 
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.node.alone import alone
 from tests.security.populated import ROOT, Site
 
@@ -30,7 +29,6 @@ class RealNode(Site):
 
 @pytest.fixture
 async def site(tmp_path, settings):
-    tickets.forget_all()
     async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
         settings.QUIRE_SOCKET = str(node.daemon.options.socket)
         yield RealNode(node)

@@ -291,7 +291,6 @@ async def test_t69_a_ticket_that_is_withdrawn_ends_its_sockets(
     daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.setattr(consumers, "RECHECK_S", 0.05)
-    monkeypatch.setattr("datacenter.access.tickets.KEPT_SECONDS_MAX", 0.0)
     socket = await opened()
     daemon.life = 5
     while (said := await socket.receive_output(WAIT_S))["type"] != "websocket.close":

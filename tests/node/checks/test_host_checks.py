@@ -7,7 +7,6 @@ import pytest
 from cluster.control.check_requests import CheckNode
 from cluster.node.checks import host_checks
 from datacenter import gateway
-from datacenter.access import tickets
 from tests.datacenter.reader import Reader
 from tests.node.alone import alone
 from tests.node.simulated import shows, simulated
@@ -17,7 +16,6 @@ pytestmark = pytest.mark.slow
 
 
 async def test_the_page_of_a_simulated_node_is_clear_and_that_of_an_offline_node_not_available(tmp_path, settings):
-    tickets.forget_all()
     async with simulated(tmp_path / "alpha", 3) as node:
         await node.has_keys()
         await shows(node, lambda state: all(each.online for each in state.nodes))

@@ -10,7 +10,6 @@ import pytest
 
 from cluster.node.access.tickets import issue_csrf_token
 from datacenter import gateway
-from datacenter.access import rights, tickets
 from tests.api.conftest import Api, data
 from tests.node.guests.simulated_node import TEMPLATE, simulated_node
 
@@ -82,8 +81,6 @@ class Client:
 
 @pytest.fixture
 async def root(tmp_path, settings):
-    tickets.forget_all()
-    rights.forget_all()
     async with simulated_node(tmp_path / "alpha") as office:
         await office.node.has_keys()
         settings.QUIRE_SOCKET = str(office.daemon.options.socket)
