@@ -96,6 +96,7 @@ async def test_a_user_s_life(root: Caller) -> None:
     assert [row["userid"] for row in data(await root.get("/access/users"))] == [ROOT]
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_rights_given_to_a_group_open_and_close_what_they_name(root: Caller) -> None:
     data(await root.post("/access/users", userid=ALICE, password=PASSWORD))
     alice = await Caller().with_password(ALICE, PASSWORD)
@@ -112,6 +113,7 @@ async def test_rights_given_to_a_group_open_and_close_what_they_name(root: Calle
     assert refused.status_code == 403 and body(refused)["message"] == "Permission check failed (/, Sys.Audit)\n"
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_a_token_speaks_for_itself_without_ticket_or_anti_forgery_token(root: Caller) -> None:
     data(await root.post("/access/users", userid=ALICE, password=PASSWORD))
     alice = await Caller().with_password(ALICE, PASSWORD)
