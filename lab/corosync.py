@@ -67,7 +67,8 @@ def kill(lab: Lab, node: str, how: signal.Signals = signal.SIGKILL) -> None:
     if not pid:
         raise LabError(f"no corosync runs on {node}")
     processes.send(pid, how)
-    until(lambda: not processes.alive(pid), 20, f"the corosync of {node} does not end")
+    if processes.wait_gone([pid], 20):
+        raise LabError(f"the corosync of {node} does not end")
 
 
 def quorum(lab: Lab, node: str) -> tuple[bool, int]:

@@ -15,7 +15,7 @@ from typing import BinaryIO
 
 from lab import processes
 from lab.hosts import Lab
-from lab.kernel import until
+from lab.kernel import LabError, until
 
 PRIVATE = ("/etc/libvirt", "/var/cache/libvirt", "/var/log/libvirt")  # for `Lab.up`
 SOCKET = "/run/libvirt/libvirt-sock"
@@ -66,7 +66,8 @@ def kill(lab: Lab, node: str) -> None:
     found = [pid for pid, command in lab.processes(node).items() if command.split()[:1] == ["libvirtd"]]
     for pid in found:
         processes.send(pid, signal.SIGKILL)
-    until(lambda: not any(map(processes.alive, found)), START_S, f"libvirtd does not die on {node}")
+    if processes.wait_gone(found, START_S):
+        raise LabError(f"libvirtd does not die on {node}")
 
 
 def machines(lab: Lab, node: str) -> dict[int, int]:
