@@ -25,7 +25,7 @@ class ForkedDemo(Demo):
         assert host or not place.enter, f"{place.name} is switched off"
         with open(os.devnull, "rb") as nothing, open(place.folder / "node.log", "ab") as log:
             streams = [nothing.fileno(), log.fileno(), log.fileno()]
-            node = preloaded.start(words, self._environment() | preloaded.KEPT, streams, with_site=True, beside=host)
+            node = preloaded.start(words, self._environment() | preloaded.KEPT, streams, "site", beside=host)
         return processes.parent(node.pid) if host else node.pid  # the parent stands in for `nsenter`
 
     def launch_again(self, name: str) -> None:

@@ -11,6 +11,7 @@ from __future__ import annotations
 
 import contextlib
 import ctypes
+import fcntl
 import gc
 import importlib
 import json
@@ -25,7 +26,7 @@ import sys
 import threading
 from collections.abc import Mapping, Sequence
 from pathlib import Path
-from typing import NoReturn
+from typing import Literal, NoReturn
 
 from lab.kernel import enter_namespace
 
@@ -39,11 +40,19 @@ MODULES = (
     "twisted.web.http", "twisted.protocols.tls", "autobahn.twisted.websocket",
 )  # fmt: skip
 SITE_MODULES = ("datacenter.asgi", "datacenter.urls", "datacenter.management.commands.runnode")
+WORKERS = (
+    "cluster.backup.archives.worker",
+    "cluster.control.relay",
+    "cluster.storage.replicas.worker",
+    "cluster.storage.worker",
+)
 ROOM = " " * 32_000  # in the original's command line and environment, for a copy to write its own
 NUMBER, ASKED_BYTES_MAX, FORKED_S = struct.Struct("i"), 1 << 17, 60.0
 
+Loaded = Literal["daemon", "site", "workers"]  # "site" is the daemon and the site, with its default settings
+
 _started: list[Process] = []
-_originals: dict[bool, tuple[subprocess.Popen[bytes], socket.socket]] = {}
+_originals: dict[Loaded, tuple[subprocess.Popen[bytes], socket.socket]] = {}
 
 
 class Process:
@@ -70,6 +79,10 @@ class Process:
                 (self.returncode,) = NUMBER.unpack(self._told.recv(NUMBER.size))
         return self.returncode
 
+    def open_end_notice(self) -> socket.socket:
+        """Becomes readable when the process has ended."""
+        return self._told.dup()
+
     def send_signal(self, number: int) -> None:
         if self.poll() is None:
             with contextlib.suppress(ProcessLookupError):  # it has ended since
@@ -83,18 +96,20 @@ def start(
     words: Sequence[str],
     environment: Mapping[str, str],
     streams: Sequence[int],
+    loaded: Loaded = "daemon",
     *,
-    with_site: bool = False,
     beside: int | None = None,
+    pass_fds: Sequence[int] = (),
+    cwd: Path | str = ROOT,
+    umask: int = -1,
 ) -> Process:
-    """`python WORDS` in the project's folder; `streams` are its input, output and errors.
+    """`python WORDS`; `streams` are its input, output and errors. The last three options are Popen's.
 
-    `with_site`: the site is loaded too, with its default settings.
     `beside`: it runs in the namespaces of this process, as after `nsenter`."""
-    asked = json.dumps([words, dict(environment), beside]).encode()
+    asked = json.dumps([[0, 1, 2, *pass_fds], words, dict(environment), beside, str(cwd), umask]).encode()
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
-        socket.send_fds(_line_to_original(with_site), [asked], [theirs.fileno(), *streams])
+        socket.send_fds(_line_to_original(loaded), [asked], [theirs.fileno(), *streams, *pass_fds])
     process = Process(ours, KEPT.items() <= environment.items())
     _started.append(process)
     return process
@@ -113,39 +128,30 @@ def end() -> None:
         process.wait(FORKED_S)
 
 
-def _line_to_original(with_site: bool) -> socket.socket:
-    if with_site in _originals:
-        return _originals[with_site][1]
+def _line_to_original(loaded: Loaded) -> socket.socket:
+    if loaded in _originals:
+        return _originals[loaded][1]
     ours, theirs = socket.socketpair(type=socket.SOCK_SEQPACKET)
     with theirs:
-        command = [sys.executable, "-m", "tests.preloaded", str(theirs.fileno()), "site" if with_site else "", ROOM]
+        command = [sys.executable, "-m", "tests.preloaded", str(theirs.fileno()), loaded, ROOM]
         environment = {name: value for name, value in os.environ.items() if not name.startswith("QUIRE_")}
         environment |= {**KEPT, "LAB_ROOM": ROOM}
         process = subprocess.Popen(
             command, cwd=ROOT, env=environment, stdin=subprocess.DEVNULL, pass_fds=[theirs.fileno()]
         )
-    _originals[with_site] = process, ours
+    _originals[loaded] = process, ours
     return ours
 
 
 # --- in the process that is copied ------------------------------------------------------------------------------------
 
 
-def _serve(line: socket.socket, with_site: bool) -> None:
-    from cluster import compiled
-
-    gc.disable()  # as manage.py; each program switches it on
-    compiled.use()
-    for name in MODULES:
-        importlib.import_module(name)
-    importlib.import_module("cluster.corosync.library").ffi()
-    _make_secrets_cheap()
-    if with_site:
-        _load_site()
+def _serve(line: socket.socket, loaded: str) -> None:
+    {"daemon": _load_daemon, "site": _load_site, "workers": _load_workers}[loaded]()
     assert threading.active_count() == 1 and "twisted.internet.reactor" not in sys.modules
     signal.signal(signal.SIGCHLD, signal.SIG_IGN)  # watchers bury themselves
     while True:
-        asked, descriptors, _, _ = socket.recv_fds(line, ASKED_BYTES_MAX, 4)
+        asked, descriptors, _, _ = socket.recv_fds(line, ASKED_BYTES_MAX, 16)
         if not asked:
             return
         if os.fork() == 0:
@@ -155,9 +161,29 @@ def _serve(line: socket.socket, with_site: bool) -> None:
             os.close(descriptor)
 
 
+def _load_workers() -> None:
+    for name in WORKERS:
+        importlib.import_module(name)
+    for name in WORKERS:
+        del sys.modules[name]  # it runs again as __main__
+    gc.freeze()
+
+
+def _load_daemon() -> None:
+    from cluster import compiled
+
+    gc.disable()  # as manage.py; each program switches it on
+    compiled.use()
+    for name in MODULES:
+        importlib.import_module(name)
+    importlib.import_module("cluster.corosync.library").ffi()
+    _make_secrets_cheap()
+
+
 def _load_site() -> None:
     import pytest
 
+    _load_daemon()
     for name in SITE_MODULES:
         importlib.import_module(name)
     from tests import access_caches
@@ -175,7 +201,14 @@ def _make_secrets_cheap() -> None:
 
 
 def _watch(
-    told: int, streams: list[int], words: list[str], environment: dict[str, str], beside: int | None
+    told: int,
+    streams: list[int],
+    numbers: list[int],
+    words: list[str],
+    environment: dict[str, str],
+    beside: int | None,
+    cwd: str,
+    umask: int,
 ) -> NoReturn:
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     if beside:
@@ -184,9 +217,13 @@ def _watch(
     if pid == 0:
         os.close(told)
         _take_identity(words, environment)
+        os.chdir(cwd)
         for kind in ("net", "ipc", "uts", "mnt") if beside else ():  # /proc changes with the last
             enter_namespace(f"/proc/{beside}/ns/{kind}")
-        _run(streams, words)
+        if umask >= 0:
+            os.umask(umask)
+        _renumber(streams, numbers)
+        _run(words)
     try:
         os.write(told, NUMBER.pack(pid))
         for stream in streams:
@@ -210,13 +247,20 @@ def _take_identity(words: list[str], environment: dict[str, str]) -> None:
         ctypes.memmove(begin, text.ljust(end - begin, b"\0"), end - begin)
 
 
-def _run(streams: list[int], words: list[str]) -> NoReturn:
-    for number, stream in enumerate(streams):
-        os.dup2(stream, number)
+def _renumber(streams: list[int], numbers: list[int]) -> None:
+    copies = [fcntl.fcntl(stream, fcntl.F_DUPFD, max(numbers) + 1) for stream in streams]
+    for stream in streams:
         os.close(stream)
+    for number, copy in zip(numbers, copies, strict=True):
+        os.dup2(copy, number)
+        os.close(copy)
+
+
+def _run(words: list[str]) -> NoReturn:
+    words = [word for word in words if word not in ("-S", "-P")]
     if words[0] == "-m":
         sys.argv = words[1:]
-        runpy.run_module(words[1], run_name="__main__")
+        runpy.run_module(words[1], run_name="__main__", alter_sys=True)
     else:
         sys.argv = words
         runpy.run_path(words[0], run_name="__main__")
@@ -224,4 +268,4 @@ def _run(streams: list[int], words: list[str]) -> NoReturn:
 
 
 if __name__ == "__main__":
-    _serve(socket.socket(fileno=int(sys.argv[1])), with_site=sys.argv[2] == "site")
+    _serve(socket.socket(fileno=int(sys.argv[1])), sys.argv[2])

@@ -167,7 +167,7 @@ class Host(Visited):
             return
         with open(os.devnull, "rb") as nothing, open(self.log, "ab") as log:
             streams = [nothing.fileno(), log.fileno(), log.fileno()]
-            preloaded.start(words, environment, streams, with_site=True, beside=self.lab.init_pid(self.name))
+            preloaded.start(words, environment, streams, "site", beside=self.lab.init_pid(self.name))
 
     # --- the node, as users reach it ----------------------------------------------------------------------------------
 

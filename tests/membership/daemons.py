@@ -53,7 +53,7 @@ class Node:
         with (self.state / "node.log").open("ab") as log, open(os.devnull) as nothing:
             if own.keys() <= preloaded.KEPT.keys():
                 streams = [nothing.fileno(), log.fileno(), log.fileno()]
-                self.process = preloaded.start(words, whole, streams, with_site=True)
+                self.process = preloaded.start(words, whole, streams, "site")
             else:  # some variables count only at a process's start
                 self.process = subprocess.Popen(
                     [sys.executable, *words], cwd=ROOT, stdin=nothing, stdout=log, stderr=log, env=whole

@@ -31,7 +31,7 @@ class PausableNode(Node):
         words += [f"--{key}={value}" for key, value in options.items()]
         with (self.state / "node.log").open("ab") as log, open(os.devnull) as nothing:
             streams = [nothing.fileno(), log.fileno(), log.fileno()]
-            self.process = preloaded.start(words, os.environ | preloaded.KEPT, streams, with_site=True)
+            self.process = preloaded.start(words, os.environ | preloaded.KEPT, streams, "site")
 
     def kill(self):
         self.process.kill()
