@@ -22,7 +22,9 @@ from demo import visitor
 from demo.nodes import CHEAP_HASH
 from tests import leaks, node_logs, preloaded
 from tests.cheap import EXHAUSTIVE, make_secrets_cheap
+from tests.forked_workers import fork_workers
 from tests.places import leave_the_machines_network
+from tests.runner.costs import elapsed_s, file_of
 
 # A result must depend on neither the machine's load nor chance. LAB_EVERY_KILL tries new examples.
 hypothesis.settings.register_profile(
@@ -43,19 +45,28 @@ def missing_for_corosync() -> str:
     return f"needs {', '.join(missing)}" if missing else ""
 
 
+def missing_for_root() -> str:
+    return "needs root" if os.geteuid() else ""
+
+
 def missing_for_redis() -> str:
     return "" if shutil.which("redis-server") else "needs redis-server"
 
 
 def missing_for_browser() -> str:
-    return "" if shutil.which("chromium") else "needs chromium"
+    return "" if shutil.which("chromium-headless-shell") or shutil.which("chromium") else "needs chromium"
 
 
 FIGURES = pytest.StashKey[list[str]]()  # what tests measured
 DETACHED = pytest.StashKey[list[str]]()  # processes that outlive the tests
-LEAKED = 7  # an exit status of its own, so that a rerun of a failed test cannot excuse a leak (run.py)
+LEAKED = 7  # the exit status
 
-NEEDS = {"corosync": missing_for_corosync, "redis": missing_for_redis, "browser": missing_for_browser}
+NEEDS = {
+    "corosync": missing_for_corosync,
+    "redis": missing_for_redis,
+    "browser": missing_for_browser,
+    "root": missing_for_root,
+}
 
 collect_ignore = ["hosts"]  # only by name: script/test --hosts
 
@@ -93,14 +104,28 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             return len(ORDER) + 1
         return max((place for place, name in enumerate(ORDER, 1) if item.get_closest_marker(name)), default=0)
 
+    def order(item: pytest.Item) -> tuple[int, bool, float]:
+        # A shared cluster costs while it waits, too: its tests follow each other, in the order of their files.
+        duration_s = 0.0 if rank(item) else elapsed_s(file_of(item.nodeid))
+        return rank(item), "shared_office" not in item.fixturenames, duration_s
+
     if not EXHAUSTIVE:
         left_out = [item for item in items if item.get_closest_marker("exhaustive")]
         config.hook.pytest_deselected(items=left_out)
         items[:] = [item for item in items if item not in left_out]
-    # A shared cluster costs while it waits, too: its tests follow each other.
-    items.sort(key=lambda item: (rank(item), "shared_office" not in item.fixturenames), reverse=is_worker(config))
-    gc.freeze()  # thousands of tests stay until the end: no search for garbage need go through them again
-    gc.set_threshold(20_000)  # what a test makes is mostly gone by then, without a search
+    items.sort(key=order, reverse=is_worker(config))
+
+
+@pytest.hookimpl(wrapper=True)
+def pytest_collection():
+    """The collected tests stay until the end, so searching them for garbage is wasted time."""
+    gc.disable()
+    try:
+        return (yield)
+    finally:
+        gc.freeze()
+        gc.set_threshold(20_000, 10, 100)  # what a test creates is mostly freed by then
+        gc.enable()
 
 
 def pytest_runtest_setup(item: pytest.Item) -> None:
@@ -156,9 +181,10 @@ def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter, config: p
 
 
 @pytest.fixture(scope="session", autouse=True)
-def cheap_secrets() -> Iterator[None]:
+def shortcuts() -> Iterator[None]:
     with pytest.MonkeyPatch.context() as patch:
         make_secrets_cheap(patch)
+        fork_workers(patch)
         yield
 
 

@@ -4,6 +4,7 @@ import ast
 import subprocess
 from functools import cache
 from pathlib import Path
+from typing import Any
 
 ROOT = Path(__file__).resolve().parent.parent
 ROOMS = ("cluster", "datacenter", "demo", "installer", "lab", "quire", "script", "tests")
@@ -41,6 +42,17 @@ def below(room: str) -> list[Path]:
 @cache
 def parsed(path: Path) -> ast.Module:
     return ast.parse(path.read_text(encoding="utf-8"), name_of(path))
+
+
+@cache
+def nodes(path: Path, *types: type) -> tuple[Any, ...]:
+    """The statements or calls of these types. Walking the project takes seconds, so each file is walked once."""
+    return tuple(node for node in _statements_and_calls(path) if isinstance(node, types))
+
+
+@cache
+def _statements_and_calls(path: Path) -> list[ast.AST]:
+    return [node for node in ast.walk(parsed(path)) if isinstance(node, (ast.stmt, ast.Call))]
 
 
 @cache

@@ -14,7 +14,7 @@ from pathlib import Path
 
 import pytest
 
-from tests.sources import FILES, MODULES, ROOT, below, name_of, parsed
+from tests.sources import FILES, MODULES, ROOT, below, name_of, nodes, parsed
 
 LINES_MAX = 700  # a file that long has surely got a second job; a shorter one is divided by its jobs, not by its length
 
@@ -65,21 +65,26 @@ SITE_EXCEPTIONS = {"datacenter/management/commands/runnode.py"}
 
 
 TEMPLATES = sorted(path for path in FILES if path.suffix == ".html")
+IMPORTABLE = {
+    str(each).replace("/", ".")
+    for path in FILES
+    if path.suffix == ".py"
+    for each in (path.relative_to(ROOT).with_suffix(""), *path.relative_to(ROOT).parents)
+}
 
 
 def imports(path: Path) -> Iterator[str]:
     """Every module that a file imports, by its full name, wherever in the file it does so."""
     package = name_of(path).removesuffix(".py").split("/")[:-1]
-    for node in ast.walk(parsed(path)):
+    for node in nodes(path, ast.Import, ast.ImportFrom):
         if isinstance(node, ast.Import):
             yield from (alias.name for alias in node.names)
-        elif isinstance(node, ast.ImportFrom):
+        else:
             base = package[: len(package) - node.level + 1] if node.level else []
             module = ".".join([*base, *([node.module] if node.module else [])])
             # `from cluster import errors` imports a module; `from cluster.errors import NotFound` a name in one.
             for alias in node.names:
-                child = ROOT.joinpath(*module.split("."), alias.name)
-                yield f"{module}.{alias.name}" if child.with_suffix(".py").exists() or child.is_dir() else module
+                yield f"{module}.{alias.name}" if f"{module}.{alias.name}" in IMPORTABLE else module
 
 
 def top(module: str) -> str:
@@ -325,15 +330,11 @@ def test_every_room_of_the_core_and_the_site_is_on_the_map() -> None:
     assert sorted(room for room in rooms if f"{room}/" not in text) == []
 
 
-def calls(path: Path) -> Iterator[ast.Call]:
-    return (node for node in ast.walk(parsed(path)) if isinstance(node, ast.Call))
-
-
 def test_no_shell_reads_what_we_run() -> None:
     found = [
         f"{name_of(path)}:{call.lineno}"
         for path in MODULES
-        for call in calls(path)
+        for call in nodes(path, ast.Call)
         for keyword in call.keywords
         if keyword.arg == "shell" and not (isinstance(keyword.value, ast.Constant) and keyword.value.value is False)
     ]
@@ -341,7 +342,7 @@ def test_no_shell_reads_what_we_run() -> None:
     found += [
         f"{name_of(path)}:{call.lineno}"
         for path in MODULES
-        for call in calls(path)
+        for call in nodes(path, ast.Call)
         if isinstance(call.func, ast.Attribute)
         and ast.unparse(call.func) in ("os.system", "os.popen", "asyncio.create_subprocess_shell")
     ]

@@ -47,9 +47,18 @@ def said(checkout: Path, program: str, *words: str, **variables: str) -> str:
 @pytest.fixture(scope="module")
 def checkout(tmp_path_factory: pytest.TempPathFactory) -> Path:
     copy = tmp_path_factory.mktemp("checkout")
-    for name in ("cluster", "script", "tests/replica", "tests/store", "tests/simulation", "tests/history"):
+    for name in (
+        "cluster",
+        "demo",
+        "lab",
+        "script",
+        "tests/replica",
+        "tests/store",
+        "tests/simulation",
+        "tests/history",
+    ):
         shutil.copytree(ROOT / name, copy / name)
-    for name in ("tests/__init__.py", "tests/cast.py", "tests/full_disk.py"):
+    for name in ("tests/__init__.py", "tests/cast.py", "tests/full_disk.py", "tests/waiting.py"):
         shutil.copy(ROOT / name, copy / name)
     if compiled.modules():
         shutil.copytree(compiled.place(), compiled.place(copy))

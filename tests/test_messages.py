@@ -6,11 +6,10 @@ import ast
 import string
 from collections.abc import Iterator
 from functools import cache
-from pathlib import Path
 
 from cluster.message import Message, clipped, headline, joined
+from tests.sources import ROOT, below, name_of, nodes, parsed
 
-ROOT = Path(__file__).resolve().parent.parent
 # These encode only paths, user names, numbers and bytes, and their output is hashed or read by other releases.
 WITHOUT_MESSAGES = {
     "cluster/replica/operations.py",
@@ -25,22 +24,19 @@ ENCODERS = {f"msgspec.{form}.{name}" for form in ("json", "msgpack") for name in
 
 
 @cache
-def modules() -> dict[str, ast.Module]:
-    paths = sorted(path for package in ("cluster", "datacenter") for path in (ROOT / package).rglob("*.py"))
-    return {path.relative_to(ROOT).as_posix(): ast.parse(path.read_text(encoding="utf-8")) for path in paths}
+def named_calls() -> list[tuple[str, str, ast.Call]]:
+    paths = [*below("cluster"), *below("datacenter")]
+    return [(ast.unparse(call.func), name_of(path), call) for path in paths for call in nodes(path, ast.Call)]
 
 
 def calls(*names: str) -> Iterator[tuple[str, ast.Call]]:
-    for path, module in modules().items():
-        for node in ast.walk(module):
-            if isinstance(node, ast.Call) and ast.unparse(node.func) in names:
-                yield path, node
+    return ((path, call) for name, path, call in named_calls() if name in names)
 
 
 def messages() -> Iterator[tuple[str, ast.Call]]:
     """`joined` builds its own template, and some protocols have a struct of the same name."""
     for path, call in calls("Message"):
-        if any(getattr(node, "module", "") == "cluster.message" for node in modules()[path].body):
+        if any(getattr(node, "module", "") == "cluster.message" for node in parsed(ROOT / path).body):
             yield f"{path}:{call.lineno}", call
 
 

@@ -36,3 +36,14 @@ async def until(condition, what="the condition holds", timeout_s=DEADLINE_S):
     except TimeoutError:
         assert not deadline.expired(), f"not within {timeout_s:g} s: {what}"
         raise
+
+
+async def until_shown(load_page, words):
+    """Returns the first page that contains `words`."""
+    __tracebackhide__ = True
+
+    async def page_with_words():
+        page = await load_page()
+        return words in page and page
+
+    return await until(page_with_words, f"the page shows {words!r}")

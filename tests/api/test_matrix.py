@@ -22,6 +22,7 @@ from tests.cast import ALICE
 
 # A role of one's own, and none at all, beside every built-in one.
 ROLES = {**BUILT_IN, "Keeper": frozenset({"Sys.Modify", "Realm.Allocate", "Permissions.Modify"}), "none": frozenset()}
+FAST_ROLES = ("PVEAdmin", "PVEAuditor", "PVEVMUser", "Keeper", "none")
 METHODS = ("get", "post", "put", "delete")
 
 
@@ -31,7 +32,9 @@ def operations() -> list[tuple[str, str, Any]]:
     return [(method, path, paths[path][method]["x-permission"]) for path in paths for method in paths[path]]
 
 
-@pytest.mark.parametrize("role", ROLES)
+@pytest.mark.parametrize(
+    "role", [pytest.param(role, marks=() if role in FAST_ROLES else pytest.mark.slow) for role in ROLES]
+)
 async def test_t28_a_role_opens_what_the_description_says_and_nothing_else(
     role: str, node: FakeNode, operations: list[tuple[str, str, Any]]
 ) -> None:

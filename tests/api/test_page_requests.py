@@ -75,6 +75,7 @@ async def test_a_daemon_that_cannot_check_is_no_reason_to_let_it_pass(browser: A
     assert response.status_code == 503 and b"The store is away." in response.content
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_good_tickets_are_remembered_bad_ones_are_not(node: FakeNode) -> None:
     assert (await tickets.signed_in(Secret(TICKET))).username == ROOT
     await tickets.signed_in(Secret(TICKET))
@@ -88,6 +89,7 @@ async def test_good_tickets_are_remembered_bad_ones_are_not(node: FakeNode) -> N
     assert node.count(CheckTicket) == 5
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_what_is_remembered_is_bounded_and_ends() -> None:
     kept = tickets.Kept()
     for number in range(KEPT_MAX + 10):

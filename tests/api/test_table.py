@@ -5,7 +5,6 @@ from __future__ import annotations
 import re
 
 import msgspec
-import pytest
 
 from datacenter.api.endpoint import Endpoint
 from datacenter.api.permission import PUBLIC, ROOT
@@ -103,11 +102,17 @@ def address(endpoint: Endpoint) -> str:
     return endpoint.path.replace("{node}", "alpha").replace("{upid}", UPID)
 
 
-@pytest.mark.parametrize("endpoint", ENDPOINTS, ids=named)
-def test_an_endpoint_s_path_and_parameters_belong_together(endpoint: Endpoint) -> None:
-    known = {field.encode_name for field in msgspec.structs.fields(endpoint.parameters)}
-    assert set(re.findall(r"{(\w+)}", endpoint.path)) <= known
-    assert endpoint.summary.endswith(".")
+async def responses(client, endpoints, **parameters):
+    return {named(each): await client.call(each.method, address(each), **parameters) for each in endpoints}
+
+
+def test_an_endpoint_s_path_and_parameters_belong_together():
+    def undeclared(endpoint):
+        known = {field.encode_name for field in msgspec.structs.fields(endpoint.parameters)}
+        return set(re.findall(r"{(\w+)}", endpoint.path)) - known
+
+    assert [named(each) for each in ENDPOINTS if undeclared(each)] == []
+    assert [named(each) for each in ENDPOINTS if not each.summary.endswith(".")] == []
 
 
 def test_every_endpoint_is_there_once() -> None:
@@ -120,22 +125,18 @@ def test_who_may_is_what_was_decided() -> None:
     assert {each for each, permission in permissions.items() if permission == ROOT} == ROOT_ONLY
 
 
-@pytest.mark.parametrize("endpoint", ENDPOINTS, ids=named)
-async def test_what_is_not_public_is_closed_to_strangers(endpoint: Endpoint, stranger: Api, node: FakeNode) -> None:
-    response = await stranger.call(endpoint.method, address(endpoint))
-    assert (response.status_code == 401) == (endpoint.permission != PUBLIC)
+async def test_what_is_not_public_is_closed_to_strangers(stranger: Api, node: FakeNode) -> None:
+    opened = {name for name, response in (await responses(stranger, ENDPOINTS)).items() if response.status_code != 401}
+    assert opened == {named(each) for each in ENDPOINTS if each.permission == PUBLIC}
 
 
-@pytest.mark.parametrize("endpoint", [each for each in ENDPOINTS if each.permission == ROOT], ids=named)
-async def test_what_is_root_s_is_closed_to_others_before_parameters_are_looked_at(
-    endpoint: Endpoint, node: FakeNode
-) -> None:
-    response = await Api().sign_in(ALICE).call(endpoint.method, address(endpoint), nonsense="1")
-    assert response.status_code == 403
+async def test_what_is_root_s_is_closed_to_others_before_parameters_are_looked_at(node: FakeNode) -> None:
+    root_only = [each for each in ENDPOINTS if each.permission == ROOT]
+    found = await responses(Api().sign_in(ALICE), root_only, nonsense="1")
+    assert {name: response.status_code for name, response in found.items() if response.status_code != 403} == {}
 
 
-@pytest.mark.parametrize("endpoint", ENDPOINTS, ids=named)
-async def test_t29_every_endpoint_refuses_what_it_does_not_know(endpoint: Endpoint, api: Api) -> None:
-    response = await api.call(endpoint.method, address(endpoint), nonsense="1")
-    assert response.status_code == 400
-    assert b'"nonsense"' in response.content
+async def test_t29_every_endpoint_refuses_what_it_does_not_know(api: Api) -> None:
+    found = await responses(api, ENDPOINTS, nonsense="1")
+    assert {name: response.status_code for name, response in found.items() if response.status_code != 400} == {}
+    assert [name for name, response in found.items() if b'"nonsense"' not in response.content] == []

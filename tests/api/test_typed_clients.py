@@ -5,7 +5,6 @@ import pytest
 from cluster.errors import OutcomeUnknown
 from tests.security.populated import OWNER, ROOT, populated
 
-pytestmark = pytest.mark.slow
 NODE = "/nodes/alpha"
 
 

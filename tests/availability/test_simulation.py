@@ -6,7 +6,6 @@ from tests.availability.campaign import PARTITION_SEEDS, simulate
 from tests.availability.mutants import KILLED_BY, MUTANTS, PARTITION_MUTANTS, mutated
 from tests.cheap import EXHAUSTIVE
 
-pytestmark = pytest.mark.slow
 SEARCHED = 400
 
 
@@ -17,6 +16,7 @@ def test_no_guest_runs_twice_and_every_one_runs_again(tell) -> None:
     tell(f"high availability: {len(results)} seeds, {sum(each.faults for each in results.values())} faults")
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("mutant", MUTANTS)
 def test_a_mutant_is_killed(mutant: str) -> None:
@@ -33,6 +33,7 @@ def test_no_guest_runs_twice_in_partial_partitions_or_without_quorum():
     assert {seed: violation for seed in seeds if (violation := simulate(seed).violation)} == {}
 
 
+@pytest.mark.slow
 @pytest.mark.timeout(400)
 @pytest.mark.parametrize("mutant", PARTITION_MUTANTS)
 def test_a_partition_mutant_is_killed(mutant):

@@ -1,7 +1,8 @@
-"""The main job as a person does it, in a real Chromium, on real corosync: create, copy, paste, and watch it live."""
+"""The main path: Create Cluster and Join Cluster in Chromium, writes, and a failover. As root, on real corosync."""
 
 from __future__ import annotations
 
+import os
 from collections.abc import Callable
 from functools import partial
 
@@ -9,30 +10,41 @@ import pytest
 from playwright.sync_api import Page
 
 from demo import pages
+from demo.availability import SOON_S, runs_on
 from demo.browser import Painted, changes_painted, percentile, record_changes
 from demo.noise import Noise, noise
-from demo.visitor import Visit, eventually
+from demo.sample_guests import Guest, create_all
+from demo.visitor import DEMO, Visit, eventually
 from lab import Lab
 from tests.browser.conftest import Visitor
 from tests.scenarios.conftest import demo_of
+from tests.waiting import wait_until
 
 NAMES = ["alpha", "beta", "gamma"]
 SHOWN_S = 60.0
 
-pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
+ON_COROSYNC = [
+    pytest.param("corosync", marks=pytest.mark.corosync),
+    pytest.param("loopback", marks=pytest.mark.exhaustive),
+]
+
+pytestmark = [pytest.mark.main_path, pytest.mark.browser, pytest.mark.timeout(400)]
 
 
-def test_create_join_by_pasting_and_watch_a_node_go_and_come_back(
-    visitor: Visitor, tell: Callable[[str], None]
-) -> None:
-    with demo_of("corosync", 3) as here:
+@pytest.mark.parametrize("engine", ON_COROSYNC if os.geteuid() == 0 else ["loopback"])
+def test_create_join_write_fail_over_and_rejoin(engine: str, visitor: Visitor, tell: Callable[[str], None]) -> None:
+    with demo_of(engine, 3, program=DEMO) as here:
         shown = form_a_cluster_by_hand(here, visitor)
-        watching = {name: shown[name] for name in ("alpha", "beta")}
-        for page in watching.values():
+        shown.pop("gamma").close()
+        write_through_every_node(here)
+        create_ha_guest_on_gamma(here)
+        for page in shown.values():
             page.evaluate("() => { window.sameDocument = true; }")
         with noise(f"QUIRE_DEMO={here.state}") as during:
-            painted = kill_and_watch(here, watching) + restart_and_watch(here, watching)
-        assert all(page.evaluate("() => window.sameDocument") for page in watching.values()), "a page was reloaded"
+            painted = kill_and_watch(here, shown)
+            eventually("the VM fails over", lambda: runs_on(here.first, 100) in shown, SOON_S, pause_s=0.5)
+            painted += restart_and_watch(here, shown)
+        assert all(page.evaluate("() => window.sameDocument") for page in shown.values()), "a page was reloaded"
         tell_figures(painted, during, tell)
 
 
@@ -52,20 +64,41 @@ def form_a_cluster_by_hand(here: Visit, visitor: Visitor) -> dict[str, Page]:
     return shown
 
 
+def write_through_every_node(here: Visit) -> None:
+    for name in NAMES:
+        here[name].sign_in().post("/pools", poolid=f"from-{name}")
+    expected = {f"from-{name}" for name in NAMES}
+    for node in here.nodes.values():
+        wait_until(lambda node=node: {row["poolid"] for row in node.get("/pools")} == expected, f"pools on {node.name}")
+
+
+def create_ha_guest_on_gamma(here: Visit) -> None:
+    here.first.post("/storage", storage="shared", type="dir", path=here.state / "shared", content="images", shared=1)
+    wait_until(lambda: any(row["active"] for row in here["gamma"].get("/nodes/gamma/storage", storage="shared")))
+    guest = Guest(100, "web", "qemu", storage="shared", node=2, cores=1, memory_mib=64, disk_gib=1, tags="test")
+    create_all(here, NAMES, [guest])
+    here.first.post("/cluster/ha/resources", sid="vm:100")
+    wait_until(lambda: runs_on(here.first, 100) == "gamma", "HA manages the VM")
+
+
 def kill_and_watch(here: Visit, watching: dict[str, Page]) -> list[Painted]:
     """gamma dies; every watching page shows it offline, without a reload."""
     for page in watching.values():
         record_changes(page)
-    Lab.at(str(here.state / "lab")).kill("gamma")
+    if here["gamma"].enter:
+        Lab.at(str(here.state / "lab")).kill("gamma")
+    else:
+        here["gamma"].kill()
     return await_shown(watching, "offline")
 
 
 def restart_and_watch(here: Visit, watching: dict[str, Page]) -> list[Painted]:
     for page in watching.values():
         record_changes(page)
-    lab = Lab.at(str(here.state / "lab"))
-    lab.start("gamma")
-    here["gamma"].enter = lab.enter("gamma")
+    if here["gamma"].enter:
+        lab = Lab.at(str(here.state / "lab"))
+        lab.start("gamma")
+        here["gamma"].enter = lab.enter("gamma")
     here["gamma"].start_again()
     return await_shown(watching, "online")
 

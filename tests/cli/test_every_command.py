@@ -136,6 +136,7 @@ async def test_adding_a_node_never_shows_the_key(tmp_path: Path) -> None:
     assert json.loads(data.out) == {"corosync_conf": "totem {}", "warnings": []}
 
 
+@pytest.mark.root
 async def test_a_key_is_made_once_for_root_alone(tmp_path: Path) -> None:
     path = tmp_path / "etc/authkey"
     tried = await pvecm("keygen", str(path), "--dry-run")

@@ -22,8 +22,6 @@ from tests.guests.examples import KEY
 from tests.node.alone import Alone, alone
 from tests.node.guests.simulated_node import TEMPLATE, simulated_node
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def node(tmp_path: Path) -> AsyncIterator[Alone]:

@@ -13,8 +13,6 @@ from tests.cli.shell import Shell
 from tests.node.alone import alone
 from tests.node.guests.simulated_node import TEMPLATE, simulated_node
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def sh(tmp_path):

@@ -1,12 +1,8 @@
 """`pveceph` from the installation to the purge, on one node with the simulated Ceph."""
 
-import pytest
-
 from datacenter.api.local_call import local_call
 from tests.cli.shell import Shell
 from tests.node.alone import alone
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_steps_of_proxmox_ves_manual_work(tmp_path):

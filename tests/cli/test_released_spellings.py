@@ -6,14 +6,10 @@ import sys
 from functools import cache
 from pathlib import Path
 
-import pytest
-
 from cluster.cli.parser import find_command, parse
 from cluster.cli.programs import commands_of
 from cluster.errors import InvalidInput
 from tests.releases.before import release_before
-
-pytestmark = pytest.mark.slow
 
 
 def text(value):

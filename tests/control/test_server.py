@@ -28,7 +28,6 @@ from tests.waiting import until
 
 SOMEBODY = 65534
 PR_SET_DUMPABLE, CLONE_NEWUSER = 4, 0x10000000
-needs_root = pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to become another user")
 
 
 async def version(_request: status_requests.Version) -> dict[str, str]:
@@ -108,7 +107,7 @@ async def test_stopping_leaves_a_socket_that_is_no_longer_its_own(path: Path) ->
 # --- who may come in --------------------------------------------------------------------------------------------------
 
 
-@needs_root
+@pytest.mark.root
 async def test_t52_another_user_is_turned_away_with_one_sentence(open_folder: Path) -> None:
     path = open_folder / "control.sock"
     async with serving(path, HANDLERS) as server:
@@ -124,7 +123,7 @@ async def test_t52_another_user_is_turned_away_with_one_sentence(open_folder: Pa
     assert "Quire" not in everything
 
 
-@needs_root
+@pytest.mark.root
 async def test_t52_root_of_a_user_namespace_of_somebody_s_own_is_somebody(open_folder: Path) -> None:
     path = open_folder / "control.sock"
     async with serving(path, HANDLERS):
@@ -159,7 +158,7 @@ def everything_said(path: Path) -> bytes:
     return said
 
 
-@needs_root
+@pytest.mark.root
 async def test_a_user_who_was_named_is_let_in(open_folder: Path) -> None:
     path = open_folder / "control.sock"
     async with serving(path, HANDLERS, allowed_uids={SOMEBODY}):
@@ -171,7 +170,7 @@ async def test_a_user_who_was_named_is_let_in(open_folder: Path) -> None:
         )
 
 
-@needs_root
+@pytest.mark.root
 async def test_the_group_that_was_named_can_open_the_socket(tmp_path: Path) -> None:
     async with serving(tmp_path / "state" / "control.sock", HANDLERS, group_id=SOMEBODY) as server:
         assert (server.path.stat().st_gid, server.path.parent.stat().st_gid) == (SOMEBODY, SOMEBODY)

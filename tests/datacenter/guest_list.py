@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import asyncio
 import json
 import re
 from html import unescape
+
+from tests.waiting import until
 
 
 def feed_of(html):
@@ -23,9 +24,9 @@ async def listed(reader):
 
 async def wait_for_statuses(reader, statuses):
     """Until the list has exactly these guests, by ID. A locked guest has the status "locked"."""
-    async with asyncio.timeout(30):
-        while True:
-            guests = await listed(reader)
-            if {vmid: "locked" if "lock" in each else each["status"] for vmid, each in guests.items()} == statuses:
-                return
-            await asyncio.sleep(0.05)
+
+    async def matches():
+        guests = await listed(reader)
+        return {vmid: "locked" if "lock" in each else each["status"] for vmid, each in guests.items()} == statuses
+
+    await until(matches, f"the list has {statuses}")

@@ -1,6 +1,5 @@
 """A node with storages, for the tests of their pages."""
 
-import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -12,6 +11,7 @@ from datacenter import gateway
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
+from tests.waiting import until_shown
 
 PLACE = "/datacenter/images/library"
 
@@ -27,7 +27,4 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
 
 
 async def shown(root: Reader, words: str, url: str = PLACE) -> str:
-    async with asyncio.timeout(30):
-        while words not in (page := await root.page(url)):  # noqa: ASYNC110 - as a visitor looks
-            await asyncio.sleep(0.05)
-    return page
+    return await until_shown(lambda: root.page(url), words)

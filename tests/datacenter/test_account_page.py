@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import html
 import re
 import time
@@ -24,6 +23,7 @@ from datacenter.account.qr import code_of
 from tests.cast import ALICE
 from tests.datacenter.reader import Reader, cookie_of, text
 from tests.node.alone import Alone, alone
+from tests.waiting import until
 
 PLACE, ROOT, PASSWORD = "/account", "root@pam", "correct horse"
 CONFIRMED = {"confirmation-password": PASSWORD}
@@ -73,9 +73,7 @@ async def with_authenticator(alice: Reader) -> pyotp.TOTP:
 
 async def sessions_written(node: Alone) -> None:
     """What began is listed a moment later, together with what else did."""
-    async with asyncio.timeout(30):
-        while not await node.ask(session_requests.SessionList(ALICE, ALICE, Secret())):  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.05)
+    await until(lambda: node.ask(session_requests.SessionList(ALICE, ALICE, Secret())))
 
 
 async def sign_in(password: str = PASSWORD) -> Any:

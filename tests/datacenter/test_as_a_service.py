@@ -10,6 +10,7 @@ import pytest
 
 from datacenter.web.address import of_default_route
 from datacenter.web.systemd import feed_watchdog
+from tests.waiting import DEADLINE_S
 
 HEAD = "Iface\tDestination\tGateway\tFlags\tRefCnt\tUse\tMetric\tMask\tMTU\tWindow\tIRTT\n"
 
@@ -39,4 +40,4 @@ async def test_the_watchdog_is_fed_before_its_timeout(tmp_path: Path, monkeypatc
 
 async def test_feeding_returns_without_a_watchdog(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.delenv("WATCHDOG_USEC", raising=False)
-    await asyncio.wait_for(feed_watchdog(), 5)
+    await asyncio.wait_for(feed_watchdog(), DEADLINE_S)

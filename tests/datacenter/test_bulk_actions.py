@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -14,7 +13,7 @@ from datacenter import gateway
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
-from tests.waiting import until
+from tests.waiting import until, until_shown
 
 PLACE, MANY = "/datacenter/machines", "/datacenter/machines/many"
 EVERY = "100.101.102"
@@ -58,14 +57,14 @@ async def test_an_invalid_value_is_reported_once_at_its_field(root: Reader) -> N
 
 async def test_the_guests_of_a_node_are_backed_up_by_one_task(node: Alone, root: Reader, tmp_path: Path) -> None:
     await node.write("storage.cfg", f"dir: vault\n\tpath {tmp_path / 'vault'}\n\tcontent backup\n")
-    async with asyncio.timeout(30):
-        while 'value="vault"' not in await root.page(f"{MANY}/backup?vmids={EVERY}"):  # noqa: ASYNC110
-            await asyncio.sleep(0.05)
+    await until_shown(lambda: root.page(f"{MANY}/backup?vmids={EVERY}"), 'value="vault"')
     answer = await root.post(f"{MANY}/backup", vmids="100.102", storage="vault", mode="snapshot", compress="0")
     assert answer.status_code == 200, text(answer)
-    async with asyncio.timeout(30):
-        while [vmid for vmid, each in (await listed(root)).items() if "backup_s" in each] != [100, 102]:  # noqa: ASYNC110
-            await asyncio.sleep(0.05)
+
+    async def both_have_backups():
+        return [vmid for vmid, each in (await listed(root)).items() if "backup_s" in each] == [100, 102]
+
+    await until(both_have_backups)
     assert [task.type for task in await node.ask(TaskList())].count("vzdump") == 1
 
 

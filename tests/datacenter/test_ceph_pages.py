@@ -20,7 +20,6 @@ from tests.datacenter.translations import marking, unmarked  # noqa: F401
 from tests.node.ceph.rig import NETWORK, WAIT_S
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
 PAGE = "/datacenter/ceph"
 
 

@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -16,8 +15,9 @@ from cluster.hypervisor.simulated import address_of
 from datacenter import gateway
 from datacenter.machines.actions import POWER
 from tests.datacenter.guest_list import listed, wait_for_statuses
-from tests.datacenter.reader import Reader, text
+from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
+from tests.waiting import until, until_shown
 
 ROOT, ONE = "root@pam", {"node": "alpha", "vmid": "100"}
 WEB = (
@@ -37,10 +37,7 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
 
 async def shown(reader: Reader, path: str, words: str) -> str:
     """The page, once it says that: work goes on as a task."""
-    async with asyncio.timeout(30):
-        while words not in (page := text(await reader.get(path))):  # noqa: ASYNC110 - as a visitor looks
-            await asyncio.sleep(0.05)
-    return page
+    return await until_shown(lambda: reader.page(path), words)
 
 
 async def test_the_summary_shows_a_stopped_guests_size_address_and_notes(node: Alone) -> None:
@@ -103,9 +100,11 @@ async def test_a_removed_machine_leaves_its_page_and_the_search_index(node: Alon
     root.headers["HX-Current-URL"] = "https://testserver/machines/100/options"
     answer = await root.post("/machines/100/life/remove", **ONE)
     assert answer.headers["HX-Redirect"] == "/datacenter/machines"
-    async with asyncio.timeout(30):
-        while "100 web" in await root.page("/datacenter/palette/index"):  # noqa: ASYNC110 - as a visitor looks
-            await asyncio.sleep(0.05)
+
+    async def is_unlisted():
+        return "100 web" not in await root.page("/datacenter/palette/index")
+
+    await until(is_unlisted)
     assert (await root.get("/machines/100")).status_code == 404
 
 

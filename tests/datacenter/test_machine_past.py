@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -14,8 +13,9 @@ from datacenter import gateway
 from datacenter.machines.history import differences, settings_in
 from datacenter.machines.snapshots import in_tree
 from tests.datacenter.dialog_form import save
-from tests.datacenter.reader import Reader, text
+from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
+from tests.waiting import until_shown
 
 FILE, PLACE = "nodes/alpha/qemu-server/100.conf", "/machines/100"
 
@@ -36,10 +36,7 @@ def root(node: Alone) -> Reader:
 
 async def shown(root: Reader, tab: str, words: str) -> str:
     """The tab, once it says that: work goes on as a task."""
-    async with asyncio.timeout(30):
-        while words not in (page := text(await root.get(f"{PLACE}/{tab}"))):  # noqa: ASYNC110 - as a visitor looks
-            await asyncio.sleep(0.05)
-    return page
+    return await until_shown(lambda: root.page(f"{PLACE}/{tab}"), words)
 
 
 def test_snapshots_stand_below_the_one_they_were_taken_after() -> None:

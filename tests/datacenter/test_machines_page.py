@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import AsyncIterator
 from pathlib import Path
 from typing import Any
@@ -14,6 +13,7 @@ from tests.datacenter.dialog_form import save
 from tests.datacenter.guest_list import listed, wait_for_statuses
 from tests.datacenter.reader import Reader
 from tests.node.alone import Alone, alone
+from tests.waiting import until_shown
 
 PLACE, CREATE, ROOT = "/datacenter/machines", "/create/vm", "root@pam"
 ONE = {"node": "alpha", "vmid": "100"}
@@ -30,10 +30,7 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
 
 async def dialog(root: Reader) -> str:
     """The one that makes a machine, once the storage has been measured."""
-    async with asyncio.timeout(30):
-        while '<option value="vm"' not in (page := await root.page(CREATE)):  # noqa: ASYNC110
-            await asyncio.sleep(0.05)
-    return page
+    return await until_shown(lambda: root.page(CREATE), '<option value="vm"')
 
 
 async def test_a_machine_is_made_started_stopped_and_removed(node: Alone) -> None:

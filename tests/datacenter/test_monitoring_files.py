@@ -78,6 +78,7 @@ def test_each_rule_fires_when_it_should_and_not_otherwise() -> None:
 
 
 @needs_promtool
+@pytest.mark.slow
 def test_the_dashboard_asks_what_prometheus_understands(tmp_path: Path) -> None:
     asked = [
         expression.replace("$__rate_interval", "5m").replace("$cluster", ".*")

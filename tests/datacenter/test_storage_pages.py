@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import asyncio
 import re
 from pathlib import Path
 
@@ -16,13 +15,12 @@ from tests.datacenter.storage_pages import PLACE, shown
 from tests.datacenter.storage_pages import node as node
 from tests.node.alone import Alone
 from tests.node.outgoing.web import DATA, served
+from tests.waiting import until_shown
 
 
 async def test_an_image_is_fetched_by_its_address_and_removed(node: Alone, tmp_path: Path) -> None:
     root = Reader(node, "root@pam")
-    async with asyncio.timeout(30):
-        while "alpha/vm" not in await root.page(f"{PLACE}/fetch"):  # noqa: ASYNC110 - the storage is being measured
-            await asyncio.sleep(0.05)
+    await until_shown(lambda: root.page(f"{PLACE}/fetch"), "alpha/vm")  # the storage is being measured
     node.daemon.downloads._web = WebFiles(local=True)  # the web of this test is this very machine
     with served() as web:
         asked = {"url": f"{web.url}/pub/debian-12.iso?mirror=1", "place": "alpha/vm", "checksum": ""}

@@ -20,8 +20,6 @@ from tests.datacenter.fake_daemon import PASSWORD
 from tests.datacenter.translations import marking as marking
 from tests.datacenter.translations import unmarked
 
-pytestmark = [pytest.mark.slow]
-
 DATACENTER = (
     "summary", "cluster", "what-if", "options", "permissions", "permissions/groups", "permissions/roles",
     "permissions/tokens", "permissions/two-factor", "permissions/realms", "permissions/rights?userid=root@pam", "tasks",

@@ -16,8 +16,8 @@ from demo.nodes import Demo, answers
 from demo.places import LoopbackPlaces, Trouble
 from demo.visitor import eventually
 from lab import processes
+from tests.waiting import DEADLINE_S
 
-pytestmark = pytest.mark.slow
 STAND_IN = (sys.executable, "-m", "tests.demo.stand_in")
 FIRST = f"127.{80 + os.getpid() % 100}.{os.getpid() // 100 % 250}.11"
 
@@ -140,7 +140,7 @@ def test_a_killed_node_is_started_again_by_its_run_script(tmp_path: Path) -> Non
         processes.wait_gone([node.pid], 5)
         assert not answers(node.place.url)
         subprocess.run(["setsid", "--fork", node.place.folder / "run"], check=True, stdin=subprocess.DEVNULL)
-        eventually("alpha answers again", lambda: answers(node.place.url), 20)
+        eventually("alpha answers again", lambda: answers(node.place.url), DEADLINE_S)
         restarted = demo.refresh()[0]
         assert restarted.alive and restarted.pid != node.pid
         assert f"kill -9 {restarted.pid}\n" in demo.as_text()

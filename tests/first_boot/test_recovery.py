@@ -15,6 +15,7 @@ from demo.visitor import Refused, eventually
 from tests.first_boot.demo_nodes import address_of, boot, lose, new_file, token_of
 from tests.first_boot.samples import MEMBER
 from tests.scenarios.conftest import demo_of
+from tests.waiting import DEADLINE_S
 
 pytestmark = [pytest.mark.slow, pytest.mark.timeout(600)]
 DNS = {"domain": "example.com", "dns": "192.0.2.53"}
@@ -62,7 +63,7 @@ def test_a_node_that_returns_changes_its_uuid_even_if_the_token_was_revoked(clus
     answers = cluster.first.post("/cluster/config/answer-file", **params)["content"]
     cluster.first.delete("/cluster/config/tokens?name=gamma")
     cluster["gamma"].start_again()
-    eventually("it has a new UUID", (file := cluster.state / "gamma/simulated-root/etc/system-uuid").exists, 20)
+    eventually("it has a new UUID", (file := cluster.state / "gamma/simulated-root/etc/system-uuid").exists, DEADLINE_S)
     assert "overwrite-uuid" in answers and file.read_text() not in answers
 
 

@@ -2,8 +2,6 @@
 
 from dataclasses import replace
 
-import pytest
-
 from cluster.control.installation_requests import FirstBootState, StartFirstBoot
 from cluster.first_boot import section
 from cluster.membership.join import invitation
@@ -12,8 +10,6 @@ from cluster.secret import Secret
 from tests.first_boot.samples import INFORMATION, TOKEN, UUID
 from tests.node.alone import alone
 from tests.places import own_network
-
-pytestmark = pytest.mark.slow
 
 
 class FastClock(SystemClock):

@@ -9,14 +9,9 @@ import pytest
 
 from lab.debian_hosts import switch
 from tests.hosts.lab import Lab
-from tests.run import LiveReport
 
 TIMEOUT_S = 3 * 3600  # the first test also builds the images
 JOURNAL_LINES, HOLD_S = 80, 3600
-
-
-def pytest_configure(config):
-    config.pluginmanager.register(LiveReport())  # a run takes hours
 
 
 def pytest_collection_modifyitems(items):

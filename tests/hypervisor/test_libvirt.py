@@ -13,6 +13,7 @@ import pytest
 from cluster.errors import NotFound, TaskFailed
 from cluster.hypervisor.base import Run, RunEvent
 from cluster.hypervisor.libvirt import LibvirtHypervisor
+from tests.waiting import DEADLINE_S
 
 XML = "<domain type='test'><name>quire-{}</name><memory>65536</memory><os><type>hvm</type></os></domain>"
 
@@ -34,7 +35,7 @@ async def test_a_machine_lives_and_each_turn_of_its_life_is_told(host: LibvirtHy
     await host.resume(100)
     assert [each.guest_id for each in await host.usage()] == [100]
     await host.stop(100)
-    told = [await asyncio.wait_for(heard.get(), 10) for _ in range(4)]
+    told = [await asyncio.wait_for(heard.get(), DEADLINE_S) for _ in range(4)]
     assert [each.run for each in told] == [Run.RUNNING, Run.PAUSED, Run.RUNNING, Run.STOPPED]
     assert await host.running() == {}
 

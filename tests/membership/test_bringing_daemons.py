@@ -2,8 +2,6 @@
 
 from __future__ import annotations
 
-import pytest
-
 from cluster.control.membership_requests import JoinCluster, JoinInfo, Plan, PlanImport, UndoJoin
 from cluster.control.task_requests import TaskLog
 from cluster.secret import Secret
@@ -13,7 +11,6 @@ from tests.node.trio import await_read, finish, read, write
 from tests.waiting import wait_until
 
 __all__ = ["pair"]
-pytestmark = [pytest.mark.slow]
 GUEST = "nodes/{}/qemu-server/100.conf"
 
 

@@ -24,8 +24,6 @@ from cluster.membership.removal.undo import undo_removal
 from tests.membership.fake_host import FakeHost, Killed
 from tests.membership.world import Story, World
 
-pytestmark = pytest.mark.slow
-
 PENDING_IS_OVER_S = 1000.0
 
 
@@ -363,6 +361,7 @@ async def test_killed_at_any_moment_it_ends_where_it_began_or_finishes_on_retry(
 
 
 @pytest.mark.parametrize("kind", [Creating, Joining, Leaving], ids=lambda kind: kind.__name__)
+@pytest.mark.slow
 async def test_killed_once_more_while_the_restart_takes_it_back_the_next_one_finishes_that(kind, tmp_path):
     stage = Stage(tmp_path)
     _, moments, _ = await stage.run(kind(), None)

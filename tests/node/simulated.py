@@ -1,6 +1,5 @@
 """A daemon with simulated peers."""
 
-import asyncio
 import contextlib
 from collections.abc import AsyncIterator, Callable
 from pathlib import Path
@@ -8,6 +7,7 @@ from pathlib import Path
 from cluster.model import ClusterState
 from cluster.node.daemon import Daemon, Options
 from tests.node.alone import Alone
+from tests.waiting import until
 
 
 @contextlib.asynccontextmanager
@@ -22,7 +22,4 @@ async def simulated(folder: Path, count: int) -> AsyncIterator[Alone]:
 
 
 async def shows(node: Alone, holds: Callable[[ClusterState], bool]) -> ClusterState:
-    async with asyncio.timeout(30):
-        while (state := node.daemon.publisher.state) is None or not holds(state):  # noqa: ASYNC110
-            await asyncio.sleep(0.02)
-    return state
+    return await until(lambda: (state := node.daemon.publisher.state) is not None and holds(state) and state)

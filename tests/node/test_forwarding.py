@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import socket
-import time
 
 import pytest
 
@@ -16,6 +15,7 @@ from cluster.node.forwarding import Forwarding
 from cluster.node.status.messages import Announcement
 from cluster.secret import Secret
 from tests.control.tls import Server, answer, certificate, saying, tls_server
+from tests.waiting import until
 
 ALPHA = NodeState("alpha", 1, 1, address="127.0.0.1", local=True, online=True)
 BETA = NodeState("beta", 2, 1, address="127.0.0.1", online=True)
@@ -127,7 +127,4 @@ async def test_a_node_that_hangs_has_a_bounded_queue_and_leaving_callers_free_it
         for task in waiting:
             task.cancel()
         await asyncio.gather(*waiting, return_exceptions=True)
-    end_s = time.monotonic() + 10
-    while to_silent._pending and time.monotonic() < end_s:  # noqa: ASYNC110 - the thread tells nobody
-        await asyncio.sleep(0.02)
-    assert not to_silent._pending
+    await until(lambda: not to_silent._pending)

@@ -1,11 +1,7 @@
 """An invalid value in a config file blocks no other change, even if the client sends it back."""
 
-import pytest
-
 from tests.node.sdn.conftest import root as root
 from tests.node.sdn.files import stored
-
-pytestmark = pytest.mark.slow
 
 JOB = "vzdump: old\n\tschedule sometimes\n\tall 1\n\tcompress xz\n\tnotes-template {{host}}\n"
 RULE = "node-affinity: near\n\tnodes alpha,retired\n\tresources vm:100,vm:999\n"

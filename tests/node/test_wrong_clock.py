@@ -35,8 +35,6 @@ from tests.node.backup.office import ROOT, Office
 from tests.node.ceph.rig import cluster
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
-
 DAY_S = 86400
 BEHIND_S, AHEAD_S = -30 * DAY_S, 30 * DAY_S
 

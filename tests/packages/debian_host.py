@@ -14,6 +14,7 @@ import psutil
 from demo.visitor import Visited, eventually
 from tests.leaks import KEPT
 from tests.places import on_the_machines_network
+from tests.waiting import DEADLINE_S
 
 NAME, PASSWORD = "alpha", "correct horse"
 ADDRESS, OUTSIDE = "192.0.2.11", "192.0.2.1"  # of the host, and of the test
@@ -88,7 +89,9 @@ class DebianHost:
         self._container.wait(20)
         psutil.wait_procs(inside, 20)
         self._container = None
-        eventually("the link is gone", lambda: f"ve-{NAME}" not in Path("/proc/thread-self/net/dev").read_text(), 20)
+        eventually(
+            "the link is gone", lambda: f"ve-{NAME}" not in Path("/proc/thread-self/net/dev").read_text(), DEADLINE_S
+        )
 
     def connect(self) -> None:
         subprocess.run(["ip", "address", "replace", f"{OUTSIDE}/24", "dev", f"ve-{NAME}"], check=True, timeout=10)

@@ -41,4 +41,4 @@ def test_a_fresh_checkout_runs_the_demo_without_what_only_tests_need(
 
 def test_a_purpose_that_does_not_exist_is_refused() -> None:
     done = subprocess.run(["script/setup", "test"], capture_output=True, text=True, timeout=30)
-    assert done.returncode == 1 and "none of node, demo, docs and tests" in done.stderr
+    assert done.returncode == 1 and "none of node, demo, docs, fast-tests and tests" in done.stderr

@@ -14,8 +14,6 @@ from tests.releases import before
 from tests.releases.before import without_new_fields
 from tests.releases.sample_node import DELETED, NODE, PASSWORD, PLANNED, POOL, RESPONSES, TRASHED, USER, VM
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture(scope="module", params=before.recorded("node"))
 def release(request):

@@ -14,7 +14,7 @@ from demo.machines import Machine
 from demo.visitor import eventually
 from tests.scenarios.conftest import demo_of
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 
 def test_every_node_knows_of_a_backup_and_hands_its_files_out() -> None:

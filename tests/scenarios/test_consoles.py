@@ -14,8 +14,6 @@ from tests.datacenter.websocket_line import WebSocketLine
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.consoles import BINARY, ENDED, REFUSED, heard, opened
 
-pytestmark = [pytest.mark.slow]
-
 MACHINE = "/nodes/alpha/qemu/100"
 
 

@@ -14,6 +14,7 @@ from demo.visitor import DEMO, PVECM, Refused, Visit, eventually
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.evidence import ask
 from tests.scenarios.healing import await_one_store
+from tests.waiting import DEADLINE_S
 
 NAMES = ["alpha", "beta", "gamma"]
 QUORUM_FACTS = (
@@ -97,7 +98,7 @@ def test_what_one_node_writes_survives_the_death_of_all_three_daemons(office: Vi
         files = [ask(node, store_requests.StoreRead("notes.cfg")) for node in office.nodes.values()]
         return {(file["data"], file["version"]) for file in files}
 
-    eventually("the same bytes and version everywhere", lambda: read_everywhere() == {(b"kept\n", version)}, 10)
+    eventually("the same bytes and version everywhere", lambda: read_everywhere() == {(b"kept\n", version)}, DEADLINE_S)
     for node in office.nodes.values():
         node.kill()
     for node in office.nodes.values():

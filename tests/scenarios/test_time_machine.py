@@ -13,7 +13,6 @@ from demo.visitor import Visit, Visited, eventually
 from tests.scenarios.conftest import NETWORK, demo_of
 from tests.scenarios.evidence import ask
 
-pytestmark = [pytest.mark.slow]
 CONFIGURATION = "corosync.conf"
 
 

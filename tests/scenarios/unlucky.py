@@ -19,6 +19,7 @@ import pytest
 from cluster.version import VERSION
 from demo.visitor import Visited, eventually
 from lab.hosts import ROOT, Lab
+from tests.waiting import DEADLINE_S
 
 CLOCK_AHEAD_S = 8
 NFS = 2049
@@ -133,10 +134,12 @@ def busy_network(node: Visited, member: Visited, lab: Lab) -> Iterator[None]:
     with contextlib.ExitStack() as stack:
         stack.enter_context(running(member, sys.executable, "-c", LISTENS, far, str(NFS)))
         stack.enter_context(running(node, sys.executable, "-c", LISTENS, site, "22"))
-        eventually("a server on NFS's port", lambda: listens(member, NFS), 20)
+        eventually("a server on NFS's port", lambda: listens(member, NFS), DEADLINE_S)
         stack.enter_context(running(node, sys.executable, "-c", CONNECTS, far, str(NFS), near))
-        eventually("a connection to it", lambda: str(NFS) in run(node, "ss", "-Htn", "state", "established"), 20)
-        eventually("a server on SSH's port", lambda: listens(node, 22), 20)
+        eventually(
+            "a connection to it", lambda: str(NFS) in run(node, "ss", "-Htn", "state", "established"), DEADLINE_S
+        )
+        eventually("a server on SSH's port", lambda: listens(node, 22), DEADLINE_S)
         yield
 
 

@@ -9,6 +9,8 @@ import json
 import re
 from collections.abc import AsyncIterator
 
+from tests.waiting import DEADLINE_S
+
 _BASE64 = re.compile(rb"(?:Basic|AUTH PLAIN) (\S+)")
 
 
@@ -49,5 +51,5 @@ async def listening(*, is_smtp: bool = False) -> AsyncIterator[Listener]:
     async with await asyncio.start_server(accept, "127.0.0.1", 0) as server:
         listener.port = server.sockets[0].getsockname()[1]
         yield listener
-    async with asyncio.timeout(30):
+    async with asyncio.timeout(DEADLINE_S):
         await asyncio.gather(*served)

@@ -26,8 +26,6 @@ from tests.security.listener import listening
 from tests.security.populated import ROOT, Site
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
-
 EVE, HERE = "eve@pve", "127.0.0.1"
 STORED, OWN = (base64.b64encode(each * 9).decode() for each in (b"root", b"eves"))  # also valid as Ceph keys
 Values = dict[str, str]

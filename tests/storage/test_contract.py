@@ -83,7 +83,7 @@ def test_the_kernel_keeps_msgr1_unless_the_monitors_are_listed_with_msgr2(ceph):
     assert with_msgr2_ports("[::1],[::1]:3301,localhost") == "[::1]:3300,[::1]:3301,localhost:3300"
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount")
+@pytest.mark.root
 class TestCephFs(FileContract):
     @pytest.fixture(scope="class")
     @staticmethod

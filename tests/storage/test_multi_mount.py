@@ -13,7 +13,7 @@ from cluster.hypervisor.containers import maintenance
 from cluster.storage import file_systems, multi_mount
 from cluster.storage.file_systems import run
 
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(os.geteuid() != 0, reason="needs root, to mount")]
+pytestmark = [pytest.mark.slow, pytest.mark.root]
 
 
 @pytest.fixture

@@ -211,6 +211,7 @@ def test_a_guests_raw_disk_is_copied_byte_for_byte_whatever_it_contains(volumes,
 
 
 @pytest.mark.parametrize("subformat", ["dynamic", "fixed"])
+@pytest.mark.slow
 def test_a_vhd_keeps_the_sectors_beyond_its_geometry(volumes, tmp_path, subformat):
     """XenCenter, VirtualBox and Azure round the geometry down. A GPT's backup and the last partition end there."""
     path = image(tmp_path / "disk.vhd", "vpc", f"subformat={subformat}", "force_size=on")

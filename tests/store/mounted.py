@@ -15,6 +15,8 @@ from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 ROOT = Path(__file__).resolve().parents[2]
 CONNECTIONS = Path("/sys/fs/fuse/connections")
 PATIENCE_S = 40.0
@@ -85,6 +87,8 @@ class Mounted:
 
 @contextlib.contextmanager
 def mounted(path: Path) -> Iterator[Mounted]:
+    if os.geteuid():
+        pytest.skip("needs root, who owns the mount's files")
     path.mkdir(parents=True, exist_ok=True)
     server = start(path)
     minor = 0

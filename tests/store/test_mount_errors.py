@@ -9,7 +9,6 @@ import re
 import socket
 import stat
 import subprocess
-import time
 from collections.abc import Callable, Iterator
 from itertools import takewhile
 from pathlib import Path
@@ -17,6 +16,7 @@ from pathlib import Path
 import pytest
 
 from tests.store.mounted import Mounted, errno_of, mounted
+from tests.waiting import wait_until
 
 LIMIT = 1 << 20
 ROOT = Path(__file__).resolve().parents[2]
@@ -299,11 +299,8 @@ MODES = {
 def test_modes_with_and_without_quorum(mount: Mounted, path: str) -> None:
     for writable, mode in zip((True, False), MODES[path], strict=True):
         mount.command("writable", writable)
-        deadline = time.monotonic() + 10
-        while (told := os.lstat(mount.path / path)) and stat.S_IMODE(told.st_mode) != mode:
-            assert time.monotonic() < deadline, oct(told.st_mode)
-            time.sleep(0.005)
-        assert told.st_uid == 0
+        wait_until(lambda mode=mode: stat.S_IMODE(os.lstat(mount.path / path).st_mode) == mode, f"mode {mode:o}")
+        assert os.lstat(mount.path / path).st_uid == 0
 
 
 def test_the_usual_modes_and_owners_may_be_set_again(mount: Mounted) -> None:

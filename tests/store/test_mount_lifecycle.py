@@ -107,6 +107,7 @@ def test_the_next_daemon_mounts_in_the_place_of_a_killed_one(mount: Mounted) -> 
         force_unmount(second, mount.path, 0)
 
 
+@pytest.mark.slow
 def test_a_hung_daemon_is_replaced_within_seconds(mount: Mounted) -> None:
     mount.server.send_signal(signal.SIGSTOP)
     second = start(mount.path)

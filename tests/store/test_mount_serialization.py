@@ -4,13 +4,13 @@ from __future__ import annotations
 
 import os
 import threading
-import time
 from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import pytest
 
 from tests.store.mounted import Mounted, mounted
+from tests.waiting import wait_until
 
 PATIENCE_S = 20.0
 ACTS: dict[str, Callable[[Path], object]] = {
@@ -53,8 +53,5 @@ def test_name_changes_in_one_directory_are_serialized_and_writes_are_not(
 
 def await_waiting(mount: Mounted, count: int) -> None:
     """Wait until exactly this many proposals are pending."""
-    until_s = time.monotonic() + PATIENCE_S
-    while (waiting := mount.command("waiting")) < count:
-        assert time.monotonic() < until_s, f"{waiting} changes wait, not {count}"
-        time.sleep(0.01)
-    assert waiting == count
+    wait_until(lambda: mount.command("waiting") >= count, f"{count} changes are pending")
+    assert mount.command("waiting") == count

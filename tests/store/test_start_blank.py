@@ -17,7 +17,7 @@ from cluster.replica.machine import DurableState, StateMachine
 from cluster.replica.operations import Command, Write, decode_body
 from cluster.store import disk as store
 from cluster.store import mark as marks
-from cluster.store import quarantine, schema
+from cluster.store import quarantine, schema, writer
 from cluster.store.load import read_log
 from cluster.store.mark import Mark
 from cluster.store.salvage import salvage
@@ -36,8 +36,10 @@ def scribe(tmp_path: Path) -> Scribe:
     made = Scribe(tmp_path / "store.db")
     for number in range(20):
         made.write(f"file-{number}", b"%d" % number * 50)
-    made.disk.trim(keep_entries=20)
-    wait_until(lambda: not made.disk.load().suffix)
+    with pytest.MonkeyPatch.context() as patch:
+        patch.setattr(writer, "SAVE_AFTER_S", 0.0)
+        made.disk.trim(keep_entries=20)
+        wait_until(lambda: not made.disk.load().suffix)
     for name in ("charlie-1", "charlie-2"):
         made.append(Write(name, b"perhaps nowhere else"))
     made.settle()
@@ -241,6 +243,7 @@ def flipped(content: bytes, dice: random.Random) -> bytes:
 
 
 @pytest.mark.parametrize("which", ["store.db", "store.db-wal", "store.mark"])
+@pytest.mark.slow
 def test_no_flipped_bit_reaches_the_others(scribe: Scribe, tmp_path: Path, which: str) -> None:
     """Each flip is harmless, or causes a blank store whose salvaged entries are intact."""
     again = Scribe(scribe.path, make=False)  # as a killed process leaves it: the newest part is in the log

@@ -154,6 +154,7 @@ def test_the_program_needs_nothing_else_of_quire(tmp_path: Path) -> None:
     assert ran.returncode == 0 and "Set up this host as a cluster's witness" in ran.stdout
 
 
+@pytest.mark.root
 def test_what_this_host_lacks_is_said_one_by_one_and_nothing_else(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

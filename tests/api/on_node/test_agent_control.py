@@ -1,10 +1,6 @@
 """Freeze, thaw, trim and shutdown through the guest agent."""
 
-import pytest
-
 from tests.api.on_node.conftest import NODE
-
-pytestmark = pytest.mark.slow
 
 AGENT = f"{NODE}/qemu/100/agent"
 

@@ -1,10 +1,6 @@
 """The list of apt repositories."""
 
-import pytest
-
 from tests.api.on_node.conftest import NODE
-
-pytestmark = pytest.mark.slow
 
 FILES = {
     "sources.list": "# deb cdrom:[Debian GNU/Linux 12]/ bookworm main\n\n# debian packages\n"

@@ -12,8 +12,6 @@ from tests.node.outgoing.proxy import proxy
 from tests.node.outgoing.web import DATA, served
 from tests.scenarios.image_server import STREAMED, image_server
 
-pytestmark = pytest.mark.slow
-
 DOWNLOAD = f"{NODE}/storage/local/download-url"
 
 
@@ -58,6 +56,7 @@ async def test_the_catalog_uses_the_proxy(site, proxied, tmp_path):
     assert len(proxied) == 2
 
 
+@pytest.mark.slow
 async def test_a_pinned_image_is_requested_through_the_proxy(site, proxied):
     with served() as web:
         registry = named(web.url).removeprefix("http://")

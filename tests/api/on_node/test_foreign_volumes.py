@@ -5,8 +5,6 @@ import pytest
 from cluster.node.guests.tasks import Account
 from tests.api.on_node.conftest import NODE
 
-pytestmark = pytest.mark.slow
-
 VM = f"{NODE}/qemu/100"
 
 

@@ -7,7 +7,6 @@ import pytest
 from cluster.availability.rules import NODE_AFFINITY, Rule
 from tests.api.on_node.conftest import NODE, RealNode
 
-pytestmark = pytest.mark.slow
 GROUPS, RULES, RESOURCE = "/cluster/ha/groups", "/cluster/ha/rules", "/cluster/ha/resources/vm:100"
 
 

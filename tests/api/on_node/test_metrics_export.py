@@ -2,12 +2,8 @@
 
 import time
 
-import pytest
-
 from tests.api.on_node.conftest import NODE
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 EXPORT = "/cluster/metrics/export"
 

@@ -1,11 +1,7 @@
 """Automatic guest IDs leave the guests in the trash restorable."""
 
-import pytest
-
 from cluster.control.guest_requests import CreateGuest
 from tests.api.on_node.conftest import NODE, ROOT
-
-pytestmark = pytest.mark.slow
 
 
 async def test_an_id_in_the_trash_is_chosen_only_if_no_other_is_free(site):

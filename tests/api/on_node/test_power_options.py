@@ -9,8 +9,6 @@ import pytest
 from cluster.hypervisor.simulated import SimulatedHypervisor
 from tests.api.on_node.conftest import NODE, RealNode
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(("kind", "folder"), [("qemu", "qemu-server"), ("lxc", "lxc")])
 async def test_a_stop_overrules_the_shutdowns_that_the_user_may_abort(

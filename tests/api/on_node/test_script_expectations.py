@@ -2,12 +2,8 @@
 
 import json
 
-import pytest
-
 from cluster.storage.definition import storages
 from tests.api.on_node.conftest import NODE
-
-pytestmark = pytest.mark.slow
 
 
 async def test_a_new_node_has_its_storage_cfg_and_guest_directories_and_is_still_pristine(site):

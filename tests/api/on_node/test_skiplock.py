@@ -8,7 +8,6 @@ from cluster.guests.unfinished import IDLE_LOCK
 from cluster.node.guests.tasks import Account
 from tests.api.on_node.conftest import NODE, RealNode
 
-pytestmark = pytest.mark.slow
 VM = f"{NODE}/qemu/100"
 
 

@@ -1,10 +1,6 @@
 """Hibernating all VMs of a node."""
 
-import pytest
-
 from tests.api.on_node.conftest import NODE
-
-pytestmark = pytest.mark.slow
 
 
 async def start(site, vmid, **settings):

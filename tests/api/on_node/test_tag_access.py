@@ -5,8 +5,6 @@ import pytest
 from tests.api.on_node.conftest import NODE
 from tests.datacenter.reader import Reader
 
-pytestmark = pytest.mark.slow
-
 BOB, VM = "bob@pve", f"{NODE}/qemu/100"
 
 

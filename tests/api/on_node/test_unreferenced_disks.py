@@ -8,8 +8,6 @@ import pytest
 
 from tests.api.on_node.conftest import NODE, RealNode
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize(("kind", "folder"), [("qemu", "qemu-server"), ("lxc", "lxc")])
 async def test_only_disks_that_nothing_uses_go_to_the_trash_with_the_guest(

@@ -1,10 +1,6 @@
 """Copying a volume on one node."""
 
-import pytest
-
 from tests.api.on_node.conftest import NODE
-
-pytestmark = pytest.mark.slow
 
 SOURCE = f"{NODE}/storage/local/content/100/vm-100-disk-0.qcow2"
 

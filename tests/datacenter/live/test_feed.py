@@ -20,9 +20,7 @@ from datacenter.live import feed as feed_module
 from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Fragments, Item, LogLines, Resync, SendQueue
 from tests.datacenter.fake_daemon import FakeDaemon
-from tests.waiting import until
-
-DEADLINE_S = 15
+from tests.waiting import DEADLINE_S, until
 
 
 class FeedHarness:

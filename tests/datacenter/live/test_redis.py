@@ -17,10 +17,9 @@ from datacenter.live.feed import Feed
 from datacenter.live.send_queue import Resync
 from tests import redis_server
 from tests.datacenter.fake_daemon import FakeDaemon
-from tests.waiting import until
+from tests.waiting import DEADLINE_S, until
 
 pytestmark = [pytest.mark.redis, pytest.mark.slow]
-DEADLINE_S = 20
 
 
 class Redis:

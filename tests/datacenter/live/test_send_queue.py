@@ -5,6 +5,7 @@ from __future__ import annotations
 import asyncio
 
 from datacenter.live.send_queue import IN_FLIGHT_MAX, PENDING_MAX, Fragments, Resync, SendQueue
+from tests.waiting import DEADLINE_S
 
 
 def fragments(number: int) -> Fragments:
@@ -47,7 +48,7 @@ async def test_sending_stops_when_the_window_is_full() -> None:
     await asyncio.sleep(0)
     assert not waiting.done()
     queue.acknowledge(1)
-    assert await asyncio.wait_for(waiting, 5) == fragments(IN_FLIGHT_MAX)
+    assert await asyncio.wait_for(waiting, DEADLINE_S) == fragments(IN_FLIGHT_MAX)
 
 
 async def test_excess_acknowledgements_do_not_widen_the_window() -> None:

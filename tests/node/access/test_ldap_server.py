@@ -29,7 +29,7 @@ from tests.node.alone import Alone, alone
 from tests.places import own_port
 
 SLAPD, SLAPADD = shutil.which("slapd", path="/usr/sbin"), shutil.which("slapadd", path="/usr/sbin")
-pytestmark = pytest.mark.skipif(SLAPD is None or SLAPADD is None, reason="slapd is not installed")
+pytestmark = [pytest.mark.slow, pytest.mark.skipif(SLAPD is None or SLAPADD is None, reason="slapd is not installed")]
 
 ADDRESS, BASE, ROOT = "127.0.0.1", "dc=office,dc=test", "root@pam"
 STARTS_S, STOPS_S = 10.0, 10.0

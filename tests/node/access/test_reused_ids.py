@@ -13,8 +13,6 @@ from cluster.store_files import guest_rights
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
-pytestmark = pytest.mark.slow
-
 EVE, TOKEN = "eve@pve", "eve@pve!ci"
 VALUES = {"schedule": "hourly", "keep-last": "1", "all": "1"}
 

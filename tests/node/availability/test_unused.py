@@ -1,12 +1,8 @@
 """Without HA guests, HA stops running, but only once its status is current."""
 
-import pytest
-
 from cluster.control.availability_requests import Command
 from tests.node.ceph.rig import cluster
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_status_shows_the_end_of_maintenance_mode(made_trio, tmp_path):

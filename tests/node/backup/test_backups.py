@@ -20,7 +20,7 @@ from tests.node.backup.office import ROOT, Office
 from tests.node.backup.office import office as office
 from tests.waiting import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 ALICE = "alice@pve"
 
@@ -189,6 +189,7 @@ async def test_what_is_no_backup_of_ours_is_refused_by_a_sentence(office: Office
         await office.ask(ask.RestoreBackup("local:100/vm-100-disk-0.qcow2", "qemu", 200))
 
 
+@pytest.mark.slow
 async def test_restic_keeps_backups_with_a_password_that_only_priv_has(office: Office, tmp_path: Path) -> None:
     settings = {"path": str(tmp_path / "way"), "content": "backup", "restic-repository": str(tmp_path / "repository")}
     await office.ask(StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))

@@ -14,8 +14,6 @@ from tests.node.backup.office import (
 )
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def backed_up(office):  # noqa: F811

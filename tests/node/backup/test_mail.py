@@ -14,7 +14,7 @@ from tests.node.alerts.receivers import mail_server, mail_to
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 TO = "a@b.example; nobody,root@pam"
 

@@ -1,12 +1,8 @@
 """Proxmox VE's Ceph API through the site, on one node with the simulated Ceph."""
 
-import pytest
-
 from cluster.ceph import config
 from cluster.ceph.pools import PoolSettings, PoolSpec
 from tests.security.populated import OWNER, ROOT, populated
-
-pytestmark = pytest.mark.slow
 
 CEPH = "/nodes/alpha/ceph"
 

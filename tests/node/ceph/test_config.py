@@ -49,6 +49,7 @@ def test_adding_and_removing_a_monitor_keeps_all_other_text(address):
         "[global]\nmon_host = a\n[osd]\n[global]\nmon host = 'b'\n",
     ],
 )
+@pytest.mark.slow
 def test_ceph_reads_an_edited_file_as_quire_does(tmp_path, conf):
     (path := tmp_path / "ceph.conf").write_text(
         text := config.for_host(config.with_monitor(conf, "b", "10.0.0.1"), "b")
@@ -59,6 +60,7 @@ def test_ceph_reads_an_edited_file_as_quire_does(tmp_path, conf):
 
 
 @needs_ceph
+@pytest.mark.slow
 def test_ceph_reads_the_generated_keys(tmp_path):
     keyrings = keys.initial_keyrings(os.urandom, 10**9)
     (path := tmp_path / "keyring").write_text(keyrings["mon."])

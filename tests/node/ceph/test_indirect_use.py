@@ -18,7 +18,6 @@ from tests.node.ceph.guests import create_vm
 from tests.node.ceph.rig import ROOT, cluster
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
 VM, CONTAINER = "nodes/alpha/qemu-server/100.conf", "nodes/beta/lxc/101.conf"
 
 

@@ -22,8 +22,6 @@ from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import ROOT, cluster
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.fixture
 async def rig(made_trio, tmp_path):

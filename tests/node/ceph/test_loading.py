@@ -1,15 +1,11 @@
 """Ceph's services load on demand, and their guards are in place whenever the store has Ceph."""
 
-import pytest
-
 from cluster.ceph import config
 from cluster.control.ceph_status_requests import CephFigures
 from cluster.node.daemon import Daemon
 from cluster.node.lifecycle import NodeService
 from tests.node.ceph.rig import NETWORK, cluster
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 
 def has_guards(daemon):

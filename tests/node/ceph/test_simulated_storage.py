@@ -1,13 +1,9 @@
 """The demo's Ceph storages support what the manual suggests after a deployment."""
 
-import pytest
-
 from cluster.control.backup_requests import BackUp
 from tests.node.ceph.guests import create_vm, run
 from tests.node.ceph.rig import cluster
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 
 async def test_a_guest_on_ceph_is_protected_and_backed_up(made_trio, tmp_path):

@@ -15,7 +15,6 @@ from cluster.storage import edits
 from tests.node.ceph.rig import ROOT, cluster
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
 GUEST = "nodes/beta/qemu-server/100.conf"
 
 

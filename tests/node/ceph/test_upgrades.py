@@ -17,8 +17,6 @@ from cluster.node.ceph.simulated.client import SimulatedCephClient
 from tests.node.ceph.rig import ROOT, cluster
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
-
 
 async def test_metadata_servers_restart_with_one_rank_and_without_standby_replay(made_trio, tmp_path, monkeypatch):
     async with cluster(made_trio, tmp_path) as rig:

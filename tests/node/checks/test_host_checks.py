@@ -2,8 +2,6 @@
 
 from dataclasses import replace
 
-import pytest
-
 from cluster.control.check_requests import CheckNode
 from cluster.node.checks import host_checks
 from datacenter import gateway
@@ -11,8 +9,6 @@ from tests.datacenter.reader import Reader
 from tests.node.alone import alone
 from tests.node.simulated import shows, simulated
 from tests.translatable import is_translatable
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_page_of_a_simulated_node_is_clear_and_that_of_an_offline_node_not_available(tmp_path, settings):

@@ -9,6 +9,7 @@ from cluster.engine.standalone import StandaloneEngine
 from cluster.errors import Unavailable
 from cluster.node.engine.connection import Connection, NoService
 from tests.node.engine.member import member
+from tests.waiting import DEADLINE_S
 
 
 class Down(NoService):
@@ -20,7 +21,7 @@ async def test_a_failed_attempt_reports_its_reason() -> None:
     problems: asyncio.Queue[str] = asyncio.Queue()
     connection = Connection(StandaloneEngine(), Down(), lambda event: None, problems.put_nowait)
     connection.connect_in_background()
-    async with asyncio.timeout(10):
+    async with asyncio.timeout(DEADLINE_S):
         assert await problems.get() == connection.problem == "corosync found no interface"
     await connection.disconnect(stop_service=False)
 

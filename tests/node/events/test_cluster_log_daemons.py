@@ -3,14 +3,10 @@ alone."""
 
 from __future__ import annotations
 
-import pytest
-
 from cluster.control.status_requests import ClusterLog, KeyRead, KeyWrite
 from cluster.errors import NotFound
 from tests.membership.daemons import Node, begin_join, create, finished, node
 from tests.waiting import wait_until
-
-pytestmark = [pytest.mark.slow]
 
 __all__ = ["node"]
 

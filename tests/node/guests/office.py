@@ -42,6 +42,7 @@ from cluster.storage.simulated import SimulatedVolumes
 from cluster.storage.volumes import act
 from tests.node.guests.doubles import ANY_ROOM, NO_LIMITS, SIMULATED_VLANS, LocalImages, no_secrets
 from tests.node.guests.quorum import Quorum
+from tests.waiting import DEADLINE_S
 
 CONFIG = b"memory: 512\nname: web\nscsi0: local:100/vm-100-disk-0.qcow2,size=8G\n"
 STORAGES = {each.name: replace(each, properties={"format": "qcow2"}) for each in storages(b"dir: fast\n\tpath /fast\n")}
@@ -106,7 +107,7 @@ class Tasks:
 
     async def outcome(self) -> str:
         try:
-            await asyncio.wait_for(self.running.pop(), 10)
+            await asyncio.wait_for(self.running.pop(), DEADLINE_S)
         except QuireError as error:
             return error.message
         return "OK"

@@ -25,7 +25,6 @@ from tests.node.backup.office import ROOT
 from tests.node.snapshots.clocked import office  # noqa: F401
 from tests.waiting import until
 
-pytestmark = pytest.mark.slow
 COPY = status.render(Status(disarm=Disarm("freeze"), is_copy=True))
 
 

@@ -2,13 +2,9 @@
 
 from concurrent.futures import ThreadPoolExecutor
 
-import pytest
-
 from cluster.control.guest_requests import NextGuestId
 from tests.node.trio import store, trio
 from tests.waiting import wait_until
-
-pytestmark = pytest.mark.slow
 
 
 def next_id(node):

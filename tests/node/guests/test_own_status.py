@@ -5,8 +5,6 @@ import pytest
 from cluster.control import guest_requests as ask
 from tests.node.guests.simulated_node import create, simulated_node
 
-pytestmark = pytest.mark.slow
-
 
 @pytest.mark.parametrize("type_", ["qemu", "lxc"])
 async def test_the_status_is_current_when_the_task_ends(tmp_path, monkeypatch, type_):

@@ -13,8 +13,6 @@ from cluster.errors import InvalidInput
 from tests.node.backup.office import Office
 from tests.node.guests.simulated_node import create, simulated_node
 
-pytestmark = pytest.mark.slow
-
 VM = {"bios": "uefi", "net0": "virtio=BC:24:11:00:00:01,vlan=20", "ipconfig0": "dhcp", "startup": "first"}
 CONTAINER = {"ostype": "Debian 12", "startup": "first"}
 UNREADABLE = "Owner is me\n"

@@ -10,8 +10,6 @@ from cluster.errors import Conflict, Forbidden, InvalidInput
 from tests.node.alone import alone
 from tests.node.backup.office import ROOT, Office
 
-pytestmark = pytest.mark.slow
-
 ALICE = "alice@pve"
 DISK = "local:100/vm-100-disk-0.qcow2"
 BACKUP = "local:backup/vzdump-lxc-200-2024_01_31-21_00_00.tar"

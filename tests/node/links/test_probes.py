@@ -3,7 +3,6 @@
 from __future__ import annotations
 
 import asyncio
-import os
 import socket
 
 import pytest
@@ -59,7 +58,7 @@ async def test_an_address_that_was_not_asked_for_gets_no_answer_though_it_knows_
         assert ECHO != PING
 
 
-@pytest.mark.skipif(os.geteuid() != 0, reason="a raw socket is root's")
+@pytest.mark.root
 async def test_beside_whoever_owns_the_port_it_is_heard_all_the_same():
     with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as corosync:
         corosync.bind((BETA, UDP_PORT + 5))

@@ -2,15 +2,11 @@
 
 from unittest.mock import AsyncMock, patch
 
-import pytest
-
 from cluster.control.link_requests import SetExpected
 from cluster.membership.keys import KEY_BYTES, KEY_NEXT
 from cluster.node.membership.key_rotation import KeyRotation
 from tests.node.ceph.rig import cluster
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 
 async def test_the_reload_waits_for_a_key_rotation(made_trio, tmp_path):

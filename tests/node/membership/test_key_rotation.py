@@ -199,6 +199,7 @@ async def test_no_reload_for_a_removal_happens_while_the_nodes_install_the_new_k
     office.loaded_version = version
     await alpha.key._lead()
     assert OLD not in disks(office)
+    beta.disk.chmod(0o600)
     beta.disk.write_bytes(OLD)  # it has yet to apply the commit
     await reloading.reload_members(alpha.local_store)
     assert alpha.engine_key == beta.engine_key == OLD

@@ -25,9 +25,9 @@ from cluster.node.migration.tunnel import Tunnel
 from cluster.replica.operations import Mkdir, Write
 from cluster.storage import streams
 from lab import processes
+from tests import preloaded
 from tests.node.migration.hall import ROOT
-
-pytestmark = pytest.mark.slow
+from tests.waiting import until
 
 ROUTE = Route("127.0.0.2", "127.0.0.3", "127.0.0.2/31")
 DATA = os.urandom(3 << 20)
@@ -66,7 +66,7 @@ def closed_port():
 
 
 def relays():
-    return [pid for pid in processes.children(os.getpid()) if "cluster.control.relay" in processes.command(pid)]
+    return [each.pid for each in preloaded.running() if "cluster.control.relay" in processes.command(each.pid)]
 
 
 async def test_relays_carry_the_stream_at_the_limit_and_listen_only_meanwhile(pair):
@@ -183,8 +183,7 @@ async def test_an_interrupted_stream_is_not_continued_by_the_tunnel(pair):
     async with pair.outbound.stream() as stream:
         (pid,) = relays()
         transfer = asyncio.create_task(pair.transfer(stream))
-        while not pair.tunnel.sent:  # noqa: ASYNC110 - there is no event for it
-            await asyncio.sleep(0.02)
+        await until(lambda: pair.tunnel.sent)
         os.kill(pid, 9)
         with pytest.raises(PeerError, match="was interrupted"):
             await transfer

@@ -2,17 +2,13 @@
 
 from __future__ import annotations
 
-import asyncio
 from pathlib import Path
-
-import pytest
 
 from cluster.control import replication_requests as ask
 from cluster.node.daemon import Daemon, Options
 from cluster.node.replication.replicas import replica_times
 from tests.node.alone import Alone
-
-pytestmark = pytest.mark.slow
+from tests.waiting import until
 
 
 async def test_both_jobs_of_a_guest_run_by_themselves_in_a_simulated_cluster(tmp_path: Path) -> None:
@@ -20,17 +16,14 @@ async def test_both_jobs_of_a_guest_run_by_themselves_in_a_simulated_cluster(tmp
     await daemon.start()
     try:
         node = Alone(daemon)
-        async with asyncio.timeout(60):
-            await node.has_keys()
-            while sum(bool(each.online) for each in daemon.publisher.state.nodes) < 3:  # noqa: ASYNC110
-                await asyncio.sleep(0.02)
-            others = sorted(each.name for each in daemon.publisher.state.nodes if not each.local)
-            await daemon.guests.disks.empty(900, "local:900/vm-900-disk-0.raw", 1 << 20)
-            await node.write("nodes/alpha/qemu-server/900.conf", "scsi0: local:900/vm-900-disk-0.raw\n")
-            for number, target in enumerate(others):
-                await node.ask(ask.AddReplication(f"900-{number}", target))
-            while sorted(replica_times(daemon.local_store.tree, 900)) != others:  # noqa: ASYNC110
-                await asyncio.sleep(0.02)
+        await node.has_keys()
+        await until(lambda: sum(bool(each.online) for each in daemon.publisher.state.nodes) >= 3)
+        others = sorted(each.name for each in daemon.publisher.state.nodes if not each.local)
+        await daemon.guests.disks.empty(900, "local:900/vm-900-disk-0.raw", 1 << 20)
+        await node.write("nodes/alpha/qemu-server/900.conf", "scsi0: local:900/vm-900-disk-0.raw\n")
+        for number, target in enumerate(others):
+            await node.ask(ask.AddReplication(f"900-{number}", target))
+        await until(lambda: sorted(replica_times(daemon.local_store.tree, 900)) == others)
         assert [row["fail_count"] for row in await node.ask(ask.ReplicationJobs())] == [0, 0]
     finally:
         await daemon.stop()

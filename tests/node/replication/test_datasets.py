@@ -17,8 +17,6 @@ from tests.node.migration.hall import ROOT
 from tests.node.replication.steps import hall as hall
 from tests.storage.examples import STORAGE
 
-pytestmark = pytest.mark.slow
-
 NAME = "vm-100-disk-0"
 VOLUME = f"tank:{NAME}"
 

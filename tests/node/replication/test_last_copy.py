@@ -12,8 +12,6 @@ from tests.node.replication.steps import copied as copied
 from tests.node.replication.steps import fail_before_commit, write
 from tests.node.replication.steps import hall as hall
 
-pytestmark = pytest.mark.slow
-
 
 async def archive(hall):
     """As the removal of the guest's node does."""

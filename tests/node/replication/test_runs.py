@@ -22,8 +22,6 @@ from tests.node.replication.steps import copied as copied
 from tests.node.replication.steps import hall as hall
 from tests.node.replication.steps import qemu, write
 
-pytestmark = pytest.mark.slow
-
 STEPS = ["alpha asks ReceiveCopy", "alpha before propose", "alpha after propose"]
 if EXHAUSTIVE:
     STEPS += ["alpha asks PrepareCopy", "alpha asks CopyDigests", "beta receives", "alpha asks SettleCopy"]

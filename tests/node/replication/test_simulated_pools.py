@@ -1,11 +1,7 @@
 """Replication on a node with simulated hardware, as in the showcase."""
 
-import pytest
-
 from tests.security.populated import populated
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 
 async def test_a_simulated_zfs_pool_has_no_replicas_to_remove(tmp_path, settings):

@@ -5,16 +5,12 @@ from __future__ import annotations
 import asyncio
 import json
 
-import pytest
-
 from cluster.control.guest_requests import RestoreGuest
 from cluster.network.sdn.ipam import allocations
 from cluster.node.sdn import address_sync
 from cluster.replica.operations import Remove
 from tests.node.sdn.conftest import SUBNET
 from tests.waiting import until
-
-pytestmark = pytest.mark.slow
 
 QEMU, LXC, IPS = "/nodes/alpha/qemu", "/nodes/alpha/lxc", "/cluster/sdn/vnets/nat/ips"
 MAC = "BC:24:11:00:00:01"

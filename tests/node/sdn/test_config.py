@@ -2,14 +2,10 @@
 
 from __future__ import annotations
 
-import pytest
-
 from cluster.network.sdn.applied import applied
 from cluster.network.sdn.model import PortForward
 from tests.node.sdn.conftest import SUBNET
 from tests.node.sdn.files import SDN, VNETS, ZONES, stored
-
-pytestmark = pytest.mark.slow
 
 FORWARDS = "/cluster/sdn/port-forwards"
 

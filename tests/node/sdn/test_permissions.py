@@ -2,12 +2,8 @@
 
 from __future__ import annotations
 
-import pytest
-
 from tests.node.guests.simulated_node import TEMPLATE
 from tests.node.sdn.conftest import SUBNET
-
-pytestmark = pytest.mark.slow
 
 QEMU, CONFIG, BRIDGES = "/nodes/alpha/qemu", "/nodes/alpha/qemu/100/config", "/sdn/zones/localnetwork"
 VM_ADMIN = {"/vms": "PVEVMAdmin", "/storage": "PVEDatastoreAdmin"}

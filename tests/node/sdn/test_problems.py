@@ -6,8 +6,6 @@ from cluster.network.sdn.applied import applied
 from tests.node.sdn.conftest import SUBNET
 from tests.node.sdn.files import SDN, VNETS, ZONES, stored
 
-pytestmark = pytest.mark.slow
-
 FILES = {
     "zones": "vlan: tags\n bridge vmbr0\n nodes alpha,retired\nvxlan: one\nvxlan: two\n dnszone example.org\n"
     "simple: lab\n dhcp dnsmasq\nsimple: bad\n mtu big\n",

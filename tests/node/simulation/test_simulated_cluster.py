@@ -44,6 +44,7 @@ async def test_a_node_that_dies_is_offline_until_it_rises(tmp_path: Path) -> Non
         assert state.local_node == "alpha"
 
 
+@pytest.mark.slow
 async def test_an_ha_guest_of_a_peer_that_dies_restarts_on_another_node(tmp_path: Path, monkeypatch) -> None:
     monkeypatch.setattr(master_role, "fence_delay_s", lambda lease_s, watchdog_s: 1.0)
 

@@ -19,7 +19,7 @@ from tests.node.backup.office import ROOT
 from tests.node.snapshots.clocked import office as office
 from tests.waiting import until
 
-pytestmark = [pytest.mark.slow, pytest.mark.timeout(300)]
+pytestmark = pytest.mark.timeout(300)
 
 EVE = "eve@pve"
 

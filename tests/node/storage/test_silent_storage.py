@@ -28,6 +28,7 @@ REQUESTS = (
 )
 
 
+@pytest.mark.root
 async def test_a_request_fails_with_the_storages_name_instead_of_waiting_for_its_worker(tmp_path, monkeypatch):
     monkeypatch.setattr(measuring, "ANSWER_S", 600)
     async with alone(tmp_path / "alpha", hypervisor="simulated") as node:

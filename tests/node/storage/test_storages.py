@@ -78,6 +78,7 @@ async def test_what_is_not_mounted_is_not_the_folder_below_it(node: Alone, tmp_p
     assert not (tmp_path / "data").exists()
 
 
+@pytest.mark.root
 async def test_a_storage_that_hangs_in_the_kernel_holds_up_nobody(node: Alone, tmp_path: Path) -> None:
     def asking() -> list[str]:
         words = (processes.command(pid) for pid in processes.children(os.getpid()))

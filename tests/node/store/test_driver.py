@@ -15,6 +15,7 @@ from cluster.node.store.driver import GROUP, Driver
 from cluster.replica.events import HistoryFetched
 from cluster.replica.replica import Replica
 from cluster.store.memory import MemoryDisk
+from tests.waiting import DEADLINE_S
 
 
 class BusyEngine:
@@ -45,7 +46,7 @@ async def test_rejoining_is_retried_until_it_succeeds(monkeypatch: pytest.Monkey
     driver = Driver(replica, disk, engine, histories, lambda changes, whole: None, lambda: None)  # type: ignore[arg-type]
     try:
         driver._multicast(b"")
-        async with asyncio.timeout(10):
+        async with asyncio.timeout(DEADLINE_S):
             await engine.joined.wait()
         assert engine.calls == [f"leave {GROUP}", *[f"join {GROUP}"] * 4]
     finally:

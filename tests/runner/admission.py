@@ -1,0 +1,77 @@
+"""Lets more test files run at once while the processors have room.
+
+Cluster tests spend much of their time waiting for timeouts, and the faster the machine, the larger that share. A fixed
+number of processes would either leave a fast machine idle or make a slow one miss deadlines.
+"""
+
+import fcntl
+import time
+from collections import deque
+from pathlib import Path
+
+import psutil
+import pytest
+
+WINDOW_S = 20.0
+IDLE_SHARE_MIN = 0.12
+POLL_S = 0.2
+
+
+class IdleShare:
+    def __init__(self):
+        self._samples = deque()
+
+    def sample(self):
+        """Of at least the last `WINDOW_S`; 0 before that much has passed."""
+        now_s, times = time.monotonic(), psutil.cpu_times()
+        idle_s = times.idle + times.iowait + times.nice  # the long simulation only takes what is left
+        self._samples.append((now_s, idle_s))
+        while len(self._samples) > 1 and now_s - self._samples[1][0] >= WINDOW_S:
+            self._samples.popleft()
+        then_s, idle_then_s = self._samples[0]
+        return (idle_s - idle_then_s) / (now_s - then_s) / psutil.cpu_count() if now_s - then_s >= WINDOW_S else 0.0
+
+
+class Admission:
+    """A file starts when one of the slots is free or there is idle time. The slots are locks in a shared folder."""
+
+    def __init__(self, folder, slots):
+        self._folder, self._slots, self._idle = folder, slots, IdleShare()
+        self._file, self._slot = None, None
+
+    @pytest.hookimpl(wrapper=True, tryfirst=True)  # outside the test's timeout
+    def pytest_runtest_protocol(self, item, nextitem):
+        self._idle.sample()
+        if item.path != self._file and not item.get_closest_marker("idle"):
+            self._file = item.path
+            self._wait_for_room()
+        try:
+            return (yield)
+        finally:
+            if self._slot and (nextitem is None or nextitem.path != item.path):
+                self._slot.close()
+
+    def _wait_for_room(self):
+        with (self._folder / "queue.lock").open("w") as queue:
+            fcntl.flock(queue, fcntl.LOCK_EX)  # or a process would take its own slot back, ahead of those that wait
+            while not self._take_slot() and self._idle.sample() < IDLE_SHARE_MIN:
+                time.sleep(POLL_S)
+
+    def _take_slot(self):
+        for number in range(self._slots):
+            self._slot = (self._folder / f"slot{number}.lock").open("w")
+            try:
+                fcntl.flock(self._slot, fcntl.LOCK_EX | fcntl.LOCK_NB)
+                return True
+            except BlockingIOError:
+                self._slot.close()
+        return False
+
+
+def pytest_addoption(parser):
+    parser.addoption("--slots", type=int, help="run only this many files at once while the processors are busy")
+
+
+def pytest_configure(config):
+    if hasattr(config, "workerinput") and (slots := config.getoption("slots")):
+        config.pluginmanager.register(Admission(Path(config.getoption("basetemp")).parent, slots))

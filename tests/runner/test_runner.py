@@ -1,0 +1,88 @@
+"""The tiers and the shards run every test exactly once, and even a killed run has shown its failures."""
+
+import os
+import re
+import subprocess
+import sys
+import textwrap
+from pathlib import Path
+
+import pytest
+
+from tests.runner import selection
+
+ROOT = Path(__file__).resolve().parents[2]
+MARKED = {
+    "plain": """
+        def test_plain(): pass
+        @pytest.mark.slow
+        def test_marked(): pass
+        @pytest.mark.parametrize("engine", ["loopback", pytest.param("corosync", marks=pytest.mark.corosync)])
+        def test_on(engine): pass
+    """,
+    "slow": """
+        pytestmark = [
+            pytest.mark.timeout(5),
+            pytest.mark.browser,
+        ]
+        print("imported the slow file")
+        def test_in_slow_file(): pass
+    """,
+    "main": """
+        pytestmark = pytest.mark.browser
+        @pytest.mark.main_path
+        def test_main_path(): pass
+        def test_beside_it(): pass
+    """,
+}
+FAST = ["test_main_path", "test_on[loopback]", "test_plain"]
+SLOW = ["test_beside_it", "test_in_slow_file", "test_marked", "test_on[corosync]"]
+
+
+def run(folder, files, *arguments):
+    (folder / "pytest.ini").write_text("[pytest]\nfilterwarnings = ignore::pytest.PytestUnknownMarkWarning\n")
+    (folder / "tests").mkdir(exist_ok=True)
+    for name, text in files.items():
+        (folder / f"tests/test_{name}.py").write_text("import os, pytest\n" + textwrap.dedent(text))
+    environment = {name: value for name, value in os.environ.items() if not name.startswith("PYTEST_")}
+    environment |= {"PYTHONPATH": str(ROOT), "PYTEST_DISABLE_PLUGIN_AUTOLOAD": "1"}
+    plugins = [f"-ptests.runner.{name}" for name in ("selection", "progress")]
+    command = [sys.executable, "-m", "pytest", *plugins, "-qs", "-rp", *arguments]
+    return subprocess.run(command, cwd=folder, env=environment, capture_output=True, text=True, timeout=100)
+
+
+def passed(ran):
+    return sorted(re.findall(r"^PASSED \S+::(\S+)", ran.stdout, re.MULTILINE))
+
+
+def test_each_test_is_in_one_tier(tmp_path):
+    fast, slow = run(tmp_path, MARKED, "--tier=fast"), run(tmp_path, MARKED, "--tier=slow")
+    assert (passed(fast), passed(slow)) == (FAST, SLOW)
+    assert "imported the slow file" not in fast.stdout
+
+
+def test_each_test_is_in_one_shard(tmp_path):
+    first, second = (passed(run(tmp_path, MARKED, f"--shard={number}/2")) for number in (1, 2))
+    assert first and second and sorted(first + second) == sorted(FAST + SLOW)
+
+
+def test_shards_are_balanced_by_duration(monkeypatch):
+    seconds = {"a": 1, "b": 10, "c": 4, "d": 5}
+    monkeypatch.setattr(selection, "elapsed_s", seconds.get)
+    assert selection.shards(seconds, 2) == [["b"], ["d", "c", "a"]]
+
+
+@pytest.mark.parametrize("text", ["0/3", "4/3", "1", "one/two", "1/0"])
+def test_an_invalid_shard_is_refused(text):
+    with pytest.raises(Exception, match="is not K/N"):
+        selection.parse_shard(text)
+
+
+def test_a_killed_run_has_shown_its_file_and_its_failures(tmp_path):
+    tests = """
+        def test_check(): assert False, "a write was lost"
+        def test_killed(): os.kill(os.getpid(), 9)
+    """
+    ran = run(tmp_path, {"sample": tests})
+    assert ran.returncode == -9
+    assert "0%  test_sample.py" in ran.stdout and "::test_check" in ran.stdout and "a write was lost" in ran.stdout
