@@ -104,10 +104,11 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
             return len(ORDER) + 1
         return max((place for place, name in enumerate(ORDER, 1) if item.get_closest_marker(name)), default=0)
 
-    def order(item: pytest.Item) -> tuple[int, bool, float]:
+    def order(item: pytest.Item) -> tuple[int, float]:
         # A shared cluster costs while it waits, too: its tests follow each other, in the order of their files.
-        duration_s = 0.0 if rank(item) else elapsed_s(file_of(item.nodeid))
-        return rank(item), "shared_office" not in item.fixturenames, duration_s
+        if "shared_office" in item.fixturenames:
+            return rank(item), 0.0
+        return rank(item), elapsed_s(file_of(item.nodeid))
 
     if not EXHAUSTIVE:
         left_out = [item for item in items if item.get_closest_marker("exhaustive")]

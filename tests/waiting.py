@@ -16,7 +16,7 @@ def wait_until(condition, what="the condition holds", timeout_s=DEADLINE_S):
     began_s = time.monotonic()
     while not (result := condition()):
         waited_s = time.monotonic() - began_s
-        assert waited_s < timeout_s, f"not within {timeout_s:g} s: {what}"
+        assert waited_s < timeout_s, f"timed out after {timeout_s:g} s ({what})"
         time.sleep(pause_after_s(waited_s))
     return result
 
@@ -34,7 +34,7 @@ async def until(condition, what="the condition holds", timeout_s=DEADLINE_S):
                     return result
                 await asyncio.sleep(ASYNC_PAUSE_S)
     except TimeoutError:
-        assert not deadline.expired(), f"not within {timeout_s:g} s: {what}"
+        assert not deadline.expired(), f"timed out after {timeout_s:g} s ({what})"
         raise
 
 

@@ -18,6 +18,7 @@ from demo.visitor import eventually
 from tests.browser.conftest import Visitor
 from tests.browser.services import Services, services
 from tests.browser.site import Site, await_live, signed_in
+from tests.waiting import DEADLINE_S
 
 pytestmark = [pytest.mark.browser, pytest.mark.redis, pytest.mark.slow]
 
@@ -48,7 +49,7 @@ def test_each_service_restarts_under_an_open_page(
             here.start(name)
             took_s = right_again(page, here)
             tell(f"{name} restarted: the page was right again {took_s:.1f} s after it answered")
-            eventually("the page shows what the daemon knows", partial(shows_what_is_so, page, here), 5)
+            eventually("the page shows what the daemon knows", partial(shows_what_is_so, page, here), DEADLINE_S)
             hears_of_one_more_change(page)
         assert page.evaluate("() => window.sameDocument"), "the page was reloaded"
         nothing_missed_and_nothing_twice(page.evaluate("() => window.marks"))

@@ -84,6 +84,15 @@ async def test_signing_out_takes_the_cookie_back(visitor: Visitor) -> None:
     assert "<form" in text(await visitor.get("/"))
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
+async def test_a_copy_of_the_ticket_is_refused_right_after_the_logout(visitor: Visitor, daemon: FakeDaemon) -> None:
+    copy = Visitor(daemon, signed_in=True)
+    assert (await copy.htmx("/datacenter/cluster")).status_code == 200
+    await visitor.post("/session/sign-out")
+    daemon.life += 1  # the fake daemon revokes only all tickets at once
+    assert (await copy.htmx("/datacenter/cluster")).status_code == 401
+
+
 async def test_signing_out_needs_the_anti_forgery_token(visitor: Visitor) -> None:
     del visitor.headers["CSRFPreventionToken"]
     assert (await visitor.post("/session/sign-out")).status_code == 403
@@ -116,6 +125,15 @@ async def test_after_a_join_the_former_ticket_is_changed_for_a_new_one(visitor: 
     response = await visitor.post("/session/renew-after-join")
     assert json.loads(response.content) == {"csrf": "00000002:root@pam", "username": ROOT}
     assert unquote(response.cookies[cookie_of(2)].value) == ticket(2)
+
+
+@pytest.mark.usefixtures("lasting_access_caches")
+async def test_the_former_ticket_is_refused_right_after_its_exchange(visitor: Visitor, daemon: FakeDaemon) -> None:
+    other_tab = Visitor(daemon, signed_in=True)
+    assert (await other_tab.htmx("/datacenter/cluster")).status_code == 200
+    daemon._joined()
+    await visitor.post("/session/renew-after-join")
+    assert (await other_tab.htmx("/datacenter/cluster")).status_code == 401
 
 
 async def test_a_page_loaded_anew_after_a_join_is_signed_in_again_by_itself(

@@ -5,6 +5,7 @@ number of processes would either leave a fast machine idle or make a slow one mi
 """
 
 import fcntl
+import os
 import time
 from collections import deque
 from pathlib import Path
@@ -23,13 +24,14 @@ class IdleShare:
 
     def sample(self):
         """Of at least the last `WINDOW_S`; 0 before that much has passed."""
-        now_s, times = time.monotonic(), psutil.cpu_times()
-        idle_s = times.idle + times.iowait + times.nice  # the long simulation only takes what is left
+        now_s, cpus = time.monotonic(), os.sched_getaffinity(0)
+        times = psutil.cpu_times(percpu=True)
+        idle_s = sum(each.idle for number, each in enumerate(times) if number in cpus) / len(cpus)
         self._samples.append((now_s, idle_s))
         while len(self._samples) > 1 and now_s - self._samples[1][0] >= WINDOW_S:
             self._samples.popleft()
         then_s, idle_then_s = self._samples[0]
-        return (idle_s - idle_then_s) / (now_s - then_s) / psutil.cpu_count() if now_s - then_s >= WINDOW_S else 0.0
+        return (idle_s - idle_then_s) / (now_s - then_s) if now_s - then_s >= WINDOW_S else 0.0
 
 
 class Admission:

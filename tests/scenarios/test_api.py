@@ -21,6 +21,7 @@ from proxmoxer import ProxmoxAPI, ResourceException
 
 from demo.visitor import ROOT, TRUSTING, Visit, Visited, eventually
 from tests.scenarios.conftest import demo_of
+from tests.waiting import DEADLINE_S
 
 pytestmark = [pytest.mark.slow, pytest.mark.filterwarnings("ignore:Unverified HTTPS request")]
 
@@ -57,7 +58,7 @@ def test_proxmoxer_reads_the_whole_cluster_through_one_node(proxmox: ProxmoxAPI)
         status = eventually(
             f"{name} has told its figures",
             lambda name=name: (got := proxmox.nodes(name).status.get())["memory"].get("total") and got,
-            20,
+            DEADLINE_S,
         )
         assert status["cpuinfo"]["cpus"] > 0 and len(status["loadavg"]) == 3
         assert proxmox.nodes(name).version.get()["release"] == "9.2"
@@ -82,7 +83,7 @@ def test_proxmoxer_reads_other_nodes_tasks_and_their_logs(proxmox: ProxmoxAPI) -
 def test_an_option_set_on_one_node_is_read_on_another(proxmox: ProxmoxAPI, cluster: Visit) -> None:
     proxmox.cluster.options.put(keyboard="de", description="Our office")
     shown = eventually(
-        "gamma knows", lambda: (got := cluster["gamma"].get("/cluster/options")).get("keyboard") and got, 10
+        "gamma knows", lambda: (got := cluster["gamma"].get("/cluster/options")).get("keyboard") and got, DEADLINE_S
     )
     assert (shown["keyboard"], shown["description"].strip()) == ("de", "Our office")
     proxmox.cluster.options.put(delete="keyboard,description")

@@ -13,6 +13,7 @@ from demo.visitor import Refused, Visit, Visited, eventually
 from tests.datacenter.websocket_line import WebSocketLine
 from tests.scenarios.conftest import demo_of
 from tests.scenarios.consoles import BINARY, ENDED, REFUSED, heard, opened
+from tests.waiting import DEADLINE_S
 
 MACHINE = "/nodes/alpha/qemu/100"
 
@@ -26,7 +27,9 @@ def cluster() -> Iterator[Visit]:
         made = alpha.post("/nodes/alpha/qemu", vmid=100, name="web", memory=64, serial0="socket", start=1)
         assert alpha.task_end(made) == "OK"
         eventually(
-            "beta sees it run", lambda: visiting["beta"].get(f"{MACHINE}/status/current")["status"] == "running", 20
+            "beta sees it run",
+            lambda: visiting["beta"].get(f"{MACHINE}/status/current")["status"] == "running",
+            DEADLINE_S,
         )
         yield visiting
 

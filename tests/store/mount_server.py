@@ -20,7 +20,7 @@ from cluster.replica.effects import Committed
 from cluster.replica.messages import Point
 from cluster.replica.operations import AnyOperation, Command, Mkdir, Remove, Rename, Touch, Write
 from cluster.replica.tree import Tree
-from cluster.store.mount import Mount, protocol
+from cluster.store.mount import Mount, protocol, read_operations
 
 FAILURES = {
     "no-quorum": NoQuorum("lost"),
@@ -190,6 +190,7 @@ class Server:
 
 
 async def main(path: Path) -> None:
+    read_operations.CACHE_S = 3600  # or a lost invalidation would only delay a test
     server = Server(path)
     await server.mount.start()
     reader = asyncio.StreamReader()

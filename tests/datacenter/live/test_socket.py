@@ -287,6 +287,7 @@ async def test_an_idle_page_receives_heartbeats(
     await receive_until(socket, "live-pulse")
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_t69_a_ticket_that_is_withdrawn_ends_its_sockets(
     daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -298,6 +299,7 @@ async def test_t69_a_ticket_that_is_withdrawn_ends_its_sockets(
     assert said["code"] == consumers.NOT_SIGNED_IN
 
 
+@pytest.mark.usefixtures("lasting_access_caches")
 async def test_t69_a_right_taken_away_ends_the_sockets_that_were_opened_with_it(
     daemon: FakeDaemon, opened: Open, monkeypatch: pytest.MonkeyPatch
 ) -> None:

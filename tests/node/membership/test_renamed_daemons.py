@@ -55,10 +55,7 @@ def test_a_renamed_node_is_itself_under_its_new_name_and_back_again(made_trio: P
         write(alpha, "nodes/gamma/lrm_status", "{}")  # as the HA agent does until the restart
         gamma.stop()
         gamma.start()  # still by the name it is started with, which is not its own any more
-        assert (
-            seen(gamma, {"alpha", "beta", "delta"})
-            or wait_until(lambda: seen(gamma, {"alpha", "beta", "delta"}), "delta is back") is None
-        )
+        wait_until(lambda: seen(gamma, {"alpha", "beta", "delta"}), "delta is back")
 
         wait_until(lambda: "gamma" not in str(alpha.client.call(StoreList("nodes"))), "nodes/gamma is gone")
         upid = gamma.client.call(Rename("gamma", "delta"))["upid"]  # asked of itself

@@ -36,6 +36,7 @@ def test_mounts_below_a_storage_path_or_with_a_similar_name_are_left_alone() -> 
 
 
 @pytest.mark.skipif(not shutil.which("systemd-escape"), reason="systemd is not installed")
+@pytest.mark.slow
 def test_unit_names_are_escaped_as_systemd_does() -> None:
     paths = ["/mnt/pve/nas-1", "/mnt/my disk/ü", "/.hidden/a.b:c_d", "/a\\b@c"]
     ran = subprocess.run(["systemd-escape", "--path", *paths], capture_output=True, text=True, check=True, timeout=30)
