@@ -9,8 +9,9 @@ from urllib.parse import unquote
 import pytest
 
 from cluster.control import session_requests
-from cluster.errors import Busy, Unavailable
-from datacenter.access import cookie
+from cluster.errors import Busy, Unauthenticated, Unavailable
+from cluster.secret import Secret
+from datacenter.access import cookie, tickets
 from datacenter.access.masking import uncovered
 from tests.datacenter.conftest import Visitor, cookie_of, text, ticket
 from tests.datacenter.fake_daemon import PASSWORD, ROOT, FakeDaemon
@@ -129,11 +130,12 @@ async def test_after_a_join_the_former_ticket_is_changed_for_a_new_one(visitor: 
 
 @pytest.mark.usefixtures("lasting_access_caches")
 async def test_the_former_ticket_is_refused_right_after_its_exchange(visitor: Visitor, daemon: FakeDaemon) -> None:
-    other_tab = Visitor(daemon, signed_in=True)
-    assert (await other_tab.htmx("/datacenter/cluster")).status_code == 200
+    former = Secret(ticket(daemon.life))
+    assert (await tickets.signed_in(former)).username == ROOT
     daemon._joined()
     await visitor.post("/session/renew-after-join")
-    assert (await other_tab.htmx("/datacenter/cluster")).status_code == 401
+    with pytest.raises(Unauthenticated):
+        await tickets.signed_in(former)
 
 
 async def test_a_page_loaded_anew_after_a_join_is_signed_in_again_by_itself(
