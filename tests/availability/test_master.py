@@ -4,11 +4,12 @@ import pytest
 from msgspec.structs import replace
 
 from cluster.availability.failure_simulation import predict
+from cluster.availability.fencing import RELEASED, WATCHDOG, is_fenced
 from cluster.availability.inputs import Guest, Host, Inputs
 from cluster.availability.master import decide
 from cluster.availability.resources import Resource
 from cluster.availability.rules import Rule
-from cluster.availability.status import ACTIVE, AgentStatus, Service, Status
+from cluster.availability.status import ACTIVE, AgentStatus, Fence, Service, Status
 
 GIB = 1 << 30
 
@@ -140,3 +141,12 @@ def test_a_repair_names_its_rule(rule: Rule) -> None:
     inputs = running({"vm:100": Guest("alpha"), "vm:101": Guest("beta")})
     (move,) = decide(replace(inputs, rules=(rule,))).moves
     assert move.cause.startswith("Rule far ")
+
+
+@pytest.mark.parametrize(
+    ("proof", "resets", "is_covered"), [(WATCHDOG, True, True), (WATCHDOG, False, False), (RELEASED, True, False)]
+)
+def test_only_a_watchdog_that_reset_the_host_covers_an_unguarded_guest(proof, resets, is_covered):
+    inputs = running({"vm:100": Guest("alpha")})
+    inputs = replace(inputs, agents={"alpha": replace(inputs.agents["alpha"], guards=(), resets=resets)})
+    assert is_fenced(inputs, Fence(1, 1000, proof), "vm:100", "alpha", set()) == is_covered

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 import os
+import re
 import sys
 import termios
 from collections.abc import AsyncIterator
@@ -148,3 +149,17 @@ async def test_the_terminal_is_typed_at_and_left_by_ctrl_o(node: Alone) -> None:
     assert termios.tcgetattr(keys)[3] & termios.ECHO
     os.close(keyboard)
     os.close(keys)
+
+
+async def test_wait_returns_only_once_the_vm_has_stopped(node):
+    assert (await qm(node, "create", "100", "--start", "1")).code == 0
+    assert "got timeout" in (await qm(node, "wait", "100", "--timeout", "1")).err
+    assert (await qm(node, "stop", "100")).code == 0
+    assert (await qm(node, "wait", "100", "--timeout", "1")).code == 0
+
+
+async def test_every_network_device_of_a_clone_gets_its_own_mac_address(node):
+    for line in ("create 100 --net0 virtio,bridge=vmbr0 --net1 e1000,bridge=vmbr0", "clone 100 101"):
+        assert (await qm(node, *line.split())).code == 0
+    configs = (await qm(node, "config", "100")).out + (await qm(node, "config", "101")).out
+    assert len(set(re.findall(r"(?m)^net\d: \w+=([0-9A-F:]{17})", configs))) == 4

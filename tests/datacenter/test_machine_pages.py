@@ -135,3 +135,14 @@ async def test_nobody_gets_the_disk_of_a_machine_that_is_not_theirs(node: Alone)
     await node.write("user.cfg", f"user:bob@pve:1:0::::::\n{rights}")
     with pytest.raises(Forbidden, match="Datastore.Allocate"):
         await node.ask(ChangeGuest(100, {"scsi1": "local:101/vm-101-disk-0.raw"}, user="bob@pve"))
+
+
+async def test_hibernate_powers_the_vm_off_and_keeps_its_state(node, tmp_path):
+    root = Reader(node, ROOT)
+    await node.write("storage.cfg", f"dir: vm\n\tpath {tmp_path / 'vz'}\n\tcontent images\n")
+    await node.write("nodes/alpha/qemu-server/100.conf", f"{WEB}vmstatestorage: vm\n")
+    await until(lambda: node.daemon.storages.room("vm"))
+    for act in ("start", "hibernate"):
+        assert (await root.post(f"/machines/100/life/{act}", **ONE)).status_code == 200
+        await until(lambda: all(task.status == "OK" for task in node.daemon.tasks.list()))
+    assert b"lock: suspended" in node.daemon.local_store.tree.read("nodes/alpha/qemu-server/100.conf")

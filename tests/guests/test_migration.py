@@ -8,6 +8,7 @@ from cluster.errors import InvalidInput
 from cluster.guests.config import parse
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.forecast import SWITCH_S, forecast
+from cluster.guests.keys import Kind
 from cluster.guests.migration import Image, Migrant, Plan, Space
 from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import emptying
@@ -138,3 +139,9 @@ def test_a_pending_mapped_device_does_not_block_a_live_migration():
 def test_only_a_running_guest_needs_a_bridge_whose_removal_is_pending():
     text = "net0: virtio,bridge=vmbr1\n[PENDING]\ndelete: net0"
     assert "vmbr1" in planned(text).refusal and not planned(text, running=False).hindrances
+
+
+def test_a_container_that_restarts_on_the_target_needs_its_memory_there():
+    container = Migrant(100, parse(b"", Kind.CONTAINER), {}, True, 512 * MIB, 256 * MIB)
+    found = plan(container, ALPHA, replace(ALPHA, name="beta", memory_free=100 * MIB)).hindrances
+    assert any("needs 512 MiB of memory" in str(each) for each in found)
