@@ -8,7 +8,7 @@ from tests.datacenter.dialog_form import open_form
 from tests.datacenter.reader import Reader
 from tests.datacenter.self_service import bob_with
 from tests.node.alone import Alone
-from tests.waiting import until
+from tests.waiting import until, until_shown
 
 CREATE, KEYS = "/create/vm", "/account/ssh-keys/add"
 
@@ -35,10 +35,7 @@ def config(node: Alone, file: str = FILE) -> dict[str, str]:
 
 
 async def shows(user: Reader, url: str, words: str) -> None:
-    async def is_shown() -> bool:
-        return words in await user.page(url)
-
-    await until(is_shown)
+    await until_shown(lambda: user.page(url), words)
 
 
 async def created(node: Alone, vmid: int) -> dict[str, str]:
