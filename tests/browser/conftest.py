@@ -7,9 +7,9 @@ from pathlib import Path
 from typing import Any
 
 import pytest
-from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, expect
+from playwright.sync_api import Browser, BrowserContext, ConsoleMessage, Page, Playwright, expect, sync_playwright
 
-from demo.browser import WAIT_MS, chromium, visitor_context
+from demo.browser import WAIT_MS, chromium, started, visitor_context
 from tests.browser.site import Site, served
 
 Visitor = Callable[..., Page]
@@ -18,10 +18,16 @@ FEWER_PROCESSES = ("--in-process-gpu", "--enable-features=NetworkServiceInProces
 
 
 @pytest.fixture(scope="package")
-def shared_browser() -> Iterator[Browser]:
-    """Not for the session: Playwright occupies the thread's event loop, which asynchronous tests need."""
-    with chromium(*FEWER_PROCESSES) as started:
-        yield started
+def playwright() -> Iterator[Playwright]:
+    """Occupies the thread's event loop. It therefore cannot be started twice, and asynchronous tests need it to end."""
+    with sync_playwright() as running:
+        yield running
+
+
+@pytest.fixture(scope="package")
+def shared_browser(playwright: Playwright) -> Iterator[Browser]:
+    with started(playwright, *FEWER_PROCESSES) as running:
+        yield running
 
 
 @pytest.fixture(scope="module")
@@ -30,8 +36,8 @@ def browser(request: pytest.FixtureRequest) -> Iterator[Browser]:
     if request.path.parent == Path(__file__).parent:
         yield request.getfixturevalue("shared_browser")
     else:
-        with chromium(*FEWER_PROCESSES) as started:
-            yield started
+        with chromium(*FEWER_PROCESSES) as running:
+            yield running
 
 
 @pytest.fixture(autouse=True)

@@ -7,10 +7,10 @@ from collections.abc import Iterator
 
 import pyotp
 import pytest
-from playwright.sync_api import Browser, Page, expect, sync_playwright
+from playwright.sync_api import Browser, Page, Playwright, expect
 
 from demo import pages
-from demo.browser import CHROMIUM, FLAGS, visitor_context
+from demo.browser import started, visitor_context
 from tests.browser.actions import sign_out
 from tests.scenarios.conftest import NETWORK, demo_of
 
@@ -25,13 +25,10 @@ KEY = {
 
 
 @pytest.fixture(scope="module")
-def browser() -> Iterator[Browser]:
+def browser(playwright: Playwright) -> Iterator[Browser]:
     """Security keys are bound to a host's name, and are not used where the certificate is not trusted."""
-    flags = [*FLAGS, f"--host-resolver-rules=MAP {HOST} {ADDRESS}", "--ignore-certificate-errors"]
-    with sync_playwright() as playwright:
-        started = playwright.chromium.launch(executable_path=CHROMIUM, args=flags)
-        yield started
-        started.close()
+    with started(playwright, f"--host-resolver-rules=MAP {HOST} {ADDRESS}", "--ignore-certificate-errors") as running:
+        yield running
 
 
 def sign_in(page: Page, url: str) -> None:
