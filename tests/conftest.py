@@ -246,6 +246,7 @@ def pytest_sessionfinish(session: pytest.Session) -> None:
     stash = session.config.stash
     preloaded.end()
     stash[DETACHED] += leaks.detached()
+    gc.freeze()  # the final collection takes so long that xdist would interrupt it
     if is_worker(session.config):
         session.config.workeroutput |= {"figures": stash[FIGURES], "detached": stash[DETACHED]}  # type: ignore[attr-defined]
     elif stash[DETACHED]:
