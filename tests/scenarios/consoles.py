@@ -8,7 +8,7 @@ from urllib.parse import urlencode, urlsplit
 from demo.visitor import TRUSTING, Visited
 from tests.datacenter.websocket_line import CLOSE, WebSocketLine
 
-BINARY, REFUSED, ENDED = 0x2, 4400, 4410
+BINARY, REFUSED, NOT_ALLOWED, ENDED = 0x2, 4400, 4403, 4410
 
 
 @contextlib.contextmanager

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import contextlib
+import dataclasses
 import json
 from collections.abc import Iterator
 from urllib.parse import quote, urlencode
@@ -12,7 +13,7 @@ import pytest
 from demo.visitor import Refused, Visit, Visited, eventually
 from tests.datacenter.websocket_line import WebSocketLine
 from tests.scenarios.conftest import demo_of
-from tests.scenarios.consoles import BINARY, ENDED, REFUSED, heard, opened
+from tests.scenarios.consoles import BINARY, ENDED, NOT_ALLOWED, REFUSED, heard, opened
 from tests.waiting import DEADLINE_S
 
 MACHINE = "/nodes/alpha/qemu/100"
@@ -91,6 +92,23 @@ def test_a_page_opens_one_without_asking_before(node: Visited) -> None:
         assert json.loads(line.receive()[1]) == {}
         line.send(b"\r")
         heard(line, b"$ ")
+
+
+@pytest.mark.parametrize("withdrawn", ["privilege", "account"])
+def test_an_open_console_closes_when_its_user_loses_access(cluster: Visit, withdrawn: str) -> None:
+    root, user = cluster["alpha"], f"{withdrawn}@pve"
+    grant = {"path": "/vms/100", "roles": "PVEVMUser", "users": user}
+    root.post("/access/users", userid=user, password="correct horse")
+    root.put("/access/acl", **grant)
+    viewer = dataclasses.replace(root, user=user, password="correct horse").sign_in()
+    offer = viewer.post(f"{MACHINE}/vncproxy")
+    with client(viewer, offer["port"], offer["ticket"]) as line:
+        heard(line, b"RFB")
+        if withdrawn == "privilege":
+            root.put("/access/acl", **grant, delete=1)
+        else:
+            root.put(f"/access/users/{user}", enable=0)
+        assert line.closed_with() == NOT_ALLOWED
 
 
 def test_a_machine_that_is_off_has_no_console_and_one_that_ends_closes_it(cluster: Visit) -> None:
