@@ -10,6 +10,7 @@ import shutil
 import subprocess
 from collections.abc import AsyncIterator
 from pathlib import Path
+from unittest import mock
 
 import pytest
 
@@ -19,7 +20,9 @@ from cluster.control.job_requests import AddBackupJob, RunBackupJob
 from cluster.errors import Forbidden
 from cluster.node.backup.repositories import Repositories
 from cluster.replica.operations import Write
+from cluster.storage import restic_repository
 from tests.node.alone import alone
+from tests.node.backup.cheap_restic import make_key_cheap
 from tests.node.backup.office import ROOT, Office
 from tests.waiting import until
 
@@ -38,13 +41,20 @@ def repository(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 @pytest.fixture
 async def office(tmp_path: Path, repository: Path) -> AsyncIterator[Office]:
     """VM 100 has one backup in the repository."""
+
+    async def create_with_cheap_key(*arguments):
+        await create(*arguments)
+        make_key_cheap(repository, "open sesame")
+
+    create = restic_repository.create
     async with alone(tmp_path / "alpha", hypervisor="simulated") as node:
         made = Office(node)
         await made.machine()
         settings = {"path": str(tmp_path / "staging"), "content": "backup", "restic-repository": str(repository)}
-        await made.ask(storages.StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))
-        await until(lambda: made.daemon.storages.room("vault"))
-        await made.done(BACK_UP)
+        with mock.patch.object(restic_repository, "create", create_with_cheap_key):
+            await made.ask(storages.StorageAdd(ROOT, "vault", "dir", settings | {"password": "open sesame"}))
+            await until(lambda: made.daemon.storages.room("vault"))
+            await made.done(BACK_UP)
         yield made
 
 
