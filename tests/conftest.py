@@ -11,6 +11,7 @@ import gc
 import inspect
 import os
 import shutil
+import sys
 from collections.abc import AsyncIterator, Callable, Generator, Iterator
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,7 @@ from typing import Any
 import hypothesis
 import pytest
 
+from cluster.node import interpreter
 from demo import visitor
 from demo.nodes import CHEAP_HASH
 from tests import leaks, node_logs, preloaded
@@ -74,6 +76,9 @@ leaks.mark_this_run()
 leave_the_machines_network()
 os.environ[CHEAP_HASH] = "1"
 visitor.lateness = 0.1
+# The first daemon in this process would set them anyway, and no test should depend on whether one has run.
+sys.setswitchinterval(interpreter.SWITCH_S)
+gc.set_threshold(*interpreter.GARBAGE_THRESHOLDS)
 
 
 # --- several processes ------------------------------------------------------------------------------------------------
@@ -114,6 +119,8 @@ def pytest_collection_modifyitems(config: pytest.Config, items: list[pytest.Item
         left_out = [item for item in items if item.get_closest_marker("exhaustive")]
         config.hook.pytest_deselected(items=left_out)
         items[:] = [item for item in items if item not in left_out]
+        if left_out and not items:
+            raise pytest.UsageError("these tests run only with LAB_EVERY_KILL=1")
     items.sort(key=order, reverse=is_worker(config))
 
 
@@ -125,7 +132,6 @@ def pytest_collection():
         return (yield)
     finally:
         gc.freeze()
-        gc.set_threshold(20_000, 10, 100)  # what a test creates is mostly freed by then
         gc.enable()
 
 

@@ -16,6 +16,8 @@ import sys
 from pathlib import Path
 from typing import Any
 
+import pytest
+
 from cluster.deadline import time_limit
 
 os.environ.setdefault("DJANGO_SETTINGS_MODULE", "datacenter.settings")
@@ -36,7 +38,9 @@ async def main(folder: Path, port: int) -> None:
     from django.conf import settings
 
     from datacenter.web.forward import Forwarder
+    from tests import access_caches
 
+    access_caches.set_lifetime(pytest.MonkeyPatch(), access_caches.EXPIRED_S)
     freeze_heap()
     settings.QUIRE_LOGIN_DELAY_S = 0
     forwarder = Forwarder(get_channel_layer())
@@ -70,7 +74,6 @@ class ScriptedDaemon:
 
     async def reset(self) -> None:
         """Replace the daemon once all pages are closed, and drop what the site has cached from it."""
-        from datacenter.access import cookie, rights
         from datacenter.live import feed
 
         async with time_limit(PAGES_CLOSED_S):
@@ -78,8 +81,6 @@ class ScriptedDaemon:
                 await asyncio.sleep(0.01)
         await self.current.stop()
         feed._feeds.clear()
-        cookie.forget()
-        rights._kept.clear()
         await self.start()
 
     async def call(self, name: str, arguments: dict[str, Any]) -> None:

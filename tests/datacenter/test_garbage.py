@@ -8,6 +8,7 @@ from datacenter.web.garbage import freeze_heap
 
 
 def test_only_new_objects_are_collected() -> None:
+    thresholds = gc.get_threshold()
     gc.disable()
     loaded: list[object] = []
     try:
@@ -19,4 +20,4 @@ def test_only_new_objects_are_collected() -> None:
         assert id(loaded) not in looked_through
     finally:
         gc.enable()
-        gc.unfreeze()
+        gc.set_threshold(*thresholds)

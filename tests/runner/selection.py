@@ -20,10 +20,10 @@ def is_slow_file(path):
     return bool(SLOW_FILE.search(text)) and "pytest.mark.main_path" not in text
 
 
-def tier_of(item):
+def is_in_tier(item, tier):
     markers = {marker.name for marker in item.iter_markers()}
     is_slow = is_slow_file(item.path) or ("main_path" not in markers and not markers.isdisjoint(SLOW_MARKERS))
-    return "slow" if is_slow else "fast"
+    return {None: True, "slow": is_slow, "fast": not is_slow, "quick": not is_slow and "main_path" not in markers}[tier]
 
 
 def shards(files, count):
@@ -44,7 +44,7 @@ def parse_shard(text):
 
 
 def pytest_addoption(parser):
-    parser.addoption("--tier", choices=("fast", "slow"), help="run only this tier")
+    parser.addoption("--tier", choices=("fast", "quick", "slow"), help="run only this tier; quick omits the main path")
     parser.addoption("--shard", type=parse_shard, metavar="K/N", help="run only the Kth of N parts")
 
 
@@ -61,7 +61,11 @@ def pytest_configure(config):
 def pytest_ignore_collect(collection_path, config):
     if collection_path in config.stash[OTHER_SHARDS]:
         return True
-    if config.getoption("tier") == "fast" and collection_path.match("test_*.py") and is_slow_file(collection_path):
+    if (
+        config.getoption("tier") in ("fast", "quick")
+        and collection_path.match("test_*.py")
+        and is_slow_file(collection_path)
+    ):
         return True
     return None
 
@@ -69,7 +73,7 @@ def pytest_ignore_collect(collection_path, config):
 def pytest_collection_modifyitems(config, items):
     tier, selected, deselected = config.getoption("tier"), [], []
     for item in items:
-        is_selected = tier in (None, tier_of(item)) and item.path not in config.stash[OTHER_SHARDS]
+        is_selected = is_in_tier(item, tier) and item.path not in config.stash[OTHER_SHARDS]
         (selected if is_selected else deselected).append(item)
     config.hook.pytest_deselected(items=deselected)
     items[:] = selected

@@ -61,6 +61,10 @@ def test_each_test_is_in_one_tier(tmp_path):
     assert "imported the slow file" not in fast.stdout
 
 
+def test_quick_omits_the_main_path_whatever_else_is_selected(tmp_path):
+    assert passed(run(tmp_path, MARKED, "--tier=quick", "-m", "not redis")) == ["test_on[loopback]", "test_plain"]
+
+
 def test_each_test_is_in_one_shard(tmp_path):
     first, second = (passed(run(tmp_path, MARKED, f"--shard={number}/2")) for number in (1, 2))
     assert first and second and sorted(first + second) == sorted(FAST + SLOW)
