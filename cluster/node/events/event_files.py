@@ -35,7 +35,7 @@ class EventFile:
         try:
             self._folder.mkdir(mode=0o750, parents=True, exist_ok=True)
             descriptor = os.open(self._newer, os.O_WRONLY | os.O_APPEND | os.O_CREAT | os.O_NOFOLLOW, 0o640)
-            with os.fdopen(descriptor, "wb") as file:
+            with os.fdopen(descriptor, "ab") as file:
                 file.write(b"".join(b"\n" + codec.pack_json(event) for event in events))
                 size = file.tell()
             if size > FILE_BYTES_MAX:

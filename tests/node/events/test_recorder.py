@@ -61,8 +61,8 @@ async def test_half_a_line_at_the_end_loses_that_line_only(tmp_path: Path) -> No
 
 async def test_the_files_stay_bounded_and_the_newest_events_stay(tmp_path: Path) -> None:
     file = event_files.EventFile(tmp_path)
-    for start in range(0, 12000, 500):
-        file.append([Recorded("lock", "lock-taken", "x", "y" * 100, number=start + n, life="1") for n in range(500)])
+    for start in range(0, 12000, 10):  # a node appends a few at a time
+        file.append([Recorded("lock", "lock-taken", "x", "y" * 100, number=start + n, life="1") for n in range(10)])
     assert sum(path.stat().st_size for path in tmp_path.iterdir()) < 3 * event_files.FILE_BYTES_MAX
     assert file.read()[-1].number == 11999
 
