@@ -213,10 +213,12 @@ def _watch(
     signal.signal(signal.SIGCHLD, signal.SIG_DFL)
     if beside:
         enter_namespace(f"/proc/{beside}/ns/pid")  # takes effect for children only
+    ready, not_ready = os.pipe()
     pid = os.fork()
     if pid == 0:
-        os.close(told)
         _take_identity(words, environment)
+        for descriptor in (told, ready, not_ready):
+            os.close(descriptor)
         os.chdir(cwd)
         for kind in ("net", "ipc", "uts", "mnt") if beside else ():  # /proc changes with the last
             enter_namespace(f"/proc/{beside}/ns/{kind}")
@@ -225,6 +227,8 @@ def _watch(
         _renumber(streams, numbers)
         _run(words)
     try:
+        os.close(not_ready)
+        os.read(ready, 1)  # as with Popen, the process group exists before the caller can signal it
         os.write(told, NUMBER.pack(pid))
         for stream in streams:
             os.close(stream)
