@@ -205,7 +205,7 @@ def test_libraries_written_in_c_are_bound_in_a_file_each() -> None:
         "cluster/node/interpreter.py", "cluster/node/host/clock.py", "cluster/node/access/crypt_library.py",
         "cluster/hypervisor/containers/namespaces.py", "cluster/storage/replicas/nbd.py",
         "cluster/watchdog/__main__.py", "cluster/storage/confinement.py", "cluster/storage/durable.py",
-        "cluster/node/partitions/sockets.py",
+        "cluster/node/partitions/sockets.py", "cluster/process/descriptors.py",
     )  # fmt: skip
     bound = ("cluster/corosync/library.py", "cluster/hypervisor/library.py")
     for binding, only in (("cffi", bound), ("ctypes", c_library)):

@@ -109,6 +109,7 @@ def test_an_untrusted_template_is_never_evaluated(template: str) -> None:
     assert Message.from_template(template, {"a": "x"}) == template
 
 
-def test_a_document_that_is_too_deep_is_a_decode_error() -> None:
+@pytest.mark.parametrize("depth", [1_000, 100_000])  # from Python 3.12 on, only the second is too deep for the decoder
+def test_a_document_that_is_too_deep_is_a_decode_error(depth: int) -> None:
     with pytest.raises(msgspec.DecodeError):
-        codec.unpack_json(b'{"$messages":[],"a":' + b"[" * 900 + b"]" * 900 + b"}")
+        codec.unpack_json(b'{"$messages":[],"a":' + b"[" * depth + b"]" * depth + b"}")

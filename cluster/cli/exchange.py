@@ -97,7 +97,9 @@ def _decrypted(source: str, identity: str | None) -> Iterator[str]:
     if not identity:
         yield source
         return
-    with open(os.memfd_create("backup"), "wb") as file:
+    from cluster.process.descriptors import memory_file
+
+    with open(memory_file("backup"), "wb") as file:
         file.write(age.decrypt(source, identity))
         file.flush()
         yield f"/proc/self/fd/{file.fileno()}"

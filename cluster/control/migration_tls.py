@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
-import os
 import ssl
 
 import msgspec
+
+from cluster.process.descriptors import memory_file
 
 
 class Credentials(msgspec.Struct, frozen=True):
@@ -32,7 +33,7 @@ class Credentials(msgspec.Struct, frozen=True):
         context = ssl.SSLContext(protocol)
         context.minimum_version, context.verify_mode = ssl.TLSVersion.TLSv1_3, ssl.CERT_REQUIRED
         context.load_verify_locations(cadata=self.authority)
-        with open(os.memfd_create("credentials"), "w", encoding="ascii") as file:  # `ssl` reads keys only from files
+        with open(memory_file("credentials"), "w", encoding="ascii") as file:  # `ssl` reads keys only from files
             file.write(self.certificate + self.key)
             file.flush()
             context.load_cert_chain(f"/proc/self/fd/{file.fileno()}")

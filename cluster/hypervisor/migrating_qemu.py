@@ -23,6 +23,7 @@ from pathlib import Path
 import psutil
 
 from cluster.hypervisor import library
+from cluster.process.descriptors import open_process, signal_process
 
 STATE_FOLDER = Path("/run/libvirt/qemu")
 CONFIRMED = re.compile(rb"<job [^>]*async='migration out' phase='confirm3'")
@@ -39,7 +40,7 @@ class MigratingQemu:
     def __init__(self, name: str) -> None:
         self._status = STATE_FOLDER / f"{name}.xml"
         self._pid = int((STATE_FOLDER / f"{name}.pid").read_bytes())
-        self._pidfd = os.pidfd_open(self._pid)
+        self._pidfd = open_process(self._pid)
 
     def close(self) -> None:
         os.close(self._pidfd)
@@ -52,7 +53,7 @@ class MigratingQemu:
         while not self._may_be_killed():  # noqa: ASYNC110 (libvirt sends no event)
             await asyncio.sleep(POLL_S)
         with contextlib.suppress(ProcessLookupError):
-            signal.pidfd_send_signal(self._pidfd, signal.SIGKILL)
+            signal_process(self._pidfd, signal.SIGKILL)
 
     def disconnect(self, address: str, ports: Collection[int]) -> None:
         """Shut down QEMU's connections to these ports. A QEMU that writes to a dead host cannot cancel its migration,

@@ -12,6 +12,7 @@ from typing import Any
 
 from cluster.errors import TaskFailed, Unavailable
 from cluster.process.base import READ_BYTES, Capture, Result, cannot_run, result_of, timed_out
+from cluster.process.descriptors import memory_file
 
 FIRST_LINES, LAST_LINES = slice(3), slice(-3, None)
 
@@ -25,7 +26,7 @@ def run(
 ) -> Result:
     """`given` is the input, and `options` are Popen's. Raises TimedOut or Unavailable, but not for an exit status."""
     try:
-        with open(os.memfd_create("stdin"), "r+b") as stdin:  # unlike a pipe, it takes any input without blocking
+        with open(memory_file("stdin"), "r+b") as stdin:  # unlike a pipe, it takes any input without blocking
             stdin.write(given)
             stdin.seek(0)
             defaults: dict[str, Any] = {"stdin": stdin if given else DEVNULL, "stdout": PIPE, "stderr": PIPE}

@@ -27,6 +27,7 @@ from typing import Any
 TIMEOUT_S = 4  # asked of a device; whoever reads a pipe keeps to it
 FEED_S, LOOK_S, ORPHAN_S = 1.0, 0.2, 60.0
 ORDER_BYTES_MAX = 1 << 18
+LIBC = ctypes.CDLL(None, use_errno=True)  # portable builds of Python have no `os.pidfd_open`
 GET_SUPPORT, SET_TIMEOUT, GET_TIMEOUT, MAGIC_CLOSE = 0x80285700, 0xC0045706, 0x80045707, 0x100  # linux/watchdog.h
 BOOT_ID = "/proc/sys/kernel/random/boot_id"
 MONITOR = b"[lxc monitor] "
@@ -117,8 +118,8 @@ def have_ended(marks: set[bytes], dying: dict[int, int]) -> bool:
     """Kills them. One that still writes what it had is not gone, though it has no name any more."""
     for pid in set(guests(marks)) - dying.keys():
         with contextlib.suppress(ProcessLookupError):
-            dying[pid] = os.pidfd_open(pid)
-            signal.pidfd_send_signal(dying[pid], signal.SIGKILL)
+            dying[pid] = checked(LIBC.pidfd_open(pid, 0))
+            checked(LIBC.pidfd_send_signal(dying[pid], signal.SIGKILL, None, 0))
     ends = select.poll()
     for handle in dying.values():
         ends.register(handle, select.POLLIN)
@@ -126,6 +127,12 @@ def have_ended(marks: set[bytes], dying: dict[int, int]) -> bool:
     for pid in [pid for pid, handle in dying.items() if handle in gone]:
         os.close(dying.pop(pid))
     return not dying
+
+
+def checked(result: int) -> int:
+    if result < 0:
+        raise OSError(ctypes.get_errno(), os.strerror(ctypes.get_errno()))
+    return result
 
 
 def saved_order(path: str) -> Any:
@@ -203,7 +210,7 @@ def main(path: str, device_path: str = "") -> None:
         fcntl.flock(lock, fcntl.LOCK_EX)  # one that is ending has it a moment longer
         remove(path)
         line.bind(path)
-        ctypes.CDLL(None).mlockall(3)  # MCL_CURRENT | MCL_FUTURE; where it is refused, a late feeding only resets
+        LIBC.mlockall(3)  # MCL_CURRENT | MCL_FUTURE; where it is refused, a late feeding only resets
         with contextlib.suppress(OSError):
             os.sched_setscheduler(0, os.SCHED_RR, os.sched_param(1))
         with contextlib.suppress(OSError), open("/proc/self/oom_score_adj", "w") as score:

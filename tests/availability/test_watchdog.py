@@ -13,6 +13,7 @@ import pytest
 from cluster.availability.effects import SetWatchdog
 from cluster.availability.timing import WATCHDOG_S
 from cluster.node.availability.watchdog import PROGRAM, HostWatchdog, clock_s
+from cluster.process.descriptors import open_process, signal_process
 from cluster.watchdog import __main__ as program
 
 pytestmark = pytest.mark.slow
@@ -88,8 +89,8 @@ def process_of(folder) -> psutil.Process:
 
 
 def end(folder, pipe: int, how: int = signal.SIGKILL) -> None:
-    with open(os.pidfd_open(process_of(folder).pid), "rb") as handle:
-        signal.pidfd_send_signal(handle.fileno(), how)
+    with open(open_process(process_of(folder).pid), "rb") as handle:
+        signal_process(handle.fileno(), how)
         assert select.select([handle], [], [], SOON_S)[0]
     assert b"V" not in fed(pipe, 0)
 

@@ -16,6 +16,7 @@ from cryptography.hazmat.primitives import serialization
 from OpenSSL import SSL
 
 from cluster.errors import InvalidInput
+from cluster.process.descriptors import memory_file
 from cluster.replica.tree import Tree
 
 _BLOCK = re.compile(rb"-----BEGIN ([A-Z0-9 ]+)-----.+?-----END \1-----", re.DOTALL)
@@ -79,7 +80,7 @@ def _invalid(field: str, reason: str) -> InvalidInput:
 @contextmanager
 def _as_file(data: bytes) -> Iterator[str]:
     """A file in memory, so that no key is left on disk."""
-    number = os.memfd_create("certificate")
+    number = memory_file("certificate")
     try:
         with os.fdopen(os.dup(number), "wb") as file:
             file.write(data)

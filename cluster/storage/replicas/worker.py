@@ -15,6 +15,7 @@ from typing import Any
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, Unavailable
 from cluster.message import joined
+from cluster.process.descriptors import memory_file
 from cluster.storage import os_errors
 from cluster.storage.replicas import live_writes, receiving, sending
 from cluster.storage.replicas.chunks import SourceDisk
@@ -48,7 +49,7 @@ def act(name: str, given: dict[str, Any], streams: list[int], ask: Callable[[str
 
 def main() -> None:
     """Keeps qemu-nbd's output out of the answers."""
-    errors, printed = os.dup(2), os.memfd_create("printed")
+    errors, printed = os.dup(2), memory_file("printed")
     for each in (1, 2):
         os.dup2(printed, each)
 
