@@ -24,7 +24,8 @@ def back_up(guest: Machine, **more: Any) -> dict[str, Any]:
 
 
 def record_of(guest: Machine) -> dict[str, Any]:
-    return next(each for each in guest.node.get("/cluster/backup-info/guests") if each["vmid"] == guest.vmid)
+    records: list[dict[str, Any]] = guest.node.get("/cluster/backup-info/guests")
+    return next(each for each in records if each["vmid"] == guest.vmid)
 
 
 def backups_of(guest: Machine, storage: str = "local") -> list[str]:

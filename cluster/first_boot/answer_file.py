@@ -64,7 +64,7 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
                 field, Message("{address} is already an address of {name}.", address=address, name=taken[address])
             )
     pinning, name_warnings = answer_pinning.choose(network, source)
-    sections = {
+    sections: dict[str, dict[str, Any]] = {
         "global": {"fqdn": _fqdn(request, source), "timezone": source.timezone},
         "network": _network(request, source, network) | {"interface-name-pinning": pinning},
         "disk-setup": _disk_setup(request, disks),

@@ -38,7 +38,7 @@ def unsupported(guest: Guest, key: str, labels: Mapping[str, str]) -> Row:
     """A setting that can only be removed."""
     label = labels.get((series_of(key) or ("",))[0])
     form = Form(key, label or key, (), "warning" if label else "", headline=lambda key, config: Summary(config[key]))
-    row = _row(guest, form, key, is_device=True) | {"form": "unsupported"}
+    row: Row = _row(guest, form, key, is_device=True) | {"form": "unsupported"}
     row["name"] |= {"label": gettext(label), "key": key} if label else {"label": "", "key": key}
     return row
 

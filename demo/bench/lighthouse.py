@@ -38,7 +38,7 @@ def run_lighthouse(first_address: str) -> list[Line]:
 
 def fetch() -> None:
     if not (TOOL / "node_modules").is_dir():
-        command = ["npm", "ci", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
+        command = ["npm", "ci", "--engine-strict", "--ignore-scripts", "--no-audit", "--no-fund", "--loglevel=error"]
         subprocess.run(command, cwd=TOOL, check=True, timeout=FETCH_S_MAX)
 
 

@@ -45,7 +45,9 @@ def locked(name: str) -> dict[str, Locked]:
         assert all(map(HASH.fullmatch, hashes)), f"{name}: {text} has a hash that is none"
         (only,) = requirement.specifier
         assert only.operator == "==", f"{name}: {text} may be several versions"
-        found[canonicalize_name(requirement.name)] = Locked(requirement, only.version, tuple(hashes))
+        distribution, entry = canonicalize_name(requirement.name), Locked(requirement, only.version, tuple(hashes))
+        if entry.here or distribution not in found:  # the version may depend on the Python
+            found[distribution] = entry
     return found
 
 

@@ -37,7 +37,8 @@ class Deferred(Generic[T]):
 def after(result: T | Deferred[T], convert: Callable[[T], U | Deferred[U]]) -> U | Deferred[U]:
     """Apply `convert` to a result once it is available."""
     if isinstance(result, Deferred):
-        return Deferred(result.work, lambda value: after(result.then(value), convert), result.holds)
+        deferred: Deferred[T] = result
+        return Deferred(deferred.work, lambda value: after(deferred.then(value), convert), deferred.holds)
     return convert(result)
 
 

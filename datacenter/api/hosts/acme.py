@@ -101,7 +101,7 @@ class AcmeDirectory(Row):
 
 
 async def register(call: Call, params: RegistrationParameters) -> str:
-    given = msgspec.structs.asdict(params) | {"contact": listed(params.contact)}
+    given: dict[str, Any] = msgspec.structs.asdict(params) | {"contact": listed(params.contact)}
     return await gateway.call(requests.RegisterAcmeAccount(**given, user=call.user))
 
 
