@@ -61,6 +61,7 @@ async def test_stopping_a_task_reaches_the_daemon(api: Api, node: FakeNode) -> N
         ({"source": "all"}, [UPID, UPID_OF_ALICE]),
         ({"source": "all", "limit": 1}, [UPID]),
         ({"source": "all", "start": 1}, [UPID_OF_ALICE]),
+        ({"source": "all", "start": 1, "limit": 1}, [UPID_OF_ALICE]),
         ({"typefilter": "clustercreate"}, []),
         ({"userfilter": "ALICE"}, [UPID_OF_ALICE]),
         ({"errors": 1}, []),

@@ -19,6 +19,19 @@ def test_a_period_that_has_a_kept_backup_is_not_counted_again() -> None:
     assert kept == {"2026-01-14T21:00": "keep-daily", "2026-01-11T21:00": "keep-weekly"}
 
 
+@pytest.mark.parametrize(
+    ("option", "period"),
+    [("hourly", "%F %H"), ("daily", "%F"), ("weekly", "%G %V"), ("monthly", "%Y %m"), ("yearly", "%Y")],
+)
+def test_the_newest_backup_of_every_period_is_kept(option: str, period: str) -> None:
+    days = ("01-01", "01-02", "01-14", "02-14", "12-31")
+    times = [
+        f"{year}-{day}T{time}" for year in (2024, 2025, 2026) for day in days for time in ("03:00", "03:30", "21:00")
+    ]
+    newest = {datetime.fromisoformat(time).strftime(period): time for time in times}
+    assert set(kept_by(of(*times), {f"keep-{option}": len(times)}, UTC)) == set(newest.values())
+
+
 def test_days_are_those_of_the_zone() -> None:
     backups = of("2026-01-14T23:30", "2026-01-14T22:30")
     assert len(kept_by(backups, {"keep-daily": 5}, UTC)) == 1
