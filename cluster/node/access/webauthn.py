@@ -20,6 +20,11 @@ from cluster.message import Message
 
 CHALLENGE_BYTES = 32
 TIMEOUT_MS = 60_000
+ALGORITHMS = (
+    -8,
+    -7,
+    -257,
+)  # EdDSA, ES256 and RS256; nodes with release 0.4.0 cannot verify the library's newer default
 
 
 def encoded(data: bytes) -> str:
@@ -89,6 +94,7 @@ def is_right(factors: SecondFactors, user: str, entries: Sequence[Entry], answer
 def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, bytes]:
     """The argument for navigator.credentials.create() as JSON, and its challenge."""
     from webauthn import generate_registration_options, options_to_json
+    from webauthn.helpers.cose import COSEAlgorithmIdentifier
     from webauthn.helpers.structs import (
         AuthenticatorSelectionCriteria,
         PublicKeyCredentialDescriptor,
@@ -99,6 +105,7 @@ def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, byt
         rp_id=rp,
         rp_name="Quire",
         user_name=user,
+        supported_pub_key_algs=[COSEAlgorithmIdentifier(each) for each in ALGORITHMS],
         exclude_credentials=[PublicKeyCredentialDescriptor(id=decoded(each)) for each in known],
         authenticator_selection=AuthenticatorSelectionCriteria(
             user_verification=UserVerificationRequirement.DISCOURAGED

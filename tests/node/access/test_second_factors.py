@@ -17,6 +17,7 @@ from cluster.access.totp import Authenticator
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests, session_requests
 from cluster.errors import InvalidInput, NotFound, SecondFactorMissing, Unauthenticated
+from cluster.node.access import webauthn
 from tests.cast import ALICE, BOB
 from tests.node.access.accounts import (
     PASSWORD,
@@ -194,6 +195,11 @@ async def add_key(node: Alone, key: SecurityKey, origin: str) -> None:
 async def asked_at(node: Alone, origin: str) -> tuple[str, Any]:
     ticket = str((await node.ask(session_requests.Login(ALICE, PASSWORD, origin=origin)))["ticket"])
     return ticket, json.loads(node.daemon.keys.tickets().verify_challenge(ticket, ALICE, time.time()))["webauthn"]
+
+
+def test_a_new_security_key_uses_an_algorithm_that_release_0_4_verifies() -> None:
+    options = json.loads(webauthn.ask_registration(ALICE, "alpha.test", [])[0])["publicKey"]
+    assert [each["alg"] for each in options["pubKeyCredParams"]] == [-8, -7, -257]
 
 
 async def test_the_security_keys_of_the_visited_site_are_asked_for(node: Alone) -> None:
