@@ -40,7 +40,8 @@ exec {shlex.quote(PYTHON)} -ISB -X utf8 /main.py
 """
 _LIST_IMPORTS = """
 for module in list(sys.modules.values()):
-    print(getattr(module, "__file__", ""), getattr(module, "__cached__", ""), sep="\\n")
+    spec = getattr(module, "__spec__", None)
+    print(getattr(module, "__file__", ""), getattr(spec, "cached", ""), sep="\\n")
 """
 
 
