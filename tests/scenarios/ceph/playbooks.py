@@ -33,7 +33,7 @@ def check_services(hosts, node):
             twice(hosts, module, node, state=state)
 
 
-def check_osd(hosts, node, device):
+def check_osd(hosts, tools, node, device):
     """`device` is empty before and afterwards."""
 
     def disk():
@@ -41,7 +41,14 @@ def check_osd(hosts, node, device):
 
     twice(hosts, "osd", node, state="present", dev=device)
     osd = disk()["osdid"]
+
+    def is_drained():
+        """For some seconds after a change, Ceph still reports the earlier, clean state."""
+        groups = tools.ceph("pg", "dump", "pgs_brief")["pg_stats"]
+        return not any(osd in each["acting"] or each["state"] != "active+clean" for each in groups)
+
     twice(hosts, "osd", node, state="out", osdid=osd)
+    eventually(f"osd.{osd} is drained", is_drained, SOON_S, pause_s=1)
     await_safe(hosts[node], "osd", osd, "stop")
     twice(hosts, "osd", node, state="stop", osdid=osd)
     await_safe(hosts[node], "osd", osd, "destroy")
@@ -52,5 +59,10 @@ def check_osd(hosts, node, device):
 def check_pool(hosts, node):
     pool = {"name": "played", "timeout": 50, "size": 3, "min_size": 2, "pg_autoscale_mode": "off"}
     twice(hosts, "pool", node, state="present", pg_num=2, crush_rule="replicated_rule", **pool)
-    twice(hosts, "pool", node, state="present", pg_num=4, pg_num_min=4, target_size="1G", **pool)
+    twice(hosts, "pool", node, state="present", pg_num_min=2, target_size_ratio=0.5, **pool)
+    # The module compares these with the pool list, which has bytes and the current number of placement groups.
+    grown = {"pg_num": 4, "pg_num_min": 4, "target_size": "1G"}
+    result = ansible.Ansible(hosts).run("proxmox_ceph_pool", node=node, state="present", **pool, **grown)
+    assert result.get("changed"), result.get("msg")
+    assert grown.items() <= hosts[node].get(f"/nodes/{node}/ceph/pool/played/status").items()
     twice(hosts, "pool", node, state="absent", **pool)

@@ -116,7 +116,7 @@ def test_every_node_reports_what_ceph_reports(hosts, tools):
 
 def test_ansible_manages_osds_and_pools(hosts, tools):
     wait("Ceph is clean", tools.is_clean)
-    playbooks.check_osd(hosts, "beta", SPARE_DISK)
+    playbooks.check_osd(hosts, tools, "beta", SPARE_DISK)
     playbooks.check_pool(hosts, "beta")
 
 
