@@ -24,7 +24,7 @@ ALGORITHMS = (
     -8,
     -7,
     -257,
-)  # EdDSA, ES256 and RS256; nodes with release 0.4.0 cannot verify the library's newer default
+)  # EdDSA, ES256 and RS256; release 0.4.0 cannot verify the library's newer default
 
 
 def encoded(data: bytes) -> str:
