@@ -20,11 +20,6 @@ from cluster.message import Message
 
 CHALLENGE_BYTES = 32
 TIMEOUT_MS = 60_000
-ALGORITHMS = (
-    -8,
-    -7,
-    -257,
-)  # EdDSA, ES256 and RS256; release 0.4.0 cannot verify the library's newer default
 
 
 def encoded(data: bytes) -> str:
@@ -94,7 +89,7 @@ def is_right(factors: SecondFactors, user: str, entries: Sequence[Entry], answer
 def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, bytes]:
     """The argument for navigator.credentials.create() as JSON, and its challenge."""
     from webauthn import generate_registration_options, options_to_json
-    from webauthn.helpers.cose import COSEAlgorithmIdentifier
+    from webauthn.helpers.cose import COSEAlgorithmIdentifier as Algorithm
     from webauthn.helpers.structs import (
         AuthenticatorSelectionCriteria,
         PublicKeyCredentialDescriptor,
@@ -105,7 +100,8 @@ def ask_registration(user: str, rp: str, known: Sequence[str]) -> tuple[str, byt
         rp_id=rp,
         rp_name="Quire",
         user_name=user,
-        supported_pub_key_algs=[COSEAlgorithmIdentifier(each) for each in ALGORITHMS],
+        # Not the library's default, which prefers ES384: release 0.4.0 cannot verify that.
+        supported_pub_key_algs=[Algorithm.EDDSA, Algorithm.ECDSA_SHA_256, Algorithm.RSASSA_PKCS1_v1_5_SHA_256],
         exclude_credentials=[PublicKeyCredentialDescriptor(id=decoded(each)) for each in known],
         authenticator_selection=AuthenticatorSelectionCriteria(
             user_verification=UserVerificationRequirement.DISCOURAGED
