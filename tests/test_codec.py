@@ -1,6 +1,7 @@
 """Messages survive encoding, older readers ignore their table, and a hostile table does no harm."""
 
 import json
+import sys
 from typing import Literal
 
 import msgpack
@@ -109,7 +110,8 @@ def test_an_untrusted_template_is_never_evaluated(template: str) -> None:
     assert Message.from_template(template, {"a": "x"}) == template
 
 
-@pytest.mark.parametrize("depth", [1_000, 100_000])  # from Python 3.12 on, only the second is too deep for the decoder
+# The first depth passes the decoder and fails in the message table. Python 3.12 and later reach deeper.
+@pytest.mark.parametrize("depth", [900 if sys.version_info < (3, 12) else 1_000, 100_000])
 def test_a_document_that_is_too_deep_is_a_decode_error(depth: int) -> None:
     with pytest.raises(msgspec.DecodeError):
         codec.unpack_json(b'{"$messages":[],"a":' + b"[" * depth + b"]" * depth + b"}")
