@@ -1,0 +1,42 @@
+"""Which HA rules conflict, and what the others demand of each guest."""
+
+from cluster.availability.affinities import affinities
+from cluster.availability.rules import Rule
+
+
+def combined(*specs):
+    """Each rule is its guests, and an affinity or the priorities of its nodes. Its name is its position."""
+    rules = [
+        Rule(str(n), "node-affinity", tuple(guests), how)
+        if isinstance(how, dict)
+        else Rule(str(n), "resource-affinity", tuple(guests), affinity=how)
+        for n, (guests, how) in enumerate(specs)
+    ]
+    return affinities(rules, "abc")
+
+
+def test_conflicting_rules_are_all_dropped():
+    for specs, dropped in [
+        ([("x", {"a": 0}), ("xy", {"b": 0}), ("z", {"a": 0})], "01"),
+        ([("x", "positive")], "0"),
+        ([("xyz", "negative")], ""),
+        ([("wxyz", "negative")], "0"),
+        ([("xy", "positive"), ("x", {"a": 2, "b": 1})], "01"),
+        ([("xy", "positive"), ("x", {"a": 2, "b": 2})], ""),
+        ([("xy", "positive"), ("x", {"a": 0}), ("y", {"b": 0})], "012"),
+        ([("xy", "positive"), ("yz", "positive"), ("xz", "negative")], "012"),
+        ([("xy", "negative"), ("xy", {"a": 0})], "01"),
+        ([("xy", "negative"), ("xy", {"a": 0, "b": 0})], ""),
+    ]:
+        assert "".join(sorted(combined(*specs).dropped)) == dropped, specs
+
+
+def test_companions_share_their_node_rule_and_their_opponents():
+    found = combined(("xy", "positive"), ("yz", "negative"), ("y", {"a": 0}))
+    assert (found.together, found.apart) == ({"x": {"y"}, "y": {"x"}}, {"x": {"z"}, "y": {"z"}, "z": {"x", "y"}})
+    assert found.priorities("x", "ab") == {"a": 0, "b": -1} and found.anti_affinity_rule("x", "z") == "1"
+    strict, disabled = (Rule("r", "node-affinity", ("x",), {"a": 2}, True, disable=each) for each in (False, True))
+    assert [affinities([each], "ab").priorities("x", "ab") for each in (strict, disabled)] == [
+        {"a": 2},
+        {"a": 0, "b": 0},
+    ]
