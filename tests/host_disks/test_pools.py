@@ -46,3 +46,21 @@ def test_a_mount_unit_is_read_as_systemd_reads_it():
     assert pools.directories({"data.mount": unit, "masked.mount": ""}) == [
         {"unitfile": "data.mount", "path": "/mnt/pve/data", "device": "/dev/sdb1", "type": "xfs", "options": ""}
     ]
+
+
+def report(fields, *rows):
+    return [dict(zip(fields.split(","), row.split(","), strict=True)) for row in rows]
+
+
+def test_the_figures_of_pools_and_volume_groups():
+    assert pools.thin_pools(report(pools.THIN_FIELDS, "data,pve,twi,1000,25.50,200,10.00", "root,pve,-wi,9,,,")) == [
+        {"lv": "data", "vg": "pve", "lv_size": 1000, "used": 255, "metadata_size": 200, "metadata_used": 20}
+    ]
+    volumes = report(pools.GROUP_FIELDS, "a,60,1,pve,100,3,7", "b,40,2,pve,100,3,7", "c,5,5,,0,0,0")
+    children = [{"name": "a", "size": 60, "free": 1, "leaf": 1}, {"name": "b", "size": 40, "free": 2, "leaf": 1}]
+    assert pools.volume_groups(volumes)["children"] == [
+        {"name": "pve", "size": 100, "free": 3, "lvcount": 7, "leaf": 0, "children": children}
+    ]
+    tank, lost = pools.zfs_pools("tank\tONLINE\t100\t30\t70\t4\t1.50\nlost\tFAULTED\t-\t-\t-\t-\t-\n")
+    assert tank == {"name": "tank", "health": "ONLINE", "size": 100, "alloc": 30, "free": 70, "frag": 4, "dedup": 1.5}
+    assert lost["size"] == 0 and pools.directories({"srv.mount": "Where=/mnt/pve2/a"}) == []

@@ -44,3 +44,11 @@ def test_a_disk_with_other_partitions_is_not_wiped():
 def test_only_the_storages_on_the_pool_go_with_it():
     defined = storages(b"zfspool: one\n\tpool tank/a\n\nzfspool: two\n\tpool tank2\n\nrbd: tank\n\tpool tank\n")
     assert [each.name for each in defined if teardown.is_on_pool(each, DestroyPool("root@pam", "tank"))] == ["one"]
+
+
+def test_a_thin_pool_is_identified_by_its_volume_group_too():
+    thin, zfs = DestroyPool("root@pam", "data", "pve"), DestroyPool("root@pam", "data")
+    defined = storages(b"lvmthin: one\n\tvgname pve\n\tthinpool data\n\nlvmthin: two\n\tvgname b\n\tthinpool data\n")
+    assert [each.name for each in defined if teardown.is_on_pool(each, thin)] == ["one"]
+    facts = Facts([], groups={"a": "pve", "b": "data"}, pools={"c": "data", "d": "pve"})
+    assert (teardown.members_of(thin, facts), teardown.members_of(zfs, facts)) == ({"a"}, {"c"})
