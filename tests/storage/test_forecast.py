@@ -24,3 +24,8 @@ def test_there_is_no_forecast_on_the_first_day():
 def test_a_nightly_backup_or_one_large_copy_is_no_trend():
     assert days_left(lambda hour: 50 * GIB * (hour % 24 == 2), 168) is None
     assert days_left(lambda hour: 50 * GIB * (hour > 160), 168) is None
+
+
+def test_a_forecast_begins_with_24_samples_and_reaches_a_year_ahead():
+    assert [days_left(lambda hour: hour, hours, 240) for hours in (23, 24)] == [None, 10]
+    assert [forecast.days_until_full(*each) for each in ((365, 1), (366, 1), (9, -1))] == [365, None, None]

@@ -6,7 +6,7 @@ import pytest
 
 from cluster.errors import Conflict, InvalidInput
 from cluster.storage.definition import storages
-from cluster.storage.names import Place, file_name, folder_of, free_name, name_of_file, place_of
+from cluster.storage.names import Place, file_name, folder_of, free_name, name_at, name_of_file, place_of, volume_id
 
 
 @pytest.mark.parametrize(
@@ -70,3 +70,21 @@ def test_an_uploaded_file_is_called_so_that_nothing_has_to_quote_it() -> None:
     for content, given in (("iso", "a.exe"), ("iso", ".iso"), ("iso", "x" * 300 + ".iso"), ("vztmpl", "a.iso")):
         with pytest.raises(InvalidInput):
             file_name(content, given)
+
+
+def test_a_path_belongs_to_the_volume_that_contains_it() -> None:
+    storage = storages(b"dir: data\n\tpath /srv\n")[1]
+    for path, name in {
+        "/srv/dump/a.disks/disk-0": "backup/a.disks",
+        "/srv/images/1/a.subvol/etc/b.raw": "1/a.subvol",
+        "/srv/template/cache/a.tar.xz": "vztmpl/a.tar.xz",
+        "/srv/images2/1/a.raw": "",
+    }.items():
+        assert name_at(storage, path) == name
+
+
+def test_a_linked_clone_names_its_base_except_on_lvm() -> None:
+    folder, rbd, thin = storages(b"dir: a\n\tpath /a\n\nrbd: b\n\nlvmthin: c\n")[1:]
+    assert volume_id(folder, 1, "vm-1-a", "qcow2", "a:9/base-9-a.raw") == "a:9/base-9-a.raw/1/vm-1-a.qcow2"
+    assert volume_id(rbd, 1, "vm-1-a", "raw", "b:base-9-a") == "b:base-9-a/vm-1-a"
+    assert volume_id(thin, 1, "vm-1-a", "raw", "c:base-9-a") == "c:vm-1-a"

@@ -61,3 +61,17 @@ def test_files_that_were_copied_from_another_system_are_read(encoding, line_end)
     files = {path: text.replace("\n", line_end).encode(encoding) for path, text in texts.items()}
     found = with_secrets(storages(b"rbd: vms\n\tusername quire\n")[1], files.get, "").properties
     assert (found[KEYRING], found["monhost"]) == (KEY, "192.0.2.1")
+
+
+def test_each_secret_has_the_file_and_the_form_of_proxmox_ve():
+    for kind, settings, key, value, path, text in (
+        ("cifs", "", "password", " a=b", "priv/storage/nas.pw", "password= a=b\n"),
+        ("cephfs", "", KEYRING, KEY, "priv/ceph/nas.secret", f"{KEY}\n"),
+        ("dir", "\trestic-repository /r\n", "password", "password=a", "priv/storage/nas.pw", "password=a\n"),
+        ("dir", "\trestic-repository /r\n", "secret-key", "k", "priv/storage/nas.key", "k\n"),
+    ):
+        assert stored_form(kind, key, value, {}) == text.encode()
+        storage = storages(f"{kind}: nas\n{settings}".encode())[1]
+        assert with_secrets(storage, {path: text.encode()}.get, "").properties[key] == value
+    with pytest.raises(InvalidInput):
+        stored_form("cifs", "password", "a\nusername=b", {})

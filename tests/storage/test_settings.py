@@ -107,3 +107,54 @@ def test_stored_values_can_be_repeated_or_deleted_even_if_they_are_invalid():
 def test_an_edit_corrects_the_spelling_of_a_stored_value():
     data = edits.changed(b"zfspool: tank\n\tpool tank\n\tmountpoint /tank/\n", "tank", {"mountpoint": "/tank"}, ())
     assert storages(data)[1].properties["mountpoint"] == "/tank"
+
+
+def outcome(act, *given):
+    try:
+        return bool(act(*given))
+    except InvalidInput:
+        return False
+
+
+def test_the_values_on_both_sides_of_each_rule():
+    for kind, key, accepted, refused in (
+        ("nfs", "server", "fd00::1 192.0.2.1 a-1.b", "[fd00::1] -a a..b"),
+        ("cifs", "options", "seal,noperm", "seal,Password=a credentials=/a secret=a conf=/a"),
+        ("cifs", "smbversion", "default 2.0 2.1 3 3.0 3.11", "1.0 3.1"),
+        ("dir", "max-protected-backups", "-1 0", "-2"),
+        ("dir", "preallocation", "off metadata falloc full", "on"),
+        ("dir", "prune-backups", "keep-hourly=1,keep-weekly=2,keep-monthly=3,keep-yearly=0", "keep-all=2 keep-last"),
+        ("dir", "bwlimit", "5 clone=1,default=2,migration=3,restore=4", "backup=1 -1"),
+        ("dir", "restic-repository", "/r sftp:al@nas:/r s3:https://nas/r", "r sftp:-o:/r rclone:a"),
+        ("zfspool", "blocksize", "512 16M", "256"),
+        ("zfspool", "pool", "tank/a:b", "tank/.. tank/ 1tank"),
+        ("zfspool", "content", "images,rootdir none", "iso"),
+    ):
+        values = f"{accepted} {refused}".split()
+        assert [each for each in values if outcome(added, kind, key, each)] == accepted.split()
+
+
+def test_the_location_of_a_storages_data_cannot_be_changed():
+    for kind, fixed, editable in (
+        ("nfs", "server=a export=/a", "options=ro"),
+        ("cifs", "server=a share=a subdir=/a", "username=a domain=a"),
+        ("cephfs", "fs-name=a subdir=/a", "monhost=a fuse=1"),
+        ("rbd", "pool=a namespace=a", "data-pool=a username=a krbd=1"),
+        ("zfspool", "pool=a", "sparse=1 mountpoint=/a"),
+        ("lvmthin", "vgname=a thinpool=a", "disable=1"),
+        ("dir", "path=/a restic-repository=/a", "shared=1"),
+    ):
+        data, changes = f"{kind}: nas\n".encode(), f"{fixed} {editable}".split()
+        possible = [each for each in changes if outcome(edits.changed, data, "nas", dict([each.split("=")]), ())]
+        assert possible == editable.split()
+
+
+def test_what_each_type_can_do_by_default():
+    for kind, expected in {
+        "dir": (True, "images,rootdir", True), "nfs": (True, "images", False), "cifs": (True, "images", False),
+        "cephfs": (True, "backup", False), "rbd": (True, "images", False),
+        "zfspool": (False, "images,rootdir", True), "lvmthin": (False, "images,rootdir", False),
+    }.items():  # fmt: skip
+        found = storages(f"{kind}: nas\n\tshared 1\n\tformat qcow2\n".encode())[1]
+        assert (found.shared, ",".join(found.content), found.can.replicates) == expected
+        assert found.format == ("raw" if kind in ("rbd", "zfspool", "lvmthin") else "qcow2")
