@@ -52,3 +52,8 @@ def test_what_was_typed_comes_out_however_the_bytes_were_cut(typed: list[str], s
 def test_a_stranger_and_what_is_no_message_are_refused(said: bytes) -> None:
     with pytest.raises(InvalidInput):
         TerminalMessages(GREETING).feed(said)
+
+
+def test_a_size_has_columns_before_rows() -> None:
+    messages = TerminalMessages()
+    assert (messages.feed(b"1:132:43:"), messages.size) == (b"", (132, 43))

@@ -25,3 +25,7 @@ def test_an_id_that_was_told_lately_is_told_again_when_no_other_is_left() -> Non
     assert [ids.next_free({201}, 0.0, range(200, 202)) for _ in range(2)] == [200, 200]
     with pytest.raises(NotFound, match="IDs from 200 to 201 are in use"):
         ids.next_free({200, 201}, 0.0, range(200, 202))
+
+
+def test_an_id_in_the_trash_is_handed_out_last() -> None:
+    assert [Identifiers().next_free(taken, 0.0, range(200, 202), {200}) for taken in ((), {201})] == [201, 200]
