@@ -1,0 +1,72 @@
+"""Sign-in and realm sync against ldap3's directory in memory, which opens no socket."""
+
+import ssl
+from functools import partial
+
+import ldap3
+import pytest
+
+from cluster.node.access import ldap
+from cluster.node.access.ldap_reader import Reader
+
+REALM = {"base_dn": "dc=x", "user_attr": "uid", "bind_dn": "cn=reader,dc=x"}
+SECRET = b"reads\n"
+ENTRIES = {
+    "cn=reader,dc=x": {"objectClass": "account", "userPassword": "reads", "uid": "reader"},
+    "cn=Ann,dc=x": {"objectClass": "person", "uid": "ann", "userPassword": "a", "mail": "ann@x.test", "l": "Oslo"},
+    "cn=Ben,dc=x": {"objectClass": "posixaccount", "uid": "ben", "userPassword": "b", "sAMAccountName": "benny"},
+    "cn=One,ou=twins,dc=x": {"objectClass": "account", "uid": "twin", "userPassword": "t"},
+    "cn=Two,ou=twins,dc=x": {"objectClass": "account", "uid": "twin", "userPassword": "t"},
+    "cn=staff,ou=teams,dc=x": {"objectClass": "groupOfNames", "member": ["CN=ann,dc=x", "cn=Gone,dc=x"], "o": "crew"},
+    "cn=ops,dc=x": {"objectClass": "group", "uniqueMember": "cn=Ann,dc=x", "memberUid": "ben"},
+    "cn=two words,dc=x": {"objectClass": "group", "memberUid": "ben"},
+}
+
+
+@pytest.fixture
+def directory(monkeypatch):
+    server, connection = ldap3.Server("ldap.invalid"), partial(ldap3.Connection, client_strategy=ldap3.MOCK_SYNC)
+    for name, attributes in ENTRIES.items():
+        connection(server).strategy.add_entry(name, attributes)
+    monkeypatch.setattr(ldap3, "Connection", connection)
+    monkeypatch.setattr(ldap, "servers", lambda settings, authorities: [server])
+
+
+def test_a_user_signs_in_as_the_only_entry_that_matches(directory):
+    for name, password, more, expected in (
+        ("ann", "a", "", True), ("ann", "b", "", False), ("twin", "t", "", False), ("nobody", "a", "", False),
+        ("ann", "a", "l=Oslo", True), ("ann", "a", "(l=Oslo)", True), ("ben", "b", "l=Oslo", False),
+    ):  # fmt: skip
+        assert ldap.is_right(REALM | {"filter": more}, "ldap", SECRET, name, password) == expected, (name, more)
+
+
+def test_a_sync_reads_users_their_attributes_and_three_kinds_of_membership(directory):
+    reader = Reader("corp", "ldap", REALM | {"sync_attributes": "email=mail, comment=l, other=uid"})
+    found = reader.read(SECRET, None)
+    assert found.users == {"ann@corp": {"email": "ann@x.test", "comment": "Oslo"}, "ben@corp": {}}
+    assert found.groups == {"staff-corp": {"ann@corp"}, "ops-corp": {"ann@corp", "ben@corp"}}
+    assert reader.skipped == ["two words-corp"]
+
+
+def test_a_sync_follows_the_realms_filters_and_its_type(directory):
+    settings = REALM | {"filter": "l=Oslo", "group_dn": "ou=teams,dc=x", "group_name_attr": "o"}
+    found = Reader("corp", "ldap", settings).read(SECRET, None)
+    assert (list(found.users), found.groups) == (["ann@corp"], {"crew-corp": {"ann@corp"}})
+    found = Reader("corp", "ad", REALM | {"user_attr": "", "group_filter": "(cn=ops)"}).read(SECRET, None)
+    assert (list(found.users), list(found.groups)) == (["benny@corp"], ["ops-corp"])
+
+
+def test_active_directory_adds_the_domain_only_to_a_plain_name():
+    assert [ldap.principal(name, "x.test") for name in ("ann", "ann@y.test")] == ["ann@x.test", "ann@y.test"]
+
+
+def test_certificates_are_verified_unless_the_realm_turns_that_off(tmp_path):
+    required = {"validate": ssl.CERT_REQUIRED}
+    for settings, expected in (
+        ({}, required),
+        ({"verify": "0"}, {"validate": ssl.CERT_NONE}),
+        ({"verify": "1", "capath": str(tmp_path)}, required | {"ca_certs_path": str(tmp_path)}),
+        ({"capath": f"{tmp_path}/ca.pem"}, required | {"ca_certs_file": f"{tmp_path}/ca.pem"}),
+        ({"capath": "/etc/pve/ca.pem"}, required | {"ca_certs_data": "PEM"}),
+    ):
+        assert {key: value for key, value in ldap._trust(settings, b"PEM").items() if value is not None} == expected
