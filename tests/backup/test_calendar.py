@@ -71,3 +71,24 @@ def test_a_midnight_that_does_not_exist_loses_no_day() -> None:
 
 def test_nothing_comes_after_the_end_of_the_calendar() -> None:
     assert read_event("*").next_after(2**62, UTC) is None
+
+
+def test_a_weekday_range_includes_both_ends_and_wraps_past_sunday():
+    week = ["mon", "tue", "wed", "thu", "fri", "sat", "sun"] * 2
+    for first in range(7):
+        for length in range(1, 8):
+            names = week[first : first + length]
+            moments = islice(read_event(f"{names[0]}..{names[-1]}").moments_after(0, UTC), 2 * length)
+            assert sorted(f"{datetime.fromtimestamp(each, UTC):%a}".lower() for each in moments) == sorted(2 * names)
+    assert read_event("Saturday..Monday,wednesday") == read_event("mon,wed,sat,sun")
+
+
+def test_each_shorthand_means_what_it_does_in_systemd():
+    for short, full in {
+        "minutely": "*-*-* *:*:00", "hourly": "*-*-* *:00:00", "daily": "*-*-* 00:00:00",
+        "weekly": "Mon *-*-* 00:00:00", "monthly": "*-*-01 00:00:00", "quarterly": "*-01,04,07,10-01 00:00:00",
+        "semiannually": "*-01,07-01 00:00:00", "yearly": "*-01-01 00:00:00", "annually": "*-01-01 00:00:00",
+        "7..9:5/27": "7,8,9:5,32,59", "*-*/15": "*-1,16,31", "1..9/4:0": "1,5,9:0",
+    }.items():  # fmt: skip
+        assert read_event(short) == read_event(full), short
+    assert list(islice(read_event("23:59:10,59").moments_after(86_350, UTC), 2)) == [86_399, 172_750]

@@ -27,3 +27,10 @@ def test_a_copy_that_cannot_be_finished_leaves_nothing_and_removes_nothing(tmp_p
     with pytest.raises(IsADirectoryError):
         put(tmp_path, "alpha", NOW_S + DAY_S, b"store", {"keep-last": 1})
     assert set(tmp_path.iterdir()) == {old, new}
+
+
+def test_retention_counts_encrypted_backups_and_spares_those_of_a_corrected_clock(tmp_path):
+    old, shifted, _ = (Path(put(tmp_path, "alpha", NOW_S + at, b"", {}, ".age")["file"]).name for at in (0, 1, 2))
+    found = put(tmp_path, "alpha", NOW_S + 100, b"", {"keep-last": 2}, shifts_s={shifted: 50})
+    assert found["removed"] == [old] and old.endswith(".db.gz.age")
+    assert [time_s - NOW_S for _, time_s in found["kept"]] == [1, 2, 100]

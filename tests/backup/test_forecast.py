@@ -43,3 +43,12 @@ def test_the_preview_keeps_the_days_that_pruning_every_run_would(schedule: str, 
 
 def test_a_schedule_that_never_came_leaves_nothing() -> None:
     assert left_by(read_event("02-30"), {"keep-last": 3}, NOW_S, UTC) == []
+
+
+def test_runs_include_the_end_and_are_at_least_a_minute_apart():
+    assert list(runs(read_event("*:*:0,30"), 0, 120, UTC)) == [30, 60, 120]
+
+
+def test_the_preview_lists_pruned_backups_back_to_the_oldest_kept_one():
+    found = left_by(read_event("12:00"), {"keep-daily": 1, "keep-weekly": 1}, NOW_S, UTC)  # on a Wednesday
+    assert found == [(NOW_S - (3 - at) * 86_400, by) for at, by in enumerate(["keep-weekly", "", "", "keep-daily"])]

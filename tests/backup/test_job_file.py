@@ -146,3 +146,60 @@ def test_disks_are_saved_unless_they_say_no_and_mount_points_only_if_they_say_ye
         mp1="a:4,mp=/b,backup=1", mp2="/srv,mp=/c,backup=1",
     )  # fmt: skip
     assert [row["name"] for row in coverage.volumes(both) if row["included"]] == ["a:4", "a:2", "a:0"]
+
+
+def test_each_status_and_restore_test_has_its_documented_limit():
+    proven, off = guest(100, record=Record(GOOD, drill=drill(0), proof=drill(0))), Job("drill", "", {"enabled": "0"})
+    for one, jobs, file, now_s, expected in (
+        (proven, [job()], JobFile(), 14 * DAY_S - 1, "proven"),
+        (proven, [job()], JobFile(), 14 * DAY_S, "unproven"),
+        (proven, [job()], JobFile(drill=off), 14 * DAY_S, "saved"),
+        (proven, [job(schedule="never")], JobFile(), 0, "no-job"),
+        (proven, [], JobFile(excuses={100: "scratch"}), 0, "excused"),
+        (guest(100), [job()], JobFile(excuses={100: "scratch"}), 0, "no-backup"),
+        (guest(100, record=Record(GOOD), template="1"), [job()], JobFile(), 0, "saved"),
+    ):
+        assert coverage.standing(one, jobs, file, now_s) == expected
+    failed = guest(101, record=Record(GOOD, drill=drill(DAY_S, "failed")))
+    assert [coverage.to_drill([failed, proven], {}, 6 * DAY_S + late) for late in (-1, 0)] == [
+        [failed], [proven, failed],
+    ]  # fmt: skip
+    assert job_file.read(b"drill: nightly\n\tenabled 0\n").drill.values == {
+        "schedule": "04:00", "window": "120", "enabled": "0",
+    }  # fmt: skip
+
+
+def test_volumes_have_the_reasons_of_the_api_and_the_first_backup_is_estimated_at_100_mib_s():
+    vm = guest(100, scsi0="a:0,size=1000M", scsi1="a:1,backup=no,size=9G", virtio0="a:2,backup=1,size=500M")
+    container = guest(101, rootfs="volume=a:3", mp0="a:4,backup=0", mp1="a:5,backup=1", mp2="/srv,backup=1")
+    assert [tuple(row.values()) for each in (vm, container) for row in coverage.volumes(each)] == [
+        ("100:scsi0", "a:0", 1, "backup=yes"), ("100:scsi1", "a:1", 0, "backup=no"),
+        ("100:virtio0", "a:2", 1, "backup=yes"), ("101:mp0", "a:4", 0, "disabled"), ("101:mp1", "a:5", 1, "enabled"),
+        ("101:mp2", "/srv", 0, "not a volume"), ("101:rootfs", "a:3", 1, "rootfs"),
+    ]  # fmt: skip
+    assert [coverage.backup_lasts_s(each) for each in (vm, guest(100, record=Record(GOOD)))] == [15, 60]
+
+
+def test_an_exclusion_never_widens_a_job_by_pool_or_tag():
+    guests = [guest(100, pool="lab", tags="Gold"), guest(101, pool="lab", tags="db gold"), guest(102)]
+    for key, value in (("pool", "lab"), ("tag", "gold")):
+        assert coverage.selected(job(**{key: value}, exclude="100"), guests, {}) == [guests[1]]
+        data = job_file.without_guest(f"vzdump: one\n\t{key} {value}\n\texclude 100\n".encode(), 100)
+        assert job_file.read(data).jobs["one"].values == {key: value}
+        assert job_file.changed(job(all="1", exclude="100").values, {key: value}) == job(**{key: value}).values
+
+
+def test_a_job_for_the_cluster_configuration_outlives_its_last_guest():
+    data = job_file.without_guest(b"vzdump: one\n\tvmid 100\n\tcluster-store 1\n", 100)
+    assert job_file.read(data).jobs["one"].values == {"cluster-store": "1"}
+
+
+def test_an_encrypted_job_is_stored_so_that_an_older_release_writes_no_plain_backup():
+    values = {"cluster-store": "1", "cluster-store-recipients": "age1"}
+    data = job_file.written(b"", JOB, "one", values)
+    assert data == b"vzdump: one\n\tcluster-store-recipients age1\n"
+    assert job_file.read(data).jobs["one"].values == values
+    job_file.check_job(job(**values))
+    for wrong in ({"all": "0"}, {"all": "1", "cluster-store-recipients": "age1"}):
+        with pytest.raises(InvalidInput):
+            job_file.check_job(job(**wrong))

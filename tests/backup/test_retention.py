@@ -62,3 +62,25 @@ def test_what_is_no_retention_is_refused_for_its_field(text: str) -> None:
     with pytest.raises(InvalidInput) as refused:
         read_retention(text)
     assert list(refused.value.fields) == ["prune-backups"]
+
+
+def test_a_backup_from_the_future_is_kept_and_not_counted():
+    backups = [Dated("old", "a", 10), Dated("new", "a", 20), Dated("ahead", "a", 1061)]
+    assert marks(backups, {"keep-last": 1}, UTC, 1000) == {"old": "remove", "new": "keep", "ahead": "keep"}
+    assert marks(backups, {"keep-last": 1}, UTC, 1001) == {"old": "remove", "new": "remove", "ahead": "keep"}
+
+
+def test_after_a_clock_correction_the_newest_by_either_date_is_kept():
+    backups = [Dated("old", "a", 100), Dated("written", "a", 300), Dated("corrected", "a", 200, shift_s=150)]
+    assert marks(backups, {"keep-last": 1}, UTC) == {"old": "remove", "written": "keep", "corrected": "keep"}
+
+
+def test_the_options_apply_from_the_shortest_period_to_the_longest():
+    backups = of(
+        "2026-03-18T12:30", "2026-03-18T12:10", "2026-03-18T11:00", "2026-03-18T10:00", "2026-03-17T10:00",
+        "2026-03-16T10:00", "2026-03-15T10:00", "2026-03-01T10:00", "2026-02-28T10:00", "2026-01-01T10:00",
+        "2025-12-01T10:00", "2024-12-01T10:00",
+    )  # fmt: skip
+    options = [f"keep-{each}" for each in ("last", "hourly", "daily", "weekly", "monthly", "yearly")]
+    kept = kept_by(backups, dict.fromkeys(reversed(options), 1), UTC)
+    assert [kept.get(each.name) for each in backups] == [each for option in options for each in (option, None)]

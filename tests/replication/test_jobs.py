@@ -12,6 +12,7 @@ from cluster.guests.keys import Kind
 from cluster.replication import jobs, volumes
 from cluster.replication.records import Outcome
 from cluster.replication.schedule import next_run_s
+from cluster.storage.definition import storages
 
 FILE = b"""# kept by hand
 local: 101-1
@@ -107,3 +108,47 @@ def test_a_recovered_container_keeps_its_volumes_and_folders_of_the_host() -> No
     text = b"mp0: /srv,mp=/srv\nmp1: local:100/vm-100-disk-1.raw,mp=/a\nrootfs: local:100/vm-100-disk-0.raw\n"
     config = parse(text, Kind.CONTAINER)
     assert volumes.recover(config, ()) == [] and render(config) == text
+
+
+def test_settings_are_stored_and_deleted_and_the_default_schedule_is_every_15_minutes():
+    job = jobs.changed(jobs.find(jobs.read_jobs(FILE), "100-00"), {"rate": "1", "skip_verify": "1"}, ["schedule"])
+    assert jobs.api_settings(job) == {
+        "id": "100-0", "type": "local", "guest": 100, "jobnum": 0, "target": "beta", "rate": 1, "skip_verify": 1,
+    }  # fmt: skip
+    for one, last, due_s in (
+        (job, Outcome(NOON_S), NOON_S + 900), (job, Outcome(NOON_S, 60), NOON_S + 900), (job, Outcome(NOON_S, 61), 0),
+        (job.with_(schedule="often"), Outcome(NOON_S), 0), (jobs.changed(job, {"remove_job": "full"}), Outcome(), None),
+    ):  # fmt: skip
+        assert next_run_s(one, last, NOON_S, is_whole=True, zone=UTC) == due_s
+
+
+def test_a_foreign_disk_or_a_directory_blocks_replication_and_a_shared_disk_is_skipped():
+    own = b"scsi0: a:vm-100-disk-0,ro=1\nscsi1: a:vm-100-disk-1,shared=1\ntpmstate0: a:vm-100-disk-2\n"
+    copied = volumes.copied_disks(parse(own), 100, ())
+    assert {disk.key: disk.is_written for disk in copied} == {"scsi0": False, "tpmstate0": False}
+    for config in (
+        parse(b"scsi0: a:vm-101-disk-0\n"),
+        parse(b"rootfs: a:100/subvol-100-disk-0.subvol\n", Kind.CONTAINER),
+    ):
+        with pytest.raises(Conflict, match="not owned"):
+            volumes.copied_disks(config, 100, ())
+
+
+def test_disks_replicate_as_files_or_on_a_single_zfs_storage():
+    text = b"zfspool: tank\n\tpool tank\n\ndir: data\n\tpath /data\n\nlvmthin: thin\n\tvgname a\n\tthinpool b\n"
+    by_name = {each.name: each for each in storages(text)}
+
+    def storage(*names):
+        disks = [volumes.LocalDisk("scsi0", f"{name}:vm-100-disk-0", True, True) for name in names]
+        return volumes.zfs_storage(disks, by_name.get)
+
+    assert (storage("tank", "tank"), storage("data", "local")) == ("tank", "")
+    for names in (["data", "tank"], ["thin"]):
+        with pytest.raises(Conflict):
+            storage(*names)
+
+
+def test_recovery_keeps_surviving_volumes_and_backup_locks_and_drops_lost_pending_disks():
+    kept = b"lock: backup\nunused0: a:vm-100-disk-1\n"
+    config = parse(kept + b"\n[PENDING]\nscsi1: a:vm-100-disk-2\n")
+    assert len(volumes.recover(config, (), {"a:vm-100-disk-1"})) == 1 and render(config) == kept

@@ -89,3 +89,21 @@ def test_an_invalid_schedule_is_refused_and_does_not_run_from_an_edited_file(wro
 
 def test_the_longest_name_gives_a_valid_snapshot_name():
     assert configs.is_snapshot_name(runs.name_at(schedule("a" * 23), 0))
+
+
+def test_a_name_ends_with_the_time_in_utc():
+    assert runs.name_at(schedule(), 33 * 24 * HOUR + 15 * HOUR + 4 * 60 + 5) == "auto-19700203T150405Z"
+
+
+def test_a_disabled_schedule_is_not_due_and_a_run_up_to_a_minute_ahead_counts():
+    assert not runs.is_due(schedule(disable="1"), [], HOUR, UTC)
+    assert [runs.is_due(schedule(), [HOUR + ahead], HOUR, UTC) for ahead in (60, 61)] == [False, True]
+
+
+def test_a_schedule_is_satisfied_until_its_next_run_unless_expired_snapshots_remain():
+    config, auto, until = configs.GuestConfig(), schedule(), []
+    for hour in (1, 2, 3):
+        until.append(runs.satisfied_until(auto, config, UTC, {}))
+        take(config, f"at{hour}", hour * HOUR, auto)
+    assert [*until, runs.satisfied_until(auto, config, UTC, {})] == [0, 2 * HOUR, 3 * HOUR, 0]
+    assert runs.expired(auto, config, "at3", UTC, {"at1": HOUR + 60}) == []  # the clock was corrected
