@@ -50,3 +50,20 @@ def test_an_outage_resolves_nothing():
     assert [each.key for each in found] == ["ceph-health/ceph:OSD_DOWN", "storage-health/ceph:UNREACHABLE"]
     assert alerts.update(degraded, "", 999, is_busy=False) == found[:1]
     assert alerts.update(Answers().maps(), "", 1000, is_busy=False) == ()
+
+
+def test_errors_wait_30_seconds_warnings_a_minute_and_planned_work_30_minutes():
+    for answers, is_busy, hold_s in (
+        (Answers().warn("OSD_FULL", severity="HEALTH_ERR"), False, 30), (Answers().stop(1), False, 60),
+        (Answers().stop(1), True, 1800), (Answers().stop(1).stop(2).warn("MGR_DOWN"), True, 60),
+    ):  # fmt: skip
+        assert len(raised(answers, hold_s - 1, is_busy=is_busy)) < len(raised(answers, hold_s, is_busy=is_busy))
+
+
+def test_an_alert_names_only_the_affected_monitors_hosts_and_osds():
+    answers = Answers().stop(1).warn("MON_DOWN").warn("OSD_HOST_DOWN").warn("OSD_NEARFULL")
+    answers["mon dump"]["quorum"] = [0, 1]
+    answers["osd df"]["nodes"][0]["kb_used"] = 9 * (1 << 30) // 10
+    found = raised(answers)
+    for code, name in (("MON_DOWN", "node2"), ("OSD_HOST_DOWN", "node1"), ("OSD_NEARFULL", "osd.0")):
+        assert f"({name})" in found[f"ceph-health/ceph:{code}"]

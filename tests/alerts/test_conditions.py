@@ -101,3 +101,14 @@ def test_a_witness_that_is_gone_for_a_while_has_one_name_on_every_node() -> None
 def test_lowered_votes_do_not_resolve_a_lost_quorum():
     alone = replace(WELL, quorum=Quorum(True, 1, 1, 1), store=replace(STORE, writable=False))
     assert keys(replace(alone, lowered=LoweredVotes(1, 2, 0.0, "root@pam"))) == ["quorum-lost/alpha"]
+
+
+def test_clock_certificate_disk_and_qdevice_alerts_begin_at_their_thresholds():
+    for apart_s, expected in ((10, []), (-10, []), (10.5, ["clock/beta"]), (-10.5, ["clock/beta"])):
+        assert keys(replace(WELL, nodes=(ALPHA, replace(BETA, clock_apart_s=apart_s)))) == expected
+    assert keys(WELL, Facts(1000.0, 94.9, 14.0)) == keys(with_link(LinkState(2, 0, True, 10_000))) == []
+    raised = [bool(conditions(WELL, Facts(0, percent), THRESHOLDS, {"disk/alpha"})) for percent in (92.9, 93)]
+    assert raised == [False, True]
+    seen = (("alpha", WitnessSeen(True, "Connecting", False, 0)),)
+    state = replace(WELL, witness=WitnessState("10.0.0.9", "ffsplit", 1, 0, seen=seen))
+    assert [keys(state, Facts(now_s)) for now_s in (14.9, 15)] == [[], ["witness-gone/10.0.0.9"]]

@@ -153,3 +153,12 @@ def test_a_lasting_problem_of_another_partition_is_not_resolved_when_the_partiti
     there.turn(GONE, seconds=10)
     here.nodes["alpha"].hear(there.nodes["beta"].marks.values())
     assert here.turn(GONE, seconds=60) == []
+
+
+def test_an_alert_that_had_no_target_is_sent_again_once_it_has_one():
+    for unrouted, has_target in ((True, True), (True, False), (False, True)):
+        here = Cluster("alpha")
+        (send,) = here.turn(GONE, seconds=10, finish=False)
+        here.nodes["alpha"].done(send, True, here.now_s, unrouted=unrouted)
+        here.nodes["alpha"].reroute(lambda _, has_target=has_target: has_target, here.now_s)
+        assert len(here.turn(GONE, seconds=10)) == (unrouted and has_target)

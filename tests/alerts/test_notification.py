@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Send
-from cluster.alerts.notification import LINES_MAX, grouped
+from cluster.alerts.notification import LINES_MAX, grouped, shortened
 
 
 def due(kind: str, node: str, word: str = "raised") -> Send:
@@ -34,3 +34,11 @@ def test_a_message_has_no_more_lines_than_can_be_read() -> None:
     (message,) = grouped([due("latency", f"n{number:02}") for number in range(LINES_MAX + 12)])
     assert len(message.text(lambda _: "").splitlines()) == LINES_MAX + 1
     assert message.text(lambda _: "").endswith("And 12 more.")
+
+
+def test_a_long_text_is_cut_between_lines_or_characters_and_stays_within_its_limit():
+    text = "first\nsecond\nthe third line"
+    assert [shortened(text, "url", limit) for limit in (27, 26, 21)] == [
+        text.encode(), b"first\nsecond\nMore: url", b"first\nMore: url",
+    ]  # fmt: skip
+    assert shortened("ä" * 9, "", 9).decode() == "ää\n…"

@@ -6,6 +6,7 @@ import json
 
 import pytest
 
+from cluster.alerts import settings
 from cluster.alerts.condition import Condition
 from cluster.alerts.settings import TEMPLATE, VALUES, check, fill, read
 from cluster.errors import InvalidInput
@@ -68,3 +69,50 @@ def test_a_damaged_file_is_no_settings_and_the_usual_thresholds() -> None:
     assert read(b"\x00\xffnonsense").sections == ()
     assert read(None).thresholds["latency"] == 10
     assert read(b"rule: latency\n\tthreshold 25\n").thresholds["latency"] == 25
+
+
+def test_a_rule_overrides_only_its_own_documented_default():
+    found = read(b"rule: guest-cpu\n\tthreshold 80\n\tduration 30\nrule: disk\n\tdisable\n\tseverity info\n")
+    assert read(None).thresholds == {
+        "latency": 10, "disk": 95, "storage-full": 90, "certificate": 14, "clock": 10, "node-cpu": 90,
+        "node-memory": 95, "guest-cpu": 95, "guest-memory": 90, "guest-filesystem": 90,
+    }  # fmt: skip
+    assert found.thresholds == read(None).thresholds | {"guest-cpu": 80}
+    assert found.durations == {"node-cpu": 15, "node-memory": 15, "guest-cpu": 30, "guest-memory": 15}
+    assert [(found.is_off(kind), found.severity(kind)) for kind in ("disk", "guest-cpu", "quorum-lost")] == [
+        (True, "info"), (False, "warning"), (False, "critical"),
+    ]  # fmt: skip
+
+
+def test_each_value_is_checked_at_its_limits():
+    for kind, name, key, valid, invalid in (
+        ("rule", "node-cpu", "threshold", "100", "101"), ("rule", "node-cpu", "threshold", "1", "0"),
+        ("rule", "node-cpu", "duration", "1440", "1441"), ("rule", "latency", "threshold", "500", "5.5"),
+        ("rule", "disk", "severity", "critical", "error"), ("silence", "s", "about", "disk", "disks"),
+        ("silence", "s", "vmid", "100", "web"), ("smtp", "s", "mode", "insecure", "ssl"),
+        ("smtp", "s", "server", "fd00::1", "a/b"), ("smtp", "s", "from", "a@b", "a@b,c@d"),
+        ("smtp", "s", "to", "a@b, c@d", "a@b,c"), ("ntfy", "s", "pool", "a/b,c", ","),
+        ("ntfy", "s", "min-severity", "info", "all"), ("ntfy", "s", "url", "http://a:1", "http://a:0"),
+    ):  # fmt: skip
+        assert [key in faults(kind, name, **{key: each}) for each in (valid, invalid)] == [False, True], key
+    assert set(faults("rule", "guest-filesystem", duration="5")) == {"duration"}
+
+
+def test_the_smtp_port_follows_the_encryption():
+    for given, mode, port in (
+        ({}, "starttls", "587"), ({"mode": "tls"}, "tls", "465"), ({"mode": "insecure"}, "insecure", "25"),
+        ({"port": "2525"}, "starttls", "2525"),
+    ):  # fmt: skip
+        assert settings.addresses(Section("smtp", "s", given | {"server": "M.example"})) == {(mode, "m.example", port)}
+
+
+def test_a_silence_for_a_guest_covers_no_other_and_is_deleted_with_it():
+    other = b"silence: b\n\tuntil 9\n\tvmid 1000\n"
+    data = b"silence: a\n\tuntil 9\n\tvmid 100\n\n" + other
+    alerts = [Condition(key, "guest-cpu", "beta", "") for key in ("guest-cpu/100", "guest-cpu/101", "node-cpu/beta")]
+    assert [read(data).is_silenced(each, 1) for each in alerts] == [True, False, False]
+    assert settings.without_guest(data, 100) == other
+
+
+def test_a_node_that_leaves_disables_only_its_heartbeats():
+    assert settings.with_disabled_heartbeats(b"heartbeat: a\nntfy: a\n") == b"heartbeat: a\n\tdisable 1\nntfy: a\n"

@@ -27,3 +27,15 @@ def test_an_alert_names_the_storage_and_the_cause(state, key, sentence):
 def test_an_alert_clears_only_well_below_its_threshold():
     before = ["storage-full/alpha/thin"]
     assert not raised(89) and raised(89, before) and not raised(87, before)
+
+
+def test_each_cause_begins_at_its_limit():
+    before = ["storage-full/alpha/thin"]
+    assert raised(90) and raised(metadata=0.9) and raised(full_in_days=7) and raised(10, before, full_in_days=9)
+    assert raised(metadata=0.89) == raised(full_in_days=8) == raised(10, before, full_in_days=10) == []
+    assert raised(health="HEALTH_ERR") and not raised(health="HEALTH_WARN")
+
+
+def test_reserved_blocks_are_not_free_and_an_inactive_storage_is_not_judged():
+    states = [StorageState("ext4", True, 0, 100, 86, 9), StorageState("gone", False, 0, 100, 100, 0)]
+    assert [each.key for each in storage_conditions("alpha", states, 90, ())] == ["storage-full/alpha/ext4"]

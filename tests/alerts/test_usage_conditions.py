@@ -5,8 +5,8 @@ import pytest
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher
 from cluster.alerts.settings import Settings
-from cluster.alerts.usage_conditions import Reading, UsageConditions, guest_readings
-from cluster.model import FileSystem, MachineState
+from cluster.alerts.usage_conditions import Reading, UsageConditions, guest_readings, node_readings
+from cluster.model import FileSystem, MachineState, Sample
 from cluster.node.guests.status.file_systems import fullest
 
 
@@ -64,3 +64,25 @@ def test_read_only_media_and_invalid_reports_are_ignored():
 def test_a_ballooned_vm_is_judged_by_the_memory_that_it_has():
     state = MachineState(100, "running", 0, memory=1 << 30, memory_total=1 << 30)
     assert Reading("guest-memory", 1, 100) in guest_readings(state, 1, 4 << 30)
+
+
+def test_each_reading_is_a_share_of_its_own_total():
+    sample = Sample(0, {"cpu": 0.1, "memused": 2, "memtotal": 10})
+    state = MachineState(100, "running", 0, cpu_cores=1.2, memory=4, file_system=FileSystem("/var", 5, 10))
+    assert [*node_readings(sample), *guest_readings(state, 4, 10)] == [
+        Reading("node-cpu", 0.1), Reading("node-memory", 0.2), Reading("guest-cpu", 0.3, 100),
+        Reading("guest-memory", 0.4, 100), Reading("guest-filesystem", 0.5, 100, "/var"),
+    ]  # fmt: skip
+    assert [*node_readings(None), *guest_readings(MachineState(100, "paused", 0), 4, 10)] == []
+
+
+def test_each_kind_is_raised_at_its_threshold_and_only_a_file_system_at_once():
+    for kind, guest_id, percent, word in (
+        ("node-cpu", 0, 90, "CPU"), ("node-memory", 0, 95, "memory"), ("guest-cpu", 100, 95, "CPU"),
+        ("guest-memory", 100, 90, "memory"), ("guest-filesystem", 100, 90, "file system"),
+    ):  # fmt: skip
+        usage, subject = UsageConditions("alpha"), str(guest_id or "alpha")
+        readings = [Reading(kind, percent / 100, guest_id), Reading(kind, (percent - 0.2) / 100, 101)]
+        early, (alert,) = (usage.update(readings, Settings(), now_s, lambda key: False) for now_s in (0, 900))
+        assert bool(early) == (kind == "guest-filesystem") and alert.key == f"{kind}/{subject}"
+        assert all(each in alert.sentence for each in (word, subject, f"{percent} %"))

@@ -104,3 +104,21 @@ def test_a_written_configuration_names_its_task() -> None:
 
 def test_nothing_is_guessed() -> None:
     assert because(GONE) == because(at("alpha", 1, "task-started", "x", "task")) == ""
+
+
+def test_each_effect_is_explained_only_by_an_event_of_the_right_node():
+    for effect, node, code, about, word in (
+        ("node-gone", "alpha", "node-removed", "gamma", "removed"), ("node-gone", "gamma", "engine-lost", "", "engine"),
+        ("node-here", "gamma", "started", "", "started"), ("node-here", "gamma", "link-up", "alpha", "link 1 came up"),
+        ("quorum-gained", "alpha", "node-here", "gamma", "gamma came online"),
+        ("store-read-only", "alpha", "store-trouble", "", "disk"),
+        ("store-writable", "alpha", "store-well", "", "disk"),
+        ("store-read-only", "alpha", "engine-lost", "", "engine"),
+        ("store-writable", "alpha", "quorum-gained", "", "quorum was restored"),
+        ("link-down", "gamma", "link-down", "alpha", "gamma also"),
+        ("task-failed", "alpha", "quorum-lost", "", "quorum was lost"),
+        ("task-failed", "alpha", "node-gone", "gamma", "gamma went offline"),
+    ):  # fmt: skip
+        event = at("alpha", 1000, effect, "gamma", link=1)
+        assert word in because(event, at(node, 940, code, about, link=1)), (effect, code)
+        assert because(event, at(node, 939, code, about, link=1), at("beta", 999, code, "delta", link=1)) == ""

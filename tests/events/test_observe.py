@@ -136,3 +136,20 @@ def test_the_witness_is_noted_when_it_goes_comes_back_and_is_set_up_or_removed()
     assert (event.kind, event.code, event.about) == ("quorum", "witness-gone", "10.0.0.9")
     assert codes(with_witness(False), with_witness()) == ["witness-here"]
     assert codes(with_witness(), with_witness(False, resting=True)) == codes(CLUSTER, with_witness()) == []
+
+
+def test_membership_engine_and_disk_changes_are_recorded_in_both_directions():
+    for other, there, back in (
+        (replace(CLUSTER, nodes=NODES[:1]), ["node-removed"], ["node-added", "node-here"]),
+        (replace(CLUSTER, problem="Corosync ended."), ["engine-lost"], ["engine-back"]),
+        (replace(CLUSTER, store=replace(STORE, trouble="Disk full.")), ["store-trouble"], ["store-well"]),
+    ):
+        assert (codes(CLUSTER, other), codes(other, CLUSTER)) == (there, back)
+    assert codes(replace(CLUSTER, quorum=None), replace(CLUSTER, quorum=Quorum(False, 2, 1, 2))) == []
+
+
+def test_the_routine_writes_of_replication_and_ha_are_not_recorded():
+    routine = ["replication-runs/100-0", "nodes/a/copies/100", "nodes/a/lrm_status", "ha/manager_status",
+               "ha/crm_commands", "ha/decisions/1", "priv/lock/backup/owner"]  # fmt: skip
+    edits = ["replication.cfg", "ha/resources.cfg", "nodes/a/config"]
+    assert [each.about for each in committed(*(change((path, "file")) for path in routine + edits))] == edits
