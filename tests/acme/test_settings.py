@@ -62,3 +62,38 @@ def test_invalid_data_is_refused_without_being_quoted(api, data, reason):
     with pytest.raises(InvalidInput) as raised:
         plugin(data, api)
     assert reason in str(raised.value.fields) and "secret!" not in str(raised.value.fields)
+
+
+def test_domains_and_accounts_are_written_in_their_canonical_form():
+    found = domains.read({"acmedomain5": "plugin=dns,alias=B.example.,domain=a.example", "acmedomain0": "c.example"})
+    assert found == ("default", [Domain("c.example"), Domain("a.example", "dns", "b.example")])
+    assert [str(each) for each in found[1]] == ["c.example", "a.example,alias=b.example,plugin=dns"]
+    assert (
+        domains.canonical_account_line("domains=A.example b.example") == "account=default,domains=a.example;b.example"
+    )
+    for wrong in ({"acme": "account=../le"}, {"acmedomain0": "a.example,alias=b.example"}):
+        with pytest.raises(InvalidInput):
+            domains.read(wrong)
+
+
+def test_a_hook_and_a_key_file_use_files_of_the_host():
+    server = b"NSUPDATE_SERVER=a\n"
+    every = [
+        plugin(b"HOOK=/hook", "hook"),
+        plugin(server + b"nsupdate_key=/key"),
+        plugin(server),
+        *plugins.read(b"").values(),
+    ]
+    assert [plugins.uses_host_files(each) for each in every] == [True, True, False, False]
+
+
+def test_ports_algorithms_and_delays_have_limits():
+    server = plugin(b"NSUPDATE_SERVER=a\nNSUPDATE_SERVER_PORT=65535\nNSUPDATE_KEY_ALGORITHM=HMAC-SHA512")
+    for wrong in (b"SERVER_PORT=65536", b"SERVER_PORT=0", b"KEY_ALGORITHM=sha256", b"KEY_NAME=k", b"SERVER="):
+        with pytest.raises(InvalidInput):
+            plugin(b"NSUPDATE_SERVER=a\nNSUPDATE_" + wrong)
+    delays = [plugins.delay_s(plugins.changed(server, {"validation-delay": each})) for each in ("", "0", "172800")]
+    assert delays == [30, 0, 172800] and plugins.delay_s(plugins.read(b"")["standalone"]) == 0
+    with pytest.raises(InvalidInput):
+        plugins.delay_s(plugins.changed(server, {"validation-delay": "172801"}))
+    assert plugins.changed(server, {"nodes": "alpha; beta"}).properties["nodes"] == "alpha,beta"

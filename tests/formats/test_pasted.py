@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.formats.pasted import STANDARD, URL_SAFE, is_twice, read_code
+from cluster.formats.pasted import STANDARD, URL_SAFE, is_twice, read_code, without_surroundings
 
 CODE = "eyJpcEFkZHJlc3MiOiIxMC4wLjAuMSIsIm5hbWUiOiJhbHBoYSJ9+/"
 
@@ -37,3 +37,10 @@ def test_each_alphabet_keeps_its_own_two_signs() -> None:
 def test_a_code_that_stands_there_twice_is_known() -> None:
     assert is_twice(read_code(f"{CODE}==\n{CODE}==", STANDARD))
     assert not is_twice(CODE) and not is_twice("")
+
+
+def test_one_code_is_found_within_a_message_but_two_are_left_for_the_reader_to_refuse():
+    for code in ("eyJhIjoxfQ", "eyJhIjoxMn0", "eyJhIjoxMjN9"):  # {"a":1}, {"a":12} and {"a":123}
+        assert without_surroundings(f"The keyJoin code: {code[:5]}\n> {code[5:]} Regards") == code
+        for unclear in (f"Use {code} or {code}", f"Use {code}x", f"Use {code[:6]}"):
+            assert without_surroundings(unclear) == unclear
