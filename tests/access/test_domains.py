@@ -132,3 +132,10 @@ def test_a_provider_s_realm_asks_for_no_code_of_ours() -> None:
     with pytest.raises(InvalidInput):
         domains.change(realms, "id", {"tfa": "type=oath"}, ())
     domains.change(realms, "id", {}, ("tfa",))
+
+
+def test_only_a_case_insensitive_realm_accepts_a_unique_name_in_another_case():
+    realms = domains.parse(b"ldap: any\n\tcase-sensitive 0\n\nldap: exact\n\tserver1 a\n")
+    users = ["Ann@any", "Bob@any", "BOB@any", "Ann@exact"]
+    found = [domains.spelled(realms, users, each) for each in ("ann@any", "bob@any", "ann@exact")]
+    assert found == ["Ann@any", "bob@any", "ann@exact"]

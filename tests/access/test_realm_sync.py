@@ -113,3 +113,14 @@ def test_what_is_not_said_is_as_the_realm_has_it(given: dict[str, str], defaults
 def test_what_to_take_over_has_to_be_said(given: dict[str, str]) -> None:
     with pytest.raises(InvalidInput):
         realm_sync.read_options(given, "")
+
+
+def test_expiry_and_enabling_come_from_the_directory_and_invalid_values_are_ignored():
+    made, values = config(), {"expire": "77", "enable": "0", "comment": "a\nb", "lastname": "B"}
+    realm_sync.apply(made, "office", Entries({BOB: values}, {}), SyncOptions("users"))
+    assert made.users[BOB] == User(enabled=False, expire_s=77, lastname="B")
+
+
+def test_only_the_realms_removed_users_lose_their_credentials():
+    for scope, remove, expected in ("users", "entry", [CAROL]), ("groups", "entry", []), ("both", "acl", []):
+        assert realm_sync.vanished(config(), "office", FOUND, SyncOptions(scope, frozenset({remove}))) == expected
