@@ -1,4 +1,4 @@
-"""corosync-qdevice stopped where systemd waits longer for it than we do. What stands for both does not listen."""
+"""Stopping a corosync-qdevice that ignores SIGTERM, and removing its certificates."""
 
 from __future__ import annotations
 
@@ -43,3 +43,13 @@ async def test_a_qdevice_that_does_not_listen_to_systemd_is_killed(
     assert service.is_running()
     await service.stop()
     assert not service.is_running()
+
+
+def test_only_certificates_with_quires_mark_are_removed(tmp_path):
+    (database := tmp_path / "qdevice/net/nssdb").mkdir(parents=True)
+    service = QdeviceService(tmp_path / "corosync.conf", database.parent)
+    service.remove()
+    assert database.exists()
+    (database.parent / "quire-witness").write_text("r1")
+    service.remove()
+    assert list(tmp_path.iterdir()) == []
