@@ -11,6 +11,7 @@ from cluster.availability.master_role import MasterRole
 from cluster.availability.reservations import Purpose, Reservations
 from cluster.availability.status import ACTIVE, NO_REPORT, AgentStatus, Fence, Service, Status
 from cluster.availability.timing import Timing
+from cluster.guests import config, unfinished
 from cluster.node.store.operations import writes
 from cluster.replica.tree import Tree
 from tests.availability.rounds import VM, situation
@@ -78,10 +79,10 @@ def test_a_guest_waits_five_minutes_for_all_of_its_dependencies():
         assert [len(actions(agent, clock_s=each)) for each in (0, 299, 300)] == expected
 
 
-def fenced(config=b"", watchdog_s=4):
+def fenced(content=b"", watchdog_s=4):
     report = AgentStatus(ACTIVE, "active", guards=(VM,), lease_s=12, watchdog_s=watchdog_s)
     more = {status.agent_path("a"): status.render(report), status.agent_path("b"): status.render(NO_REPORT)}
-    more[resources.config_path("a", VM)] = config
+    more[resources.config_path("a", VM)] = content
     files = stored({VM: Service("fence", "a")}, more=more, fences={"a": Fence(1, 0)}, node_status={"a": "fence"})
     inventory = {"a": Host(online=False), "b": Host()}, {VM: Guest("a")}
     return files, MasterRole("b", files), replace(OBSERVED, online=frozenset("b"), inventory=lambda: inventory)
@@ -122,3 +123,34 @@ def test_the_newest_hundred_decisions_are_kept_and_can_be_replayed():
         do(tree, *decisions.record(tree, serial, inputs, []))
     assert [each.serial for each in decisions.history(tree)] == list(range(102, 2, -1))
     assert decisions.describe(*decisions.replay(tree, 102)[1]).startswith("vm:100 moves from a to c.")
+
+
+def test_a_guest_is_not_migrated_with_an_opponent_or_away_from_a_migrating_companion():
+    rule = b"resource-affinity: r\n\tresources vm:100,vm:101\n\taffinity "
+    services, nodes = dict.fromkeys(THREE, STARTED), dict.fromkeys("abc", "online")
+    files = stored(services, more={rules.PATH: rule + b"negative\n"}, node_status=nodes)
+    check = Reservations(files, "a", Purpose.REQUIRED)
+    assert check.separation(100, {101}) and not check.separation(100, {102})
+    unfinished.begin(guest := config.parse(b"", resources.kind_of(VM)), "migrate")
+    guest.special[unfinished.SECTION][unfinished.TARGET] = "c"
+    more = {rules.PATH: rule + b"positive\n", resources.config_path("a", "vm:101"): config.render(guest)}
+    check = Reservations(stored(services, more=more, node_status=nodes), "a", Purpose.REQUIRED)
+    assert check.obstacle(100, "b") and not check.obstacle(100, "c")
+
+
+def test_the_master_converts_the_groups_file_and_keeps_a_copy():
+    files, role, observed = fenced()
+    old = {rules.GROUPS_PATH: b"group: east\n\tnodes b\n\tnofailback 1\n", resources.PATH: b"vm: 100\n\tgroup east\n"}
+    do(files.tree, *writes(old))
+    do(files.tree, *role.step(observed)[0].operations)
+    assert ([each.nodes for each in files.rules], files.resources[VM].failback) == ([{"b": 0}], False)
+    assert (files.read("ha/groups.cfg"), files.read("ha/groups.cfg.old")) == (b"", old[rules.GROUPS_PATH])
+
+
+def test_a_node_that_every_majority_needs_keeps_its_lease_unless_the_qdevice_votes_against_it():
+    for vote, is_valid in {True: True, None: True, False: False}.items():
+        report = status.render(AgentStatus(ACTIVE, "active", guards=(VM,), lease_s=12))
+        lease = Agent("a", stored({VM: STARTED}, more={status.agent_path("a"): report})).lease
+        observed = replace(OBSERVED, writable=False, running=frozenset({VM}), quorum_critical=True)
+        lease.step(replace(observed, qdevice_quorate=vote), NO_REPORT, {VM}, set(), linger=True)
+        assert lease.is_valid(1) == is_valid

@@ -8,7 +8,7 @@ from cluster.availability.inputs import Guest, Host
 from cluster.availability.master import decide
 from cluster.availability.rules import Rule
 from cluster.availability.settings import Settings
-from cluster.availability.status import FAILED, Result, Service
+from cluster.availability.status import FAILED, Fence, Result, Service
 from tests.availability.rounds import RUNNING, VM, decided, situation
 
 FAILS = {"results": {"uid": Result(VM, "started", FAILED)}}
@@ -124,3 +124,16 @@ def test_a_preview_assumes_a_watchdog_only_without_a_lease_and_counts_new_memory
     inputs = situation(hosts=dict.fromkeys("ab", Host(memory_free=5, memory_used=3)))
     hosts = outlook.with_memory_taken(inputs, {"a": 6, "b": -2, "c": 1}).hosts
     assert [(each.memory_free, each.memory_used) for each in hosts.values()] == [(0, 9), (7, 1), (None, 0)]
+
+
+def test_a_guest_stays_if_the_rules_or_its_failures_exclude_every_node():
+    strict = Rule("r", "node-affinity", (VM,), {"a": 0}, True)
+    apart = Rule("r", "resource-affinity", (VM, "vm:101"), affinity="negative")
+    pair = {"hosts": {"c": Host(online=False)}, "others": {"vm:101": Guest("b")}}
+    assert decided(rules=(strict,), **LEAVING) == decided(rules=(strict,), agent=FAILS) == "started a"
+    assert decided(rules=(apart,), **pair, **LEAVING) == "started a" and decided(**pair, **LEAVING) == "migrate b"
+    for state, expected in {"started": "recovery a", "disabled": "stopped a"}.items():
+        inputs = situation(Service("fence", "a"), {"places": ()}, {"state": state}, OFFLINE, off=("a",))
+        inputs.status.fences["a"] = Fence(1, 0)
+        service = decide(inputs).status.service_status[VM]
+        assert f"{service.state} {service.node}" == expected

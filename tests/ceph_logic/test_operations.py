@@ -116,3 +116,25 @@ def test_a_cancellation_deletes_ceph_only_before_the_first_pool():
         canceled = cancellation.canceled(operation, "root@pam", "a", ["a"])
         assert listed(canceled.remaining("a")) == f"a halt{cleanup}" and canceled.key == ("", 1)
         assert cancellation.canceled(canceled, "root@pam", "a", ["a"]).status.state == "ended"
+
+
+def test_an_operation_on_the_wrong_node_is_refused():
+    other = disk_id("b", DISK)
+    for plan, options, error in [
+        (replacement.replace_disk, {"osdid": 0, "disk": other, "encrypted": None}, "only disks of a"),
+        (growth.add_node, {"name": "d", "disks": [other], "monitor": None, "encrypted": None}, "only disks of d"),
+        (growth.add_node, {"name": "b", "disks": [other], "monitor": None, "encrypted": None}, "already has OSDs"),
+        (growth.add_disks, {"disks": [disk_id("e", DISK)], "encrypted": None}, "witness"),
+        (retirement.retire_node, {"name": "d", "dead": False, "degraded": False}, "no Ceph daemons"),
+        (retirement.retire_node, {"name": "a", "dead": False, "degraded": True}, "permanently lost"),
+    ]:
+        plan(check := preflight(ceph(), "abcde", is_witness=True), **options)
+        assert error in check.errors[0]
+
+
+def test_a_stage_begins_when_all_nodes_have_finished_the_one_before():
+    steps = (Step(0, "a", "install"), Step(0, "b", "install"), Step(1, "a", "initialize"))
+    operation = Operation(Plan(kind="deploy", title="", steps=steps), Status(id="", user="", node="a"))
+    for node, done, following in [("a", 1, "b install"), ("b", 1, "a initialize"), ("a", 2, "")]:
+        operation = operation.advanced(node, done)
+        assert (listed(operation.current.values()), operation.is_running) == (following, bool(following))
