@@ -98,6 +98,8 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     if config.getoption("record_costs"):
+        if any(config.getoption(name, None) for name in ("keyword", "markexpr", "tier")) or "::" in str(config.args):
+            raise pytest.UsageError("--record-costs measures whole files: use it with --full or with file names")
         is_worker = hasattr(config, "workerinput")
         if is_worker or not config.getoption("numprocesses", None):
             config.pluginmanager.register(Meter())

@@ -65,6 +65,12 @@ def test_quick_omits_the_main_path_whatever_else_is_selected(tmp_path):
     assert passed(run(tmp_path, MARKED, "--tier=quick", "-m", "not redis")) == ["test_on[loopback]", "test_plain"]
 
 
+@pytest.mark.parametrize("part", ["-kplain", "-mslow", "--tier=slow", "tests/test_plain.py::test_plain"])
+def test_costs_are_not_recorded_from_a_part_of_a_file(tmp_path, part):
+    ran = run(tmp_path, MARKED, "-ptests.runner.costs", "--record-costs", "--collect-only", part)
+    assert ran.returncode == pytest.ExitCode.USAGE_ERROR and "whole files" in ran.stderr
+
+
 def test_each_test_is_in_one_shard(tmp_path):
     first, second = (passed(run(tmp_path, MARKED, f"--shard={number}/2")) for number in (1, 2))
     assert first and second and sorted(first + second) == sorted(FAST + SLOW)
