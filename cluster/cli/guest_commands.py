@@ -83,14 +83,11 @@ def _show_status(call: Invocation) -> None:
 def _show_config(call: Invocation) -> None:
     from cluster.guests import schema  # too slow for every start
     from cluster.guests.keys import Kind
+    from cluster.guests.pending import with_pending
 
     values = call.values
     stored: StoredConfig = call.daemon.call({"method": "guest.config", **pick(values, "vmid", "snapshot")})
-    settings, pending = stored["values"], stored["pending"]
-    if not values.get("current"):
-        for key in pending.pop("delete", "").split(","):
-            settings.pop(key, None)
-        settings |= pending
+    settings = stored["values"] if values.get("current") else with_pending(stored["values"], stored["pending"])
     lines = (setting_line(*pair) for pair in (*sorted(settings.items()), *stored.get("lxc", ())))
     present(settings, values, lines)
     for warning in (*stored["notes"], *schema.warnings(Kind(stored["type"]), settings)):

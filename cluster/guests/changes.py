@@ -9,6 +9,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests import boot_order, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
+from cluster.guests.pending import pending_deletions
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
 
@@ -104,7 +105,8 @@ def next_start(config: GuestConfig) -> GuestConfig:
 
 
 def _merge_pending(config: GuestConfig, is_meant: Callable[[str], bool]) -> None:
-    gone = _names(config.pending.pop("delete", ""))
+    gone = pending_deletions(config.pending)
+    config.pending.pop("delete", None)
     for key in filter(is_meant, gone):
         config.main.pop(key, None)
     for key in [key for key in config.pending if is_meant(key)]:
@@ -119,7 +121,7 @@ def keep_disks(before: GuestConfig, config: GuestConfig) -> None:
     there = {volume for values in (config.main, config.pending) for _, volume in snapshots.volumes(config, values)}
     for key in [key for key, value in config.main.items() if key.startswith("unused") and value in there]:
         del config.main[key]  # deleting it would delete a disk in use
-    waiting = set(config.pending.get("delete", "").split(","))
+    waiting = set(pending_deletions(config.pending))
     for key, volume in (*snapshots.volumes(before, before.main), *snapshots.volumes(before, before.pending)):
         if volume not in there and key not in waiting and volume not in config.main.values():
             config.main[snapshots.free_unused(config.main)] = volume
@@ -136,7 +138,7 @@ def check_removable(config: GuestConfig, name: str) -> None:
 
 def _prune_boot_order(config: GuestConfig, deleted: set[str], running: bool) -> None:
     """Remove deleted devices from the boot order. A running VM keeps its order until the next start."""
-    waiting = set(_names(config.pending.get("delete", "")))
+    waiting = set(pending_deletions(config.pending))
     if not running:
         boot_order.remove(config.main, deleted)
     boot = config.pending.get("boot", config.main.get("boot", ""))
@@ -146,7 +148,7 @@ def _prune_boot_order(config: GuestConfig, deleted: set[str], running: bool) -> 
 
 def _forget_derived_boot_order(config: GuestConfig) -> None:
     """Drop a pending order that only reflects pending deletions, so that reverting one restores the device's place."""
-    waiting = _names(config.pending.get("delete", ""))
+    waiting = pending_deletions(config.pending)
     if config.pending.get("boot") == boot_order.without(config.main.get("boot", ""), waiting):
         del config.pending["boot"]
 
@@ -185,14 +187,15 @@ def allows_hotplug(values: Values, key: str) -> bool:
 
 def _postpone(config: GuestConfig, key: str, value: str | None) -> None:
     if value is None:
-        config.pending["delete"] = ",".join(sorted({*_names(config.pending.get("delete", "")), key}))
+        config.pending["delete"] = ",".join(sorted({*pending_deletions(config.pending), key}))
     else:
         config.pending[key] = value
 
 
 def _forget(config: GuestConfig, key: str) -> None:
     config.pending.pop(key, None)
-    left = [name for name in _names(config.pending.pop("delete", "")) if name != key]
+    left = [name for name in pending_deletions(config.pending) if name != key]
+    config.pending.pop("delete", None)
     if left:
         config.pending["delete"] = ",".join(left)
 
@@ -202,7 +205,3 @@ def _put(values: Values, key: str, value: str | None) -> None:
         values.pop(key, None)
     else:
         values[key] = value
-
-
-def _names(text: str) -> list[str]:
-    return [name.strip().removeprefix("!") for name in text.split(",") if name.strip()]

@@ -10,6 +10,7 @@ from cluster.control.guest_requests import GuestConfig as ReadConfig
 from cluster.control.preview_requests import Consequence, PreviewChange, PreviewNewGuest
 from cluster.guests import schema
 from cluster.guests.keys import Kind
+from cluster.guests.pending import pending_deletions, with_pending
 from datacenter import gateway
 from datacenter.api import internal_call
 
@@ -37,16 +38,14 @@ async def load(request: Any) -> Guest:
 
 async def of_guest(request: Any, vmid: int) -> Guest:
     found = await gateway.call(ReadConfig(vmid, user=request.quire_user.username))
-    pending = dict(found["pending"])
-    deleted = {key.strip().removeprefix("!") for key in pending.pop("delete", "").split(",") if key.strip()}
-    config = {key: value for key, value in found["values"].items() if key not in deleted} | pending
+    pending = found["pending"]
     return Guest(
         vmid=vmid,
         node=found["node"],
         kind=Kind(found["type"]),
         current=found["values"],
-        config=config,
-        pending=frozenset({*pending, *deleted}),
+        config=with_pending(found["values"], pending),
+        pending=frozenset({*pending, *pending_deletions(pending)} - {"delete"}),
         digest=found["digest"],
         notes=tuple(found["notes"]),
     )

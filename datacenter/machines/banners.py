@@ -8,6 +8,7 @@ from typing import Any
 from cluster.control.guest_requests import GuestConfig
 from cluster.control.task_requests import LastFailure
 from cluster.events import task_text
+from cluster.guests.pending import pending_deletions
 from datacenter import gateway
 from datacenter.machines.inventory import Guest
 from datacenter.machines.power import REBOOT
@@ -17,10 +18,9 @@ from datacenter.sheets.privileges import Privileges
 
 async def banners(guest: Guest, row: Values, privs: Privileges) -> dict[str, Any]:
     """The `banners` of machines/_banners.html."""
-    pending = dict((await gateway.call(GuestConfig(guest.vmid, user=privs.user)))["pending"])
-    deleted = {key.strip().removeprefix("!") for key in pending.pop("delete", "").split(",")} - {""}
+    pending = (await gateway.call(GuestConfig(guest.vmid, user=privs.user)))["pending"]
     found: dict[str, Any] = {
-        "pending": sorted({*pending, *deleted}),
+        "pending": sorted({*pending, *pending_deletions(pending)} - {"delete"}),
         "may_reboot": REBOOT.applies(row) and REBOOT.guard.allows(privs, row),
     }
     for task in await gateway.call(LastFailure(guest.vmid, privs.user)):

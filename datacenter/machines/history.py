@@ -13,6 +13,7 @@ from django.utils.translation import gettext_noop as _
 
 from cluster.control.store_requests import StoreHistory, StoreShow
 from cluster.formats.key_values import read_key_values
+from cluster.guests.pending import with_pending
 from datacenter import gateway
 from datacenter.api.guests.vms import FOLDERS
 from datacenter.configs.content import named
@@ -65,10 +66,7 @@ def settings_in(data: bytes) -> dict[str, str]:
     values = {**read.values, **({"description": read.description.rstrip("\n")} if read.description else {})}
     for name, body in zip(sections[::2], sections[1::2], strict=True):
         if name.lower() in (b"pending", b"pve:pending"):
-            waiting = read_key_values(body).values
-            for key in waiting.pop("delete", "").split(","):
-                values.pop(key.strip(), None)
-            values |= waiting
+            values = with_pending(values, read_key_values(body).values)
     return {key: value for key, value in values.items() if key not in HIDDEN}
 
 

@@ -168,3 +168,10 @@ async def test_other_lists_are_filtered(get):
         assert column(await get(line, response), "id") == ids, line
     flags = [{"name": "noout", "value": True}, {"name": "noin", "value": False}]
     assert [await get(f"/cluster/ceph/flags/{name}", flags) for name in ("noout", "noin")] == [1, 0]
+
+
+@pytest.mark.parametrize("deleted", ["cores,onboot", "!cores,onboot", "!cores, !onboot"])
+async def test_a_pending_deletion_counts_whether_or_not_it_is_forced(get, deleted):
+    stored = {"type": "qemu", "values": {"cores": "2", "name": "web", "onboot": "1"}, "pending": {"delete": deleted}}
+    assert await get("~vm/config", stored) == {"name": "web"}
+    assert [row["key"] for row in await get("~vm/pending", stored) if row.get("delete")] == ["cores", "onboot"]

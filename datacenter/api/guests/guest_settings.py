@@ -14,7 +14,7 @@ from cluster.control.deployment_requests import DeployVm
 from cluster.errors import InvalidInput, NotFound
 from cluster.guests import schema
 from cluster.guests.keys import Kind
-from cluster.guests.pending import pending_rows
+from cluster.guests.pending import pending_rows, with_pending
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
@@ -193,9 +193,7 @@ async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
     found = await gateway.call(requests.GuestConfig(params.vmid, params.snapshot or "", user=call.user))
     values = dict(found["values"])
     if not params.current and not params.snapshot:
-        for key in listed(found["pending"].get("delete", "")):
-            values.pop(key, None)
-        values |= {key: value for key, value in found["pending"].items() if key != "delete"}
+        values = with_pending(values, found["pending"])
     more = {name: found.get(name) for name in ("digest", "lxc") if found.get(name)}
     return {key: typed(key, value, found["type"]) for key, value in values.items()} | more
 
