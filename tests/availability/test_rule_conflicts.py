@@ -1,5 +1,7 @@
 """Which HA rules conflict, and what the others demand of each guest."""
 
+from itertools import combinations, product
+
 from cluster.availability.affinities import affinities
 from cluster.availability.rules import Rule
 
@@ -40,3 +42,16 @@ def test_companions_share_their_node_rule_and_their_opponents():
         {"a": 2},
         {"a": 0, "b": 0},
     ]
+
+
+def test_every_anti_affinity_holds_for_the_companions_of_either_guest():
+    pairs = list(combinations("vwxyz", 2))
+    for group, *separated in product(pairs, repeat=3):
+        if group in separated:
+            continue
+        expected = set()
+        for one, other in [*separated, *(pair[::-1] for pair in separated)]:
+            for guest in group if one in group else [one]:
+                expected |= {(guest, other), (other, guest)}
+        found = combined((group, "positive"), *((pair, "negative") for pair in separated)).apart
+        assert {(guest, other) for guest in found for other in found[guest]} == expected, (group, separated)
