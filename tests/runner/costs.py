@@ -69,7 +69,7 @@ class Meter:
 
 
 class Recorder:
-    """In the first process: replaces the rows of the files that ran."""
+    """In the first process: replaces the rows of the files that ran, if all tests passed."""
 
     def __init__(self):
         self._cpu_s, self._elapsed_s = Counter(), Counter()
@@ -78,7 +78,9 @@ class Recorder:
         self._cpu_s[file_of(report.nodeid)] += getattr(report, "cpu_s", 0)  # a crashed worker reports none
         self._elapsed_s[file_of(report.nodeid)] += report.duration
 
-    def pytest_sessionfinish(self, session):
+    def pytest_sessionfinish(self, session, exitstatus):
+        if exitstatus != pytest.ExitCode.OK or not self._elapsed_s:  # a failure or Ctrl-C cuts a file short
+            return
         costs = {file: cost for file, cost in recorded().items() if (session.config.rootpath / file).exists()}
         costs |= {file: (self._cpu_s[file], seconds) for file, seconds in self._elapsed_s.items()}
         rows = [
@@ -98,7 +100,8 @@ def pytest_addoption(parser):
 
 def pytest_configure(config):
     if config.getoption("record_costs"):
-        if any(config.getoption(name, None) for name in ("keyword", "markexpr", "tier")) or "::" in str(config.args):
+        filters = (config.getoption(name, None) for name in ("keyword", "markexpr", "deselect", "tier"))
+        if any(filters) or "::" in str(config.args):
             raise pytest.UsageError("--record-costs measures whole files: use it with --full or with file names")
         is_worker = hasattr(config, "workerinput")
         if is_worker or not config.getoption("numprocesses", None):

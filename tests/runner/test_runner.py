@@ -65,7 +65,9 @@ def test_quick_omits_the_main_path_whatever_else_is_selected(tmp_path):
     assert passed(run(tmp_path, MARKED, "--tier=quick", "-m", "not redis")) == ["test_on[loopback]", "test_plain"]
 
 
-@pytest.mark.parametrize("part", ["-kplain", "-mslow", "--tier=slow", "tests/test_plain.py::test_plain"])
+@pytest.mark.parametrize(
+    "part", ["-kplain", "-mslow", "--deselect=x", "--tier=slow", "tests/test_plain.py::test_plain"]
+)
 def test_costs_are_not_recorded_from_a_part_of_a_file(tmp_path, part):
     ran = run(tmp_path, MARKED, "-ptests.runner.costs", "--record-costs", "--collect-only", part)
     assert ran.returncode == pytest.ExitCode.USAGE_ERROR and "whole files" in ran.stderr
