@@ -8,7 +8,7 @@ from collections.abc import Mapping
 
 def pending_deletions(pending: Mapping[str, str]) -> list[str]:
     """The keys that the next start deletes. Proxmox VE writes a forced deletion as `!key`."""
-    return [key.removeprefix("!") for key in re.findall(r"[^,;\s]+", pending.get("delete", ""))]
+    return re.findall(r"[^,;\s!]+", pending.get("delete", ""))
 
 
 def with_pending(values: Mapping[str, str], pending: Mapping[str, str]) -> dict[str, str]:
