@@ -11,6 +11,11 @@ def pending_deletions(pending: Mapping[str, str]) -> list[str]:
     return re.findall(r"[^,;\s!]+", pending.get("delete", ""))
 
 
+def pending_keys(pending: Mapping[str, str]) -> frozenset[str]:
+    """The keys that the next start sets or deletes."""
+    return frozenset({*pending, *pending_deletions(pending)} - {"delete"})
+
+
 def with_pending(values: Mapping[str, str], pending: Mapping[str, str]) -> dict[str, str]:
     """The settings after the next start."""
     deleted = pending_deletions(pending)

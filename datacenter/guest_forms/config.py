@@ -10,7 +10,7 @@ from cluster.control.guest_requests import GuestConfig as ReadConfig
 from cluster.control.preview_requests import Consequence, PreviewChange, PreviewNewGuest
 from cluster.guests import schema
 from cluster.guests.keys import Kind
-from cluster.guests.pending import pending_deletions, with_pending
+from cluster.guests.pending import pending_keys, with_pending
 from datacenter import gateway
 from datacenter.api import internal_call
 
@@ -45,7 +45,7 @@ async def of_guest(request: Any, vmid: int) -> Guest:
         kind=Kind(found["type"]),
         current=found["values"],
         config=with_pending(found["values"], pending),
-        pending=frozenset({*pending, *pending_deletions(pending)} - {"delete"}),
+        pending=pending_keys(pending),
         digest=found["digest"],
         notes=tuple(found["notes"]),
     )

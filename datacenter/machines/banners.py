@@ -8,7 +8,7 @@ from typing import Any
 from cluster.control.guest_requests import GuestConfig
 from cluster.control.task_requests import LastFailure
 from cluster.events import task_text
-from cluster.guests.pending import pending_deletions
+from cluster.guests.pending import pending_keys
 from datacenter import gateway
 from datacenter.machines.inventory import Guest
 from datacenter.machines.power import REBOOT
@@ -20,7 +20,7 @@ async def banners(guest: Guest, row: Values, privs: Privileges) -> dict[str, Any
     """The `banners` of machines/_banners.html."""
     pending = (await gateway.call(GuestConfig(guest.vmid, user=privs.user)))["pending"]
     found: dict[str, Any] = {
-        "pending": sorted({*pending, *pending_deletions(pending)} - {"delete"}),
+        "pending": sorted(pending_keys(pending)),
         "may_reboot": REBOOT.applies(row) and REBOOT.guard.allows(privs, row),
     }
     for task in await gateway.call(LastFailure(guest.vmid, privs.user)):
