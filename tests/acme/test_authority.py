@@ -43,8 +43,9 @@ def test_each_pending_domain_is_validated_by_its_own_plugin_after_the_longest_de
     }  # fmt: skip
     client = outside.ClientV2.return_value
     client.new_order.return_value.authorizations = [
-        *map(authorization, list(domains)[:3]), authorization("valid.test", messages.STATUS_VALID),
-    ]  # fmt: skip
+        *map(authorization, list(domains)[:3]),
+        authorization("valid.test", messages.STATUS_VALID),
+    ]
     chain, key = authority.Authority({"directory": "directory"}, print, print).order(domains)
     assert chain is client.poll_and_finalize.return_value.fullchain_pem and "PRIVATE KEY" in key
     assert [call.args[:4] for call in outside.published.call_args_list] == [

@@ -39,6 +39,8 @@ def test_a_message_has_no_more_lines_than_can_be_read() -> None:
 def test_a_long_text_is_cut_between_lines_or_characters_and_stays_within_its_limit():
     text = "first\nsecond\nthe third line"
     assert [shortened(text, "url", limit) for limit in (27, 26, 21)] == [
-        text.encode(), b"first\nsecond\nMore: url", b"first\nMore: url",
-    ]  # fmt: skip
+        text.encode(),
+        b"first\nsecond\nMore: url",
+        b"first\nMore: url",
+    ]
     assert shortened("ä" * 9, "", 9).decode() == "ää\n…"

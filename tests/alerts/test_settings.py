@@ -74,9 +74,17 @@ def test_a_damaged_file_is_no_settings_and_the_usual_thresholds() -> None:
 def test_a_rule_overrides_only_its_own_documented_default():
     found = read(b"rule: guest-cpu\n\tthreshold 80\n\tduration 30\nrule: disk\n\tdisable\n\tseverity info\n")
     assert read(None).thresholds == {
-        "latency": 10, "disk": 95, "storage-full": 90, "certificate": 14, "clock": 10, "node-cpu": 90,
-        "node-memory": 95, "guest-cpu": 95, "guest-memory": 90, "guest-filesystem": 90,
-    }  # fmt: skip
+        "latency": 10,
+        "disk": 95,
+        "storage-full": 90,
+        "certificate": 14,
+        "clock": 10,
+        "node-cpu": 90,
+        "node-memory": 95,
+        "guest-cpu": 95,
+        "guest-memory": 90,
+        "guest-filesystem": 90,
+    }
     assert found.thresholds == read(None).thresholds | {"guest-cpu": 80}
     assert found.durations == {"node-cpu": 15, "node-memory": 15, "guest-cpu": 30, "guest-memory": 15}
     assert [(found.is_off(kind), found.severity(kind)) for kind in ("disk", "guest-cpu", "quorum-lost")] == [

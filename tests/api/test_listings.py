@@ -27,18 +27,37 @@ def column(rows, key):
 
 def test_a_nodes_figures_have_proxmox_ves_names():
     values = {
-        "cpu": 0.5, "wait": 0.25, "maxcpu": 4, "uptime": 9.5, "memtotal": 100, "memused": 30, "memfree": 20,
-        "memavailable": 70, "swaptotal": 50, "swapused": 5, "swapfree": 45, "roottotal": 1000, "rootused": 400,
-        "rootavail": 550, "loadavg1": 1, "loadavg5": 0.5, "loadavg15": 0.126,
-    }  # fmt: skip
+        "cpu": 0.5,
+        "wait": 0.25,
+        "maxcpu": 4,
+        "uptime": 9.5,
+        "memtotal": 100,
+        "memused": 30,
+        "memfree": 20,
+        "memavailable": 70,
+        "swaptotal": 50,
+        "swapused": 5,
+        "swapfree": 45,
+        "roottotal": 1000,
+        "rootused": 400,
+        "rootavail": 550,
+        "loadavg1": 1,
+        "loadavg5": 0.5,
+        "loadavg15": 0.126,
+    }
     node, capacity = NodeState("alpha", 1, 1, sample=Sample(0, values)), {"maxcpu": 4, "maxmem": 100, "maxdisk": 1000}
     assert node_figures(node) == capacity
     assert node_figures(replace(node, online=True)) == capacity | {"cpu": 0.5, "mem": 30, "disk": 400, "uptime": 9}
     assert status_figures(node) == {
-        "uptime": 9, "idle": 0, "cpu": 0.5, "wait": 0.25, "loadavg": ["1.00", "0.50", "0.13"],
-        "memory": {"total": 100, "used": 30, "free": 20, "available": 70}, "swap": {"total": 50, "used": 5, "free": 45},
+        "uptime": 9,
+        "idle": 0,
+        "cpu": 0.5,
+        "wait": 0.25,
+        "loadavg": ["1.00", "0.50", "0.13"],
+        "memory": {"total": 100, "used": 30, "free": 20, "available": 70},
+        "swap": {"total": 50, "used": 5, "free": 45},
         "rootfs": {"total": 1000, "used": 400, "avail": 550, "free": 600},
-    }  # fmt: skip
+    }
 
 
 async def test_history_renames_rates_and_rounds_only_capacities(get):
@@ -112,9 +131,19 @@ async def test_a_containers_interface_has_the_first_address_of_each_family(get):
 
 async def test_storages_are_filtered_and_report_their_own_figures(get):
     usual = {
-        "node": "alpha", "type": "dir", "content": "iso", "here": True, "enabled": True, "active": True,
-        "shared": False, "total": 100, "used": 25, "avail": 70, "reason": "Offline.", "since_s": 5,
-    }  # fmt: skip
+        "node": "alpha",
+        "type": "dir",
+        "content": "iso",
+        "here": True,
+        "enabled": True,
+        "active": True,
+        "shared": False,
+        "total": 100,
+        "used": 25,
+        "avail": 70,
+        "reason": "Offline.",
+        "since_s": 5,
+    }
     states = [
         usual | {"storage": "local"},
         usual | {"storage": "nas", "shared": True, "content": "backup,images"},
@@ -138,10 +167,20 @@ async def test_backup_jobs_and_files_have_the_types_that_clients_expect(get):
     values = {"prune-backups": "keep-last=3", "fleecing": "1,storage=ssd", "exclude-path": "/a\n/b", "vmid": "100"}
     job = {"id": "j", "values": values | {"all": "yes", "bwlimit": "9"}, "guests": 2, "runs": [], "next_s": 7}
     assert await get("/cluster/backup/j", {"jobs": [job | {"id": "other"}, job], "digest": "d"}) == {
-        "id": "j", "type": "vzdump", "digest": "d", "enabled": 1, "all": 1, "bwlimit": 9, "vmid": "100", "next-run": 7,
-        "prune-backups": {"keep-last": 3}, "fleecing": {"enabled": 1, "storage": "ssd"}, "exclude-path": ["/a", "/b"],
-        "guest-count": 2, "last-runs": [],
-    }  # fmt: skip
+        "id": "j",
+        "type": "vzdump",
+        "digest": "d",
+        "enabled": 1,
+        "all": 1,
+        "bwlimit": 9,
+        "vmid": "100",
+        "next-run": 7,
+        "prune-backups": {"keep-last": 3},
+        "fleecing": {"enabled": 1, "storage": "ssd"},
+        "exclude-path": ["/a", "/b"],
+        "guest-count": 2,
+        "last-runs": [],
+    }
     coverage = [{"vmid": vmid, "type": "qemu", "name": "", "jobs": jobs} for vmid, jobs in ((100, ["j"]), (101, []))]
     assert await get("/cluster/backup-info/not-backed-up", coverage) == [{"vmid": 101, "type": "qemu"}]
     entries = [{"name": "etc", "type": type_} for type_ in "dvfl"]

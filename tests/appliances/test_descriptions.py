@@ -46,10 +46,16 @@ def test_the_platform_of_a_vmx_file():
         "serial0 serial1 floppy0 sound parallel0 pciPassthru0 ethernet10 ethernet2",
     )
     assert found == Appliance(
-        'a"b', cpus=6, cores_per_socket=3, memory_mib=64, uuid="00112233-4455-6677-8899-aabbccddeeff", serial_ports=2,
-        vmgenid="00000001-0000-0000-feff-ffffffffffff", nics=[SourceNic("", "two", ""), SourceNic("", "ten", "")],
+        'a"b',
+        cpus=6,
+        cores_per_socket=3,
+        memory_mib=64,
+        uuid="00112233-4455-6677-8899-aabbccddeeff",
+        serial_ports=2,
+        vmgenid="00000001-0000-0000-feff-ffffffffffff",
+        nics=[SourceNic("", "two", ""), SourceNic("", "ten", "")],
         skipped=["sound", "floppy0", "parallel0", "pcipassthru0"],
-    )  # fmt: skip
+    )
     assert vmx("vm.genid=1") == Appliance("", memory_mib=64)
 
 

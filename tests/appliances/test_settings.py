@@ -49,23 +49,49 @@ def test_cpus_controllers_and_limits():
 
 
 def test_every_difference_has_a_warning():
-    metadata = to_metadata(Appliance(
-        "-My  VM (2)..test", memory_mib=64, uefi=True, uuid="u", vmgenid="g", has_properties=True, configuration="big",
-        disks=disks("scsi nvme"), cdroms=["a.iso", ""], serial_ports=1, skipped=["sound"],
-        nics=[SourceNic("vlance", "LAN", "08-00-27-aa-bb-cc"), SourceNic("new", "", "auto")],
-    ))  # fmt: skip
+    metadata = to_metadata(
+        Appliance(
+            "-My  VM (2)..test",
+            memory_mib=64,
+            uefi=True,
+            uuid="u",
+            vmgenid="g",
+            has_properties=True,
+            configuration="big",
+            disks=disks("scsi nvme"),
+            cdroms=["a.iso", ""],
+            serial_ports=1,
+            skipped=["sound"],
+            nics=[SourceNic("vlance", "LAN", "08-00-27-aa-bb-cc"), SourceNic("new", "", "auto")],
+        )
+    )
     assert metadata["create-args"] == {
-        "name": "My-VM-2.test", "ostype": "other", "cores": 1, "sockets": 1, "memory": 64, "bios": "ovmf",
-        "scsihw": "lsi", "smbios1": "uuid=u", "vmgenid": "g", "boot": "order=scsi0;scsi1", "serial0": "socket",
-        "ide2": "none,media=cdrom", "ide3": "none,media=cdrom",
-    }  # fmt: skip
+        "name": "My-VM-2.test",
+        "ostype": "other",
+        "cores": 1,
+        "sockets": 1,
+        "memory": 64,
+        "bios": "ovmf",
+        "scsihw": "lsi",
+        "smbios1": "uuid=u",
+        "vmgenid": "g",
+        "boot": "order=scsi0;scsi1",
+        "serial0": "socket",
+        "ide2": "none,media=cdrom",
+        "ide3": "none,media=cdrom",
+    }
     first = {"model": "pcnet", "macaddr": "08:00:27:AA:BB:CC", "network": "LAN"}
     assert metadata["net"] == {"net0": first, "net1": {"model": "e1000"}}
     assert [" ".join(each.values()) for each in metadata["warnings"]] == [
-        "efi-state-lost bios ovmf", "ovmf-with-lsi-unsupported scsihw lsi", "properties-ignored",
-        "default-configuration big", "nvme-unsupported scsi1", "serial-port-socket-only serial0",
-        "cdrom-image-ignored a.iso", "device-ignored sound",
-    ]  # fmt: skip
+        "efi-state-lost bios ovmf",
+        "ovmf-with-lsi-unsupported scsihw lsi",
+        "properties-ignored",
+        "default-configuration big",
+        "nvme-unsupported scsi1",
+        "serial-port-socket-only serial0",
+        "cdrom-image-ignored a.iso",
+        "device-ignored sound",
+    ]
     assert not to_metadata(Appliance("vm", secure_boot=True))["secure-boot"]
 
 

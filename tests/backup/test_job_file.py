@@ -162,11 +162,14 @@ def test_each_status_and_restore_test_has_its_documented_limit():
         assert coverage.standing(one, jobs, file, now_s) == expected
     failed = guest(101, record=Record(GOOD, drill=drill(DAY_S, "failed")))
     assert [coverage.to_drill([failed, proven], {}, 6 * DAY_S + late) for late in (-1, 0)] == [
-        [failed], [proven, failed],
-    ]  # fmt: skip
+        [failed],
+        [proven, failed],
+    ]
     assert job_file.read(b"drill: nightly\n\tenabled 0\n").drill.values == {
-        "schedule": "04:00", "window": "120", "enabled": "0",
-    }  # fmt: skip
+        "schedule": "04:00",
+        "window": "120",
+        "enabled": "0",
+    }
 
 
 def test_volumes_have_the_reasons_of_the_api_and_the_first_backup_is_estimated_at_100_mib_s():

@@ -51,24 +51,72 @@ def test_a_record_is_read_as_written_and_one_that_is_damaged_says_nothing() -> N
 
 def test_a_run_has_the_documented_defaults_and_each_parameter_in_its_unit():
     assert options.options_of(options.in_force({}, {}, {})) == options.BackupOptions(
-        storage="local", dumpdir="", mode="snapshot", compress="", threads=1, limit_kib_s=0, workers=0, ionice=7,
-        lock_wait_s=3 * 3600, stop_wait_s=600, stall_s=300, keep="keep-all=1", remove=True, protected=False,
-        notes_template="", buffer_storage="local", tmpdir="", left_out=("/tmp/?*", "/var/tmp/?*", "/var/run/?*.pid"),
+        storage="local",
+        dumpdir="",
+        mode="snapshot",
+        compress="",
+        threads=1,
+        limit_kib_s=0,
+        workers=0,
+        ionice=7,
+        lock_wait_s=3 * 3600,
+        stop_wait_s=600,
+        stall_s=300,
+        keep="keep-all=1",
+        remove=True,
+        protected=False,
+        notes_template="",
+        buffer_storage="local",
+        tmpdir="",
+        left_out=("/tmp/?*", "/var/tmp/?*", "/var/run/?*.pid"),
         script="",
-    )  # fmt: skip
-    given = options.checked({
-        "storage": "nas", "mode": "stop", "compress": "1", "zstd": "4", "pigz": "6", "bwlimit": "900", "ionice": "8",
-        "performance": "pbs-entries-max=9,max-workers=5", "lockwait": "2", "stopwait": "3", "stall-timeout": "45",
-        "maxfiles": "7", "remove": "No", "protected": "on", "notes-template": "{{cluster}}/{{node}}", "tmpdir": "/t",
-        "fleecing": "1,storage=fast", "stdexcludes": "false", "exclude-path": "/a\n*.log", "script": "/hook",
-    })  # fmt: skip
+    )
+    given = options.checked(
+        {
+            "storage": "nas",
+            "mode": "stop",
+            "compress": "1",
+            "zstd": "4",
+            "pigz": "6",
+            "bwlimit": "900",
+            "ionice": "8",
+            "performance": "pbs-entries-max=9,max-workers=5",
+            "lockwait": "2",
+            "stopwait": "3",
+            "stall-timeout": "45",
+            "maxfiles": "7",
+            "remove": "No",
+            "protected": "on",
+            "notes-template": "{{cluster}}/{{node}}",
+            "tmpdir": "/t",
+            "fleecing": "1,storage=fast",
+            "stdexcludes": "false",
+            "exclude-path": "/a\n*.log",
+            "script": "/hook",
+        }
+    )
     conf = {"dumpdir": "/dump", "mode": "suspend", "bwlimit": "1"}
     assert options.options_of(options.in_force(given, conf, {})) == options.BackupOptions(
-        storage="nas", dumpdir="", mode="stop", compress="lzo", threads=4, limit_kib_s=900, workers=5, ionice=8,
-        lock_wait_s=120, stop_wait_s=180, stall_s=45, keep="keep-last=7", remove=False, protected=True,
-        notes_template="{{cluster}}/{{node}}", buffer_storage="fast", tmpdir="/t", left_out=("/a", "*.log"),
+        storage="nas",
+        dumpdir="",
+        mode="stop",
+        compress="lzo",
+        threads=4,
+        limit_kib_s=900,
+        workers=5,
+        ionice=8,
+        lock_wait_s=120,
+        stop_wait_s=180,
+        stall_s=45,
+        keep="keep-last=7",
+        remove=False,
+        protected=True,
+        notes_template="{{cluster}}/{{node}}",
+        buffer_storage="fast",
+        tmpdir="/t",
+        left_out=("/a", "*.log"),
         script="/hook",
-    )  # fmt: skip
+    )
     assert options.target_of({}, conf) == {"dumpdir": "/dump"}
 
 

@@ -77,10 +77,19 @@ def test_after_a_clock_correction_the_newest_by_either_date_is_kept():
 
 def test_the_options_apply_from_the_shortest_period_to_the_longest():
     backups = of(
-        "2026-03-18T12:30", "2026-03-18T12:10", "2026-03-18T11:00", "2026-03-18T10:00", "2026-03-17T10:00",
-        "2026-03-16T10:00", "2026-03-15T10:00", "2026-03-01T10:00", "2026-02-28T10:00", "2026-01-01T10:00",
-        "2025-12-01T10:00", "2024-12-01T10:00",
-    )  # fmt: skip
+        "2026-03-18T12:30",
+        "2026-03-18T12:10",
+        "2026-03-18T11:00",
+        "2026-03-18T10:00",
+        "2026-03-17T10:00",
+        "2026-03-16T10:00",
+        "2026-03-15T10:00",
+        "2026-03-01T10:00",
+        "2026-02-28T10:00",
+        "2026-01-01T10:00",
+        "2025-12-01T10:00",
+        "2024-12-01T10:00",
+    )
     options = [f"keep-{each}" for each in ("last", "hourly", "daily", "weekly", "monthly", "yearly")]
     kept = kept_by(backups, dict.fromkeys(reversed(options), 1), UTC)
     assert [kept.get(each.name) for each in backups] == [each for option in options for each in (option, None)]

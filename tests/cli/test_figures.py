@@ -65,17 +65,27 @@ def test_cephs_status_has_each_figure_in_its_place():
     checks = {"A": {"summary": {"message": "shown"}}, "B": {"summary": {"message": "hidden"}, "muted": True}}
     pgs = {"num_pools": 2, "num_pgs": 33, "num_objects": 9, "data_bytes": 1023, "read_bytes_sec": KIB}
     status = {
-        "fsid": "f", "health": {"status": "HEALTH_WARN", "checks": checks}, "mgrmap": {"available": False},
-        "monmap": {"mons": [1, 2, 3]}, "quorum_names": ["a", "b"],
+        "fsid": "f",
+        "health": {"status": "HEALTH_WARN", "checks": checks},
+        "mgrmap": {"available": False},
+        "monmap": {"mons": [1, 2, 3]},
+        "quorum_names": ["a", "b"],
         "osdmap": {"num_osds": 6, "num_up_osds": 4, "num_in_osds": 5},
         "pgmap": pgs | {"bytes_used": 3 * MIB, "bytes_avail": 3 * GIB // 2, "bytes_total": 2 << 40, "pgs_by_state": []},
-    }  # fmt: skip
+    }
     lines = [each for each in run("pveceph status", {"GET ~/ceph/status": status}).lines if each and each[-1] != ":"]
     assert lines == [
-        "id: f", "health: HEALTH_WARN", "shown", "mon: 3 daemons, quorum a,b", "mgr: no daemons active",
-        "osd: 6 osds: 4 up, 5 in", "pools: 2 pools, 33 pgs", "objects: 9 objects, 1023 B",
-        "usage: 3.0 MiB used, 1.5 GiB / 2.0 TiB avail", "client: 1.0 KiB/s rd, 0 B/s wr",
-    ]  # fmt: skip
+        "id: f",
+        "health: HEALTH_WARN",
+        "shown",
+        "mon: 3 daemons, quorum a,b",
+        "mgr: no daemons active",
+        "osd: 6 osds: 4 up, 5 in",
+        "pools: 2 pools, 33 pgs",
+        "objects: 9 objects, 1023 B",
+        "usage: 3.0 MiB used, 1.5 GiB / 2.0 TiB avail",
+        "client: 1.0 KiB/s rd, 0 B/s wr",
+    ]
     review = {"raw": 3 * GIB, "usable": GIB, "errors": [], "summary": [], "nodes": []}
     assert re.findall(r"[\d.]+ GiB", next(ceph_output.review_lines(review))) == ["1.0 GiB", "3.0 GiB"]
 

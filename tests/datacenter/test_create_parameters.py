@@ -9,14 +9,28 @@ from datacenter.guest_forms.config import Guest
 
 LINUX = {"ostype": "l26", "storage": "ssd", "size": "8", "net0": "vmbr0"}
 TEMPLATE = {
-    "sockets": "2", "cores": "2", "vcpus": "3", "memory": "current=4096", "balloon": "2048", "tags": "a;b",
-    "net0": "e1000=BC:24:11:00:00:01,bridge=vmbr0,tag=5,firewall=1,mtu=1400", "ide2": "ssd:vm-900-cloudinit",
-    "sshkeys": "old%20key%0A", "ipconfig0": "ip6=auto",
-}  # fmt: skip
+    "sockets": "2",
+    "cores": "2",
+    "vcpus": "3",
+    "memory": "current=4096",
+    "balloon": "2048",
+    "tags": "a;b",
+    "net0": "e1000=BC:24:11:00:00:01,bridge=vmbr0,tag=5,firewall=1,mtu=1400",
+    "ide2": "ssd:vm-900-cloudinit",
+    "sshkeys": "old%20key%0A",
+    "ipconfig0": "ip6=auto",
+}
 UNCHANGED = {
-    "node": "beta", "storage": "ssd", "size": "8", "cores": "4", "memory": "4096", "tags": "a, b", "onboot": "0",
-    "net0": "vmbr0", "tag": "5",
-}  # fmt: skip
+    "node": "beta",
+    "storage": "ssd",
+    "size": "8",
+    "cores": "4",
+    "memory": "4096",
+    "tags": "a, b",
+    "onboot": "0",
+    "net0": "vmbr0",
+    "tag": "5",
+}
 
 
 def refused(convert, *args):
@@ -28,20 +42,33 @@ def refused(convert, *args):
 def test_a_cloud_image_is_imported_and_configured_by_cloud_init():
     typed = {"url": "https://example.org/a,b.img", "tag": "5", "address": "fd00::2/64", "gateway": "fd00::1"}
     assert create_vm.settings(LINUX | typed | {"onboot": "0", "ha-managed": "1", "start": "0"}, {"ssd"}) == {
-        "ostype": "l26", "ha-managed": "1", "start": "0", "scsihw": "virtio-scsi-pci", "agent": "1",
+        "ostype": "l26",
+        "ha-managed": "1",
+        "start": "0",
+        "scsihw": "virtio-scsi-pci",
+        "agent": "1",
         "scsi0": "ssd:0,import-from=https://example.org/a%2Cb.img,size=8G,format=raw,discard=on",
-        "scsi1": "ssd:cloudinit", "serial0": "socket", "boot": "order=scsi0;net0",
-        "net0": "virtio,bridge=vmbr0,tag=5,firewall=1", "ipconfig0": "ip6=fd00::2/64,gw6=fd00::1",
-    }  # fmt: skip
+        "scsi1": "ssd:cloudinit",
+        "serial0": "socket",
+        "boot": "order=scsi0;net0",
+        "net0": "virtio,bridge=vmbr0,tag=5,firewall=1",
+        "ipconfig0": "ip6=fd00::2/64,gw6=fd00::1",
+    }
 
 
 def test_windows_without_drivers_gets_devices_that_its_installer_supports():
     typed = LINUX | {"ostype": "win11", "installer": "https://example.org/Win.ISO?x", "net0": "nat"}
     assert create_vm.settings(dict(typed)) == {
-        "ostype": "win11", "sata0": "ssd:8,format=qcow2,discard=on", "net0": "e1000e", "boot": "order=sata0;ide2;net0",
-        "ide2": "https://example.org/Win.ISO?x,media=cdrom", "machine": "q35", "bios": "ovmf",
-        "efidisk0": "ssd:1,efitype=4m,pre-enrolled-keys=1", "tpmstate0": "ssd:1,version=v2.0",
-    }  # fmt: skip
+        "ostype": "win11",
+        "sata0": "ssd:8,format=qcow2,discard=on",
+        "net0": "e1000e",
+        "boot": "order=sata0;ide2;net0",
+        "ide2": "https://example.org/Win.ISO?x,media=cdrom",
+        "machine": "q35",
+        "bios": "ovmf",
+        "efidisk0": "ssd:1,efitype=4m,pre-enrolled-keys=1",
+        "tpmstate0": "ssd:1,version=v2.0",
+    }
     assert create_vm.settings(typed | {"firmware": "ovmf"})["efidisk0"].endswith("pre-enrolled-keys=0")
     assert refused(create_vm.settings, typed | {"firmware": "seabios"}) == "firmware"
     assert "bios" not in create_vm.settings(typed | {"ostype": "win10", "firmware": "seabios"})

@@ -66,18 +66,34 @@ def test_a_node_tells_of_its_votes_links_machines_and_storages() -> None:
 def test_look_alike_figures_have_their_own_series() -> None:
     guest = MachineState(100, "paused", 1.0, memory=1, memory_host=2, disk_read=3, disk_written=4, net_in=5, net_out=6)
     own = NodeState(
-        "alpha", 1, 1, online=True, clock_apart_s=-7, machines=(guest,),
+        "alpha",
+        1,
+        1,
+        online=True,
+        clock_apart_s=-7,
+        machines=(guest,),
         link_states=(LinkState(2, 0, True, loss=0.5, retries=8),),
         storages=(StorageState("local", True, 1.0, 1000, 400, 550),),
-    )  # fmt: skip
+    )
     found = said(ClusterState("alpha", "office", 1, (own, NodeState("beta", 2, 1)), Quorum(True, 5, 4, 3)))
     expected = {
-        "cluster_nodes": 2, "votes_expected": 5, "votes": 4, "votes_needed": 3, "node_clock_offset_seconds": -7,
-        "link_loss_ratio": 0.5, "storage_up": 1, "storage_size_bytes": 1000, "machine_running": 0,
-        "machine_memory_bytes": 1, "machine_disk_read_bytes_total": 3, "machine_disk_written_bytes_total": 4,
-        "machine_network_received_bytes_total": 5, "machine_network_sent_bytes_total": 6, "store_size_bytes": 2048,
+        "cluster_nodes": 2,
+        "votes_expected": 5,
+        "votes": 4,
+        "votes_needed": 3,
+        "node_clock_offset_seconds": -7,
+        "link_loss_ratio": 0.5,
+        "storage_up": 1,
+        "storage_size_bytes": 1000,
+        "machine_running": 0,
+        "machine_memory_bytes": 1,
+        "machine_disk_read_bytes_total": 3,
+        "machine_disk_written_bytes_total": 4,
+        "machine_network_received_bytes_total": 5,
+        "machine_network_sent_bytes_total": 6,
+        "store_size_bytes": 2048,
         "store_size_limit_bytes": 1 << 27,
-    }  # fmt: skip
+    }
     assert {key[0].removeprefix("quire_"): value for key, value in found.items()}.items() >= expected.items()
 
 

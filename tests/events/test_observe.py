@@ -149,7 +149,14 @@ def test_membership_engine_and_disk_changes_are_recorded_in_both_directions():
 
 
 def test_the_routine_writes_of_replication_and_ha_are_not_recorded():
-    routine = ["replication-runs/100-0", "nodes/a/copies/100", "nodes/a/lrm_status", "ha/manager_status",
-               "ha/crm_commands", "ha/decisions/1", "priv/lock/backup/owner"]  # fmt: skip
+    routine = [
+        "replication-runs/100-0",
+        "nodes/a/copies/100",
+        "nodes/a/lrm_status",
+        "ha/manager_status",
+        "ha/crm_commands",
+        "ha/decisions/1",
+        "priv/lock/backup/owner",
+    ]
     edits = ["replication.cfg", "ha/resources.cfg", "nodes/a/config"]
     assert [each.about for each in committed(*(change((path, "file")) for path in routine + edits))] == edits

@@ -106,9 +106,11 @@ def test_macros_protocols_and_icmp_types_have_their_registered_numbers():
 
 def test_the_nics_of_a_guest():
     values = {
-        "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,tag=5", "net1": "e1000,bridge=vmbr1",
-        "net2": "e1000,firewall=1", "ipconfig0": "ip=10.0.0.5/24,gw=10.0.0.1,ip6=fd00::5/64",
-    }  # fmt: skip
+        "net0": "virtio=BC:24:11:00:00:01,bridge=vmbr0,firewall=1,tag=5",
+        "net1": "e1000,bridge=vmbr1",
+        "net2": "e1000,firewall=1",
+        "ipconfig0": "ip=10.0.0.5/24,gw=10.0.0.1,ip6=fd00::5/64",
+    }
     first, *others = nics_of(100, Kind.MACHINE, values)
     assert first == Nic("net0", "tap100i0", "vmbr0", "bc:24:11:00:00:01", True, ("10.0.0.5", "fd00::5"), "vmbr0v5")
     assert [each.filtered for each in others] == [False, False]

@@ -23,16 +23,20 @@ def test_node_rules():
     )
     assert found.keys() == {"refuse", "node_in", "node_out"}
     assert found["node_in"] >= {
-        "type filter hook input priority 0; policy accept;", "ct state invalid drop", "drop",
+        "type filter hook input priority 0; policy accept;",
+        "ct state invalid drop",
+        "drop",
         "ct state established,related tcp dport != 8006 accept",
         "iifname eno1 meta nfproto ipv4 ip saddr 10.0.0.0-10.0.0.3 ip daddr 10.1.0.1 "
         "meta l4proto 6 th dport 80-81 th sport 7 goto refuse",
-    }  # fmt: skip
+    }
     icmp = "oifname eno2 meta nfproto ipv6 meta l4proto 58 icmpv6 type 1 icmpv6 code 4"
     assert found["node_out"] >= {
-        "type filter hook output priority 0; policy accept;", "ct state established,related accept", f"{icmp} drop",
+        "type filter hook output priority 0; policy accept;",
+        "ct state established,related accept",
+        f"{icmp} drop",
         f"{icmp} limit rate 3/minute burst 9 packets log prefix 0 4 OUT DROP group 8006",
-    }  # fmt: skip
+    }
 
 
 def test_guest_rules():
@@ -42,12 +46,17 @@ def test_guest_rules():
         assert f"{side} vmap {{ tap200i0 : goto guest_200_{way}, tap201i0 : goto guest_201_{way} }}" in found[chain]
     assert "oifname tap200i0 meta protocol ip6 ip6 saddr fd00::1 drop" in found["guest_200_in"]
     assert found["guest_200_out"] >= {
-        "iifname tap200i0 meta l4proto 17 drop", "meta protocol 0x8100 drop", "meta protocol 0x88a8 drop",
-        "iifname tap200i0 ether saddr != 02:00:00:00:c8:00 drop", "meta protocol arp accept",
+        "iifname tap200i0 meta l4proto 17 drop",
+        "meta protocol 0x8100 drop",
+        "meta protocol 0x88a8 drop",
+        "iifname tap200i0 ether saddr != 02:00:00:00:c8:00 drop",
+        "meta protocol arp accept",
         "iifname tap200i0 meta protocol arp arp saddr ether != 02:00:00:00:c8:00 drop",
-    }  # fmt: skip
+    }
     assert {*re.findall(r"(\w+ saddr(?: ip)?) != @set_\d+ drop", " ".join(found["guest_200_out"]))} == {
-        "arp saddr ip", "ip saddr", "ip6 saddr",
-    }  # fmt: skip
+        "arp saddr ip",
+        "ip saddr",
+        "ip6 saddr",
+    }
     assert "saddr" not in " ".join(found["guest_201_out"])
     assert "state_prerouting" in chains({"200.fw": ON}, bridges_track=False).keys() - found.keys()

@@ -54,9 +54,12 @@ def test_a_reinstallation_may_erase_only_the_recorded_installation_until_the_fil
     host = replace(MEMBER, disks=Disks(system=("A",), system_uuid="u", mirrored=True, other_mounts=("/vault",)))
     answers, warnings = generated(host, reinstall=True, filesystem="xfs")
     assert answers["disk-setup"] == {
-        "filesystem": "xfs", "overwrite-uuid": "u", "overwrite-until": "1970-01-02T00:01:01Z", "filter-match": "any",
+        "filesystem": "xfs",
+        "overwrite-uuid": "u",
+        "overwrite-until": "1970-01-02T00:01:01Z",
+        "filter-match": "any",
         "filter": {"ID_SERIAL": ["A"], "ID_SERIAL_SHORT": ["A"], "ID_SCSI_SERIAL": ["A"]},
-    }  # fmt: skip
+    }
     assert all(word in text for word, text in zip(("erases", "mirrored", "/vault"), warnings, strict=True))
     assert [identity.from_tags(each) for each in ("  a,quire-uuid=u\n", "a")] == ["u", ""]
 

@@ -60,10 +60,21 @@ def test_the_config_shows_the_devices_and_boot_order_of_the_domain():
     <disk type="block"><source dev="/dev/b"/><target bus="scsi"/><boot order="1"/></disk><graphics type="vnc"/>
     <serial type="pty"/><channel><target name="org.qemu.guest_agent.0"/></channel></devices></domain>"""
     assert adoption.config_of(xml, xml, autostart=False).main == {
-        "name": "a-b", "smbios1": "uuid=1-2", "memory": "1", "cores": "1", "cpu": "EPYC", "machine": "pc", "kvm": "0",
-        "scsihw": "virtio-scsi-pci", "boot": "order=scsi1;scsi0", "serial0": "socket", "agent": "1", "localtime": "1",
-        "scsi0": "/a,format=raw,ro=1", "scsi1": "/dev/b,format=raw",
-    }  # fmt: skip
+        "name": "a-b",
+        "smbios1": "uuid=1-2",
+        "memory": "1",
+        "cores": "1",
+        "cpu": "EPYC",
+        "machine": "pc",
+        "kvm": "0",
+        "scsihw": "virtio-scsi-pci",
+        "boot": "order=scsi1;scsi0",
+        "serial0": "socket",
+        "agent": "1",
+        "localtime": "1",
+        "scsi0": "/a,format=raw,ro=1",
+        "scsi1": "/dev/b,format=raw",
+    }
     assert adoption.own_files(adoption.config_of(xml, xml, autostart=False)) == {"/a": "raw"}
     for added in ("<hostdev/>", "<filesystem/>", "<interface type='direct'/>"):
         assert len(adoption.obstacles(xml.replace("</devices>", f"{added}</devices>"), xml)) == 1

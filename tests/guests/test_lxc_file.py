@@ -42,9 +42,14 @@ def test_each_setting_adds_its_own_lines():
         lxc.cap.drop: sys_time | cap.drop = sys_time"""):
         assert {line.strip() for line in lines(text) - lines("")} == set(expected.split("; "))
     assert lines("net1: name=wan,hwaddr=02:00:00:00:00:01,mtu=1400") - lines("") == {
-        "net.1.type = veth", "net.1.veth.pair = veth100i1", "net.1.flags = up", "net.1.name = wan", "net.1.mtu = 1400",
-        "net.1.hwaddr = 02:00:00:00:00:01", "hook.start-host = /bin/sh /ct/quire-nics.sh",
-    }  # fmt: skip
+        "net.1.type = veth",
+        "net.1.veth.pair = veth100i1",
+        "net.1.flags = up",
+        "net.1.name = wan",
+        "net.1.mtu = 1400",
+        "net.1.hwaddr = 02:00:00:00:00:01",
+        "hook.start-host = /bin/sh /ct/quire-nics.sh",
+    }
     assert lines("") - lines("unprivileged: 1") == {"cgroup2.devices.allow = c 1:3 rw"}
     assert lines("unprivileged: 1") - lines("unprivileged: 1 & features: force_rw_sys=1") == {"mount.auto = sys:mixed"}
 
@@ -52,9 +57,12 @@ def test_each_setting_adds_its_own_lines():
 def test_limits_have_the_units_of_each_cgroup_version():
     values = {"memory": "64", "swap": "16", "cores": "2", "cpulimit": "3", "cpuunits": "200"}
     assert limits(values, False, True) == {
-        "memory.limit_in_bytes": str(64 << 20), "memory.memsw.limit_in_bytes": str(80 << 20),
-        "cpu.cfs_quota_us": "200000", "cpu.shares": "2048", "pids.max": "32768",
-    }  # fmt: skip
+        "memory.limit_in_bytes": str(64 << 20),
+        "memory.memsw.limit_in_bytes": str(80 << 20),
+        "cpu.cfs_quota_us": "200000",
+        "cpu.shares": "2048",
+        "pids.max": "32768",
+    }
     expected = {"memory.max": str(512 << 20), "cpu.max": "max 100000", "cpu.weight": "10000", "pids.max": "32768"}
     assert limits({"cpuunits": "500000"}, True, False) == expected
     assert limits(values, True, True)["memory.swap.max"] == str(16 << 20)
@@ -110,8 +118,11 @@ def test_an_adopted_container_shows_the_settings_of_its_lxc_file():
         "lxc.net.1.link = br\nlxc.net.1.ipv4.address = 192.0.2.5/24\nlxc.net.1.ipv4.gateway = 192.0.2.1\n"
     )
     assert lxc_adoption.config_of("old", text, 8 << 30).main == {
-        "hostname": "web", "rootfs": "/srv/web", "memory": "1024", "unprivileged": "1",
+        "hostname": "web",
+        "rootfs": "/srv/web",
+        "memory": "1024",
+        "unprivileged": "1",
         "net1": "bridge=br,gw=192.0.2.1,ip=192.0.2.5/24,name=eth1",
-    }  # fmt: skip
+    }
     bare = lxc_adoption.config_of("old", "", 8 << 30).main
     assert (bare["hostname"], bare["memory"], bare["unprivileged"]) == ("old", "8192", "0")

@@ -66,9 +66,14 @@ def test_snapshots_are_taken_rolled_back_and_deleted_without_losing_a_disk():
     snapshots.finish_deletion(guest, "two")
     snapshots.keep_as_unused(guest, ["s:100/a.qcow2", "s:100/b.raw", "s:100/c.raw"])
     assert guest.main == {
-        "description": "now", "cores": "1", "scsi0": "s:100/a.qcow2", "parent": "one",
-        "unused0": "s:100/u.raw", "unused1": "s:100/b.raw", "unused2": "s:100/c.raw",
-    }  # fmt: skip
+        "description": "now",
+        "cores": "1",
+        "scsi0": "s:100/a.qcow2",
+        "parent": "one",
+        "unused0": "s:100/u.raw",
+        "unused1": "s:100/b.raw",
+        "unused2": "s:100/c.raw",
+    }
 
 
 def test_an_interrupted_operation_gives_up_only_volumes_that_no_section_uses():

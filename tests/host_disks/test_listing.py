@@ -17,9 +17,16 @@ def test_smart_reports_of_ata_nvme_and_sas():
     report = smart.read(ATA)
     assert (report["health"], report["type"], smart.remaining_life(report)) == ("FAILED!", "ata", 93)
     assert report["attributes"][0] == {
-        "id": "  5", "name": "Reallocated_Sector_Ct", "flags": "PO--CK", "value": 9, "normalized": 9, "worst": 8,
-        "threshold": 10, "fail": "NOW", "raw": "3 (0 1)",
-    }  # fmt: skip
+        "id": "  5",
+        "name": "Reallocated_Sector_Ct",
+        "flags": "PO--CK",
+        "value": 9,
+        "normalized": 9,
+        "worst": 8,
+        "threshold": 10,
+        "fail": "NOW",
+        "raw": "3 (0 1)",
+    }
     for line, life in (("Used: 7%", 93), ("Used: 120%", 0), ("used endurance indicator: 2%", 98), ("free: 1%", None)):
         report = smart.read(f"SMART Health Status: OK\nPercentage {line}\n")
         assert (report["health"], report["type"], smart.remaining_life(report)) == ("OK", "text", life)
@@ -48,10 +55,22 @@ def test_a_disk_and_its_partitions_are_read_from_sysfs_and_udev(tmp_path, monkey
     known = Facts([facts.read_device(tmp_path / "nvme0n1")], mounts=mounts, osds=osds)
     disk, first, last = inventory.rows(known, {"/dev/nvme0n1": smart.read(ATA)}, with_partitions=True)
     assert "dm-0" in disk.pop("in_use") and disk == {
-        "devpath": "/dev/nvme0n1", "size": 2 << 20, "type": "nvme", "gpt": 1, "vendor": "unknown", "model": "Fast",
-        "serial": "1", "wwn": "eui.01", "rpm": 0, "health": "FAILED!", "wearout": 93, "osdid": 3, "osdid-list": [3, 7],
-        "used": "Device Mapper", "by_id_link": "/dev/disk/by-id/nvme-fast_1",
-    }  # fmt: skip
+        "devpath": "/dev/nvme0n1",
+        "size": 2 << 20,
+        "type": "nvme",
+        "gpt": 1,
+        "vendor": "unknown",
+        "model": "Fast",
+        "serial": "1",
+        "wwn": "eui.01",
+        "rpm": 0,
+        "health": "FAILED!",
+        "wearout": 93,
+        "osdid": 3,
+        "osdid-list": [3, 7],
+        "used": "Device Mapper",
+        "by_id_link": "/dev/disk/by-id/nvme-fast_1",
+    }
     assert (first["parent"], first["size"], first["osdid"], first.get("mounted")) == ("/dev/nvme0n1", 4096, 3, None)
     assert (last["used"], last["osdid"], last["mounted"]) == ("mounted", 7, 1)
 

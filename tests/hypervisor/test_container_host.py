@@ -7,10 +7,12 @@ from cluster.hypervisor.containers.cgroups import Cgroups
 
 def test_cgroup_v1_has_a_folder_for_each_controller(tmp_path):
     files = {
-        "freezer.state": "FROZEN\n", "cpuacct.usage": "7\n", "memory.usage_in_bytes": "1000\n",
+        "freezer.state": "FROZEN\n",
+        "cpuacct.usage": "7\n",
+        "memory.usage_in_bytes": "1000\n",
         "memory.stat": "active_file 1\nswap 2\ntotal_inactive_file 300\ntotal_active_file 100\ntotal_swap 50\n",
         "blkio.throttle.io_service_bytes_recursive": "7:0 Read 1\n7:0 Write 2\n7:1 Read 10\n7:0 Total 3\n",
-    }  # fmt: skip
+    }
     for name, text in files.items():
         (folder := tmp_path / name.partition(".")[0] / "lxc.payload.100").mkdir(parents=True, exist_ok=True)
         (folder / name).write_text(text)

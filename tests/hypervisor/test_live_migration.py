@@ -45,9 +45,13 @@ def test_only_shared_writable_files_keep_their_owner():
 
 def test_memory_and_disks_have_their_own_ports_and_share_the_limit():
     assert dict(_direct(Direct("2001:db8::2", (60001, 60002), "beta", 90 << 20), 2, 4)) == {
-        "migrate_uri": "tcp://[2001:db8::2]:60001", "disks_uri": "tcp://[2001:db8::2]:60002", "bandwidth": 30,
-        "listen_address": "2001:db8::2", "tls.destination": "beta", "parallel.connections": 4,
-    }  # fmt: skip
+        "migrate_uri": "tcp://[2001:db8::2]:60001",
+        "disks_uri": "tcp://[2001:db8::2]:60002",
+        "bandwidth": 30,
+        "listen_address": "2001:db8::2",
+        "tls.destination": "beta",
+        "parallel.connections": 4,
+    }
     plain = dict(_direct(Direct("192.0.2.2", (60001,), "beta"), 0, 1))
     assert plain["migrate_uri"] == "tcp://192.0.2.2:60001" and not plain.keys() & {"disks_uri", "bandwidth"}
     idle, busy, other = shares(1000, [False, True, False])

@@ -16,16 +16,43 @@ from cluster.hypervisor.libvirt_statistics import _usage_of, run_of
 
 def test_statistics_are_summed_over_devices_and_converted_from_kib():
     values = {
-        "state.state": 3, "state.reason": 5, "cpu.time": 9, "balloon.rss": 700, "balloon.available": 500,
-        "balloon.usable": 200, "balloon.unused": 50, "balloon.current": 600, "balloon.maximum": 800, "block.count": 2,
-        "block.0.name": "sda", "block.0.rd.bytes": 1, "block.0.wr.bytes": 2, "block.0.allocation": 7, "net.count": 1,
-        "block.1.name": "sdb", "block.1.rd.bytes": 10, "block.1.wr.bytes": 20, "net.0.rx.bytes": 3, "net.0.tx.bytes": 4,
-    }  # fmt: skip
+        "state.state": 3,
+        "state.reason": 5,
+        "cpu.time": 9,
+        "balloon.rss": 700,
+        "balloon.available": 500,
+        "balloon.usable": 200,
+        "balloon.unused": 50,
+        "balloon.current": 600,
+        "balloon.maximum": 800,
+        "block.count": 2,
+        "block.0.name": "sda",
+        "block.0.rd.bytes": 1,
+        "block.0.wr.bytes": 2,
+        "block.0.allocation": 7,
+        "net.count": 1,
+        "block.1.name": "sdb",
+        "block.1.rd.bytes": 10,
+        "block.1.wr.bytes": 20,
+        "net.0.rx.bytes": 3,
+        "net.0.tx.bytes": 4,
+    }
     assert _usage_of(100, 42, values) == Usage(
-        100, Run.IO_ERROR, cpu_ns=9, memory_host=700 << 10, memory_guest=300 << 10, memory_total=500 << 10, pid=42,
-        balloon_size=600 << 10, balloon_max=800 << 10, disk_read=11, disk_written=22, net_in=3, net_out=4,
+        100,
+        Run.IO_ERROR,
+        cpu_ns=9,
+        memory_host=700 << 10,
+        memory_guest=300 << 10,
+        memory_total=500 << 10,
+        pid=42,
+        balloon_size=600 << 10,
+        balloon_max=800 << 10,
+        disk_read=11,
+        disk_written=22,
+        net_in=3,
+        net_out=4,
         disks={"sda": 7, "sdb": 0},
-    )  # fmt: skip
+    )
     assert _usage_of(100, 42, {"balloon.available": 500}).memory_guest == 0
 
 

@@ -33,10 +33,14 @@ UPLINK = state(
 )  # fmt: skip
 TAGGED = [{"vlan": 1, "flags": ["PVID", "Egress Untagged"]}, {"vlan": 10, "vlanEnd": 20}]
 STACK = state(
-    link("lo"), link("eno1", master="bond0"), link("eno2", master="bond0"), link("docker0", kind="bridge"),
+    link("lo"),
+    link("eno1", master="bond0"),
+    link("eno2", master="bond0"),
+    link("docker0", kind="bridge"),
     link("bond0", kind="bond", data={"mode": "802.3ad", "xmit_hash_policy": "layer3+4"}, master="vmbr0"),
     link("vmbr0", "192.0.2.7/24*", "fd00::7/64*", kind="bridge", data={"vlan_filtering": 1}),
     link("lan", kind="vlan", data={"id": 15}, link="vmbr0", mtu=1400, flags=[]),
-    link("tap100i0", kind="tun", master="vmbr0"), link("nat", kind="bridge", group="8006"),
+    link("tap100i0", kind="tun", master="vmbr0"),
+    link("nat", kind="bridge", group="8006"),
     vlans=[{"ifname": name, "vlans": TAGGED} for name in ("bond0", "tap100i0")],
-)  # fmt: skip
+)

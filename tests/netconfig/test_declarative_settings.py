@@ -74,17 +74,25 @@ def test_networkd_gets_a_vlan_on_a_bridge_on_a_bond():
     present = units.Configuration({"eno2": unit}, {}, {"eno2": 77})
     change = edited(NICS | units.layout(present, NICS), *CALLS)
     planned = plan.plan(change, present)
-    assert_settings(planned.networks, {
-        "eno1": "[Network] Bond=bond0 PrimarySlave=yes", "eno2": "[Match] Name=eno2 [Network] Bond=bond0 LLDP=yes",
-        "bond0": "[Network] Bridge=vmbr0 [Link] MTUBytes=9000 RequiredForOnline=no "
-                 "[BridgeVLAN] PVID=1 VLAN=10-20 VLAN=30",
-        "vmbr0": "[Network] DHCP=ipv4 VLAN=lan [DHCPv4] UseMTU=yes IAID=77 [BridgeVLAN] VLAN=15",
-        "lan": "[Link] ActivationPolicy=manual",
-    })  # fmt: skip
-    assert_settings(planned.netdevs, {
-        "bond0": "[NetDev] Kind=bond [Bond] Mode=active-backup MIIMonitorSec=100ms", "lan": "[VLAN] Id=15",
-        "vmbr0": f"[NetDev] Name=vmbr0 Kind=bridge MACAddress={MAC2} [Bridge] STP=no VLANFiltering=yes",
-    })  # fmt: skip
+    assert_settings(
+        planned.networks,
+        {
+            "eno1": "[Network] Bond=bond0 PrimarySlave=yes",
+            "eno2": "[Match] Name=eno2 [Network] Bond=bond0 LLDP=yes",
+            "bond0": "[Network] Bridge=vmbr0 [Link] MTUBytes=9000 RequiredForOnline=no "
+            "[BridgeVLAN] PVID=1 VLAN=10-20 VLAN=30",
+            "vmbr0": "[Network] DHCP=ipv4 VLAN=lan [DHCPv4] UseMTU=yes IAID=77 [BridgeVLAN] VLAN=15",
+            "lan": "[Link] ActivationPolicy=manual",
+        },
+    )
+    assert_settings(
+        planned.netdevs,
+        {
+            "bond0": "[NetDev] Kind=bond [Bond] Mode=active-backup MIIMonitorSec=100ms",
+            "lan": "[VLAN] Id=15",
+            "vmbr0": f"[NetDev] Name=vmbr0 Kind=bridge MACAddress={MAC2} [Bridge] STP=no VLANFiltering=yes",
+        },
+    )
     lacp = plan.plan(edited(change.before, LACP), present).netdevs
     assert_settings(lacp, {"bond0": "[Bond] Mode=802.3ad LACPTransmitRate=fast TransmitHashPolicy=layer3+4"})
     stored = (
@@ -105,14 +113,18 @@ def test_networkmanager_gets_a_vlan_on_a_bridge_on_a_bond():
     }
     change = edited(NICS | profiles.layout(present, NICS), *CALLS)
     planned = profile_plan.plan(change, present, "machine")
-    assert_settings({name: each.document for name, each in planned.items()}, {
-        "eno1": "[connection] type=ethernet master=bond0 slave-type=bond", "eno2": "[connection] uuid=1 master=bond0",
-        "bond0": "[connection] master=vmbr0 slave-type=bridge [ethernet] mtu=9000 [bridge-port] vlans=10-20,30 "
-                 "[bond] mode=active-backup primary=eno1 miimon=100",
-        "vmbr0": "[connection] zone=work autoconnect-slaves=1 [bridge] stp=false vlan-filtering=true vlans=15 "
-                 f"[ethernet] cloned-mac-address={MAC2} [ipv4] method=auto dns-search=example.org; dhcp-client-id=01",
-        "lan": "[connection] type=vlan autoconnect=false [vlan] id=15 parent=vmbr0 [ipv4] method=disabled",
-    })  # fmt: skip
+    assert_settings(
+        {name: each.document for name, each in planned.items()},
+        {
+            "eno1": "[connection] type=ethernet master=bond0 slave-type=bond",
+            "eno2": "[connection] uuid=1 master=bond0",
+            "bond0": "[connection] master=vmbr0 slave-type=bridge [ethernet] mtu=9000 [bridge-port] vlans=10-20,30 "
+            "[bond] mode=active-backup primary=eno1 miimon=100",
+            "vmbr0": "[connection] zone=work autoconnect-slaves=1 [bridge] stp=false vlan-filtering=true vlans=15 "
+            f"[ethernet] cloned-mac-address={MAC2} [ipv4] method=auto dns-search=example.org; dhcp-client-id=01",
+            "lan": "[connection] type=vlan autoconnect=false [vlan] id=15 parent=vmbr0 [ipv4] method=disabled",
+        },
+    )
     assert not planned["eno2"].document.named("ipv4") and len({each.uuid for each in planned.values()}) == 5
     lacp = profile_plan.plan(edited(change.before, LACP), present, "machine")["bond0"].document
     assert_settings({"": lacp}, {"": "[bond] mode=802.3ad lacp_rate=fast xmit_hash_policy=layer3+4"})

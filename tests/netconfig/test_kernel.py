@@ -40,14 +40,18 @@ def test_a_takeover_adds_each_address_before_deleting_it_and_moves_all_routes():
     created = kernel.State({**UPLINK.links, "vmbr0": link("vmbr0", kind="bridge", flags=[])}, UPLINK.routes)
     found = [each.text for each in commands.changing(created, wanted)]
     assert [each for each in found if not each.startswith("route delete")] == [
-        f"link set dev vmbr0 address {MAC2}", "link set dev eno2 master vmbr0",
-        "link set dev vmbr0 mtu 1500", "link set dev vmbr0 up",
-        "address replace 192.0.2.7/24 dev vmbr0 broadcast +", "address replace fd00::7/64 dev vmbr0 nodad",
-        "address delete fd00::7/64 dev eno2", "address delete 192.0.2.7/24 dev eno2",
+        f"link set dev vmbr0 address {MAC2}",
+        "link set dev eno2 master vmbr0",
+        "link set dev vmbr0 mtu 1500",
+        "link set dev vmbr0 up",
+        "address replace 192.0.2.7/24 dev vmbr0 broadcast +",
+        "address replace fd00::7/64 dev vmbr0 nodad",
+        "address delete fd00::7/64 dev eno2",
+        "address delete 192.0.2.7/24 dev eno2",
         "route replace 10.0.0.0/8 via 192.0.2.2 metric 5 dev vmbr0 table 7 src 192.0.2.7 proto boot",
         "route replace 0.0.0.0/0 via 192.0.2.1 dev vmbr0 table main onlink",
         "route replace ::/0 via fd00::1 dev vmbr0 table main onlink",
-    ]  # fmt: skip
+    ]
     assert "route delete ::/0 via fd00::1 dev eno2 table main" in found
     undo = target.snapshot(UPLINK, wanted)
     assert [each.text for each in commands.changing(created, undo)] == ["link delete dev vmbr0"]

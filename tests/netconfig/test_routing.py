@@ -9,10 +9,14 @@ from tests.network.host.hosts import SLAAC, edited, host
 
 ROUTED = "create br type=bridge cidr=192.0.2.7/32 cidr6=fd00::1/64 forwarding=1"
 EXPECTED = {
-    "net/ipv6/conf/eno2/accept_ra": "2", "net/ipv6/conf/all/forwarding": "1", "net/ipv4/conf/all/forwarding": "1",
-    "net/ipv4/conf/br/forwarding": "1", "net/ipv4/conf/eno1/arp_ignore": "1", "net/ipv4/conf/eno3/arp_ignore": "1",
+    "net/ipv6/conf/eno2/accept_ra": "2",
+    "net/ipv6/conf/all/forwarding": "1",
+    "net/ipv4/conf/all/forwarding": "1",
+    "net/ipv4/conf/br/forwarding": "1",
+    "net/ipv4/conf/eno1/arp_ignore": "1",
+    "net/ipv4/conf/eno3/arp_ignore": "1",
     "net/ipv4/conf/eno2/proxy_arp": "1",
-}  # fmt: skip
+}
 
 
 async def test_a_routed_bridge_is_activated_rolled_back_and_stored(tmp_path, monkeypatch):

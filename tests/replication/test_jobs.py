@@ -113,8 +113,14 @@ def test_a_recovered_container_keeps_its_volumes_and_folders_of_the_host() -> No
 def test_settings_are_stored_and_deleted_and_the_default_schedule_is_every_15_minutes():
     job = jobs.changed(jobs.find(jobs.read_jobs(FILE), "100-00"), {"rate": "1", "skip_verify": "1"}, ["schedule"])
     assert jobs.api_settings(job) == {
-        "id": "100-0", "type": "local", "guest": 100, "jobnum": 0, "target": "beta", "rate": 1, "skip_verify": 1,
-    }  # fmt: skip
+        "id": "100-0",
+        "type": "local",
+        "guest": 100,
+        "jobnum": 0,
+        "target": "beta",
+        "rate": 1,
+        "skip_verify": 1,
+    }
     for one, last, due_s in (
         (job, Outcome(NOON_S), NOON_S + 900), (job, Outcome(NOON_S, 60), NOON_S + 900), (job, Outcome(NOON_S, 61), 0),
         (job.with_(schedule="often"), Outcome(NOON_S), 0), (jobs.changed(job, {"remove_job": "full"}), Outcome(), None),

@@ -44,10 +44,16 @@ def ceph(monkeypatch, tmp_path):
     monkeypatch.setattr(protocol, "socket", None)
     monkeypatch.setattr(devices, "SYSFS", tmp_path / "sys")
     connection.binding.cache_clear()
-    yield (ceph := SimpleNamespace(
-        answers={}, requests=[], rbd=library.RBD(), image=library.Image().__enter__(), pool=cluster.open_ioctx(),
-        storage=lambda more="": defined("rbd", f"monhost a.invalid:3300|pool vms|{more}", tmp_path),
-    ))  # fmt: skip
+    yield (
+        ceph := SimpleNamespace(
+            answers={},
+            requests=[],
+            rbd=library.RBD(),
+            image=library.Image().__enter__(),
+            pool=cluster.open_ioctx(),
+            storage=lambda more="": defined("rbd", f"monhost a.invalid:3300|pool vms|{more}", tmp_path),
+        )
+    )
     connection.binding.cache_clear()
 
 

@@ -70,8 +70,9 @@ def left(model):
 def test_sizes_and_health(programs):
     volumes, _ = simulated(programs, f"{CT} base-9-a {VM},origin=tank/base-9-a@__base__ replica_vm-2-a other")
     assert [(each.name, each.format, each.size, each.used, each.made_s) for each in volumes.list(guest=1)] == [
-        (f"base-9-a/{VM}", "raw", 100, 3, 4), (CT, "subvol", 200, 3, 4),
-    ]  # fmt: skip
+        (f"base-9-a/{VM}", "raw", 100, 3, 4),
+        (CT, "subvol", 200, 3, 4),
+    ]
     assert [volumes.look(each)[1] for each in (VM, CT)] == [f"/dev/zvol/tank/{VM}", f"/tank/{CT}"]
     for health, reported in (("ONLINE", ""), ("DEGRADED", "DEGRADED")):
         programs.answers["^zpool list"] = f"rpool\tFAULTED\ntank\t{health}\n"
@@ -115,10 +116,13 @@ def test_only_outdated_generations_of_the_guest_are_deleted(programs):
     others = (
         f"vm-2-a vm-2-a@__replica_1__ replica_vm-2-b replica_vm-2-b@__replica_1__ {VM} {VM}@mine {VM}@__replica_2__"
     )
-    volumes, model = simulated(programs, (
-        f"{others} {VM}@__replica_1__ replica_vm-1-c replica_vm-1-c@__replica_1__ incoming_vm-1-c "
-        "incoming_vm-1-c@__replica_1__ incoming_vm-1-c@mine incoming_vm-1-c@__replica_2__ replica_vm-1-gone"
-    ))  # fmt: skip
+    volumes, model = simulated(
+        programs,
+        (
+            f"{others} {VM}@__replica_1__ replica_vm-1-c replica_vm-1-c@__replica_1__ incoming_vm-1-c "
+            "incoming_vm-1-c@__replica_1__ incoming_vm-1-c@mine incoming_vm-1-c@__replica_2__ replica_vm-1-gone"
+        ),
+    )
     volumes.prune_generations([1], ["2"])
     assert volumes.settle_replicas(1, "2") == (["vm-1-c"], []) and volumes.replica_guests() == [1, 2]
     assert left(model) == {*others.split(), "replica_vm-1-c", "replica_vm-1-c@mine", "replica_vm-1-c@__replica_2__"}

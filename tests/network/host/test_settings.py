@@ -45,10 +45,20 @@ def test_look_alike_settings_keep_their_own_names():
     change = edited(host(DHCP, ipv6=SLAAC), f"{bond} cidr6=fd00::5/64 gateway6=fd00::1 extra-cidrs=fd01::5/64")
     links = {"eno2": Link(gateway="192.0.2.1", gateway6="fe80::1", speed_mbit=100, mtu=1500, carrier=True)}
     found = {row["iface"]: row for row in rows.detailed(change, Usage(links, {1: "192.0.2.7"}))}
-    assert found["eno2"].items() >= {
-        "gateway": "192.0.2.1", "gateway6": "fe80::1", "method": "dhcp", "method6": "auto", "speed": 100,
-        "link-mtu": 1500, "carrier": 1, "active": 0, "corosync-links": [1],
-    }.items()  # fmt: skip
+    assert (
+        found["eno2"].items()
+        >= {
+            "gateway": "192.0.2.1",
+            "gateway6": "fe80::1",
+            "method": "dhcp",
+            "method6": "auto",
+            "speed": 100,
+            "link-mtu": 1500,
+            "carrier": 1,
+            "active": 0,
+            "corosync-links": [1],
+        }.items()
+    )
     keys = (
         "state",
         "families",
@@ -61,5 +71,9 @@ def test_look_alike_settings_keep_their_own_names():
     )
     assert [*map(found["b"].get, keys)] == ["new", ["inet6"], None, "fd00::1", "fd01::5/64", 1, None, "layer2+3"]
     assert {line.lstrip("+\t") for line in diff.changes_text(change).splitlines()} >= {
-        "bond-slaves eno1", "bond-mode 802.3ad", "bond-xmit-hash-policy layer2+3", "proxy-arp on", "gateway fd00::1",
-    }  # fmt: skip
+        "bond-slaves eno1",
+        "bond-mode 802.3ad",
+        "bond-xmit-hash-policy layer2+3",
+        "proxy-arp on",
+        "gateway fd00::1",
+    }

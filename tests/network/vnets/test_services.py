@@ -40,19 +40,27 @@ def test_nat_port_forwards_and_isolation():
             "oifname nat ip6 saddr { fd01::/64 } ct status dnat masquerade",
         ],
         "filter hook input priority -10": [
-            "iifname { vx } drop", f"{tunnel} iifname {{ nat, pub }} drop",
-            f"{tunnel} ip saddr {{ 192.0.2.8 }} accept", f"{tunnel} drop",
+            "iifname { vx } drop",
+            f"{tunnel} iifname {{ nat, pub }} drop",
+            f"{tunnel} ip saddr {{ 192.0.2.8 }} accept",
+            f"{tunnel} drop",
         ],
         "filter hook forward priority -10": [
-            "iifname . oifname { nat . nat, vmbr0 . vmbr0, vx . vx } accept", "iifname { vx } drop",
-            f"iifname {{ nat, pub }} {tunnel} ip daddr {{ 192.0.2.8 }} drop", "iifname nat ct state invalid drop",
-            "iifname nat ip saddr != { 10.1.0.0/24 } drop", "iifname nat ip6 saddr != { fd01::/64 } drop",
-            "oifname { nat, pub } ct state established,related accept", "oifname { nat, pub } ct status dnat accept",
-            "ip daddr { 10.1.0.0/24 } oifname nat iifname != { nat } drop", "iifname pub oifname pub drop",
+            "iifname . oifname { nat . nat, vmbr0 . vmbr0, vx . vx } accept",
+            "iifname { vx } drop",
+            f"iifname {{ nat, pub }} {tunnel} ip daddr {{ 192.0.2.8 }} drop",
+            "iifname nat ct state invalid drop",
+            "iifname nat ip saddr != { 10.1.0.0/24 } drop",
+            "iifname nat ip6 saddr != { fd01::/64 } drop",
+            "oifname { nat, pub } ct state established,related accept",
+            "oifname { nat, pub } ct status dnat accept",
+            "ip daddr { 10.1.0.0/24 } oifname nat iifname != { nat } drop",
+            "iifname pub oifname pub drop",
             "oifname { nat, pub } accept",
-            "meta nfproto ipv4 iifname { vmbr0 } drop", "meta nfproto ipv6 iifname { eno2 } drop",
+            "meta nfproto ipv4 iifname { vmbr0 } drop",
+            "meta nfproto ipv6 iifname { eno2 } drop",
         ],
-    }  # fmt: skip
+    }
     assert ruleset([], {}, Enabled(), []).endswith("delete table inet quire_vnets\n")
 
 
@@ -66,11 +74,18 @@ def test_dnsmasq_serves_the_addresses_of_its_own_vnet():
     config = dhcp.config_of(Vnet("nat", LAB, subnets=(FOUR, SIX, other, SINGLE)), 1400, allocations)
     assert (config.hosts, config.names) == ("A,id:*,10.1.0.9,[fd01::9]\n", "10.1.0.9 web\n")
     assert {*config.settings.split()} >= {
-        "interface=nat", "port=10053", "dhcp-ignore-names", "dhcp-option-force=option:mtu,1400", "enable-ra",
-        "dhcp-range=set:subnet0,10.1.0.0,static,255.255.255.0,12h", "dhcp-range=set:subnet1,fd01::,static,64,12h",
-        "dhcp-option=tag:subnet0,option:dns-server,10.1.0.1", "dhcp-option=tag:subnet1,option6:dns-server,[fd01::1]",
-        "dhcp-option=tag:subnet2,option:router,10.3.0.1", "dhcp-option=tag:subnet2,option:dns-server,192.0.2.53",
-    }  # fmt: skip
+        "interface=nat",
+        "port=10053",
+        "dhcp-ignore-names",
+        "dhcp-option-force=option:mtu,1400",
+        "enable-ra",
+        "dhcp-range=set:subnet0,10.1.0.0,static,255.255.255.0,12h",
+        "dhcp-range=set:subnet1,fd01::,static,64,12h",
+        "dhcp-option=tag:subnet0,option:dns-server,10.1.0.1",
+        "dhcp-option=tag:subnet1,option6:dns-server,[fd01::1]",
+        "dhcp-option=tag:subnet2,option:router,10.3.0.1",
+        "dhcp-option=tag:subnet2,option:dns-server,192.0.2.53",
+    }
     assert dhcp.served_subnets(Vnet("pub", OPEN, subnets=(FOUR,))) == []
     for leased, owner, is_stale in (("10.1.0.9", "B", True), ("fd01::9", "B", True), ("10.1.0.9", "A", False)):
         assert dhcp.has_stale_lease(f"1 x {leased} *\n", f"{owner},id:*,10.1.0.9", config.hosts) == is_stale

@@ -41,9 +41,13 @@ def test_any_file_name_survives_as_valid_text():
 
 def test_a_restored_file_keeps_its_type_owner_and_mode():
     kinds = {
-        stat.S_IFREG: "isreg", stat.S_IFDIR: "isdir", stat.S_IFLNK: "issym", stat.S_IFIFO: "isfifo",
-        stat.S_IFCHR: "ischr", stat.S_IFBLK: "isblk",
-    }  # fmt: skip
+        stat.S_IFREG: "isreg",
+        stat.S_IFDIR: "isdir",
+        stat.S_IFLNK: "issym",
+        stat.S_IFIFO: "isfifo",
+        stat.S_IFCHR: "ischr",
+        stat.S_IFBLK: "isblk",
+    }
     for kind, method in kinds.items():
         entry = Entry(name="a", mode=kind | 0o4750, size=7, mtime=99, uid=3, gid=4, device=os.makedev(8, 1), target="b")
         member = tarfile.TarInfo.frombuf(tars._header("etc/é", entry), "utf-8", "strict")

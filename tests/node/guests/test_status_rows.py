@@ -25,9 +25,22 @@ def test_a_vms_row():
     }
     assert row(100, replace(NODE, online=False), Kind.MACHINE, values, 1000) == known | {"status": "unknown"}
     assert row(100, NODE, Kind.MACHINE, values, 1000) == known | {
-        "status": "running", "qmpstatus": "paused", "cpus": 6, "cpu": 0.25, "maxmem": 2 << 30, "maxdisk": 0, "mem": 11,
-        "memhost": 12, "diskread": 13, "diskwrite": 14, "netin": 15, "netout": 16, "disk": 17, "pid": 19, "uptime": 600,
-    }  # fmt: skip
+        "status": "running",
+        "qmpstatus": "paused",
+        "cpus": 6,
+        "cpu": 0.25,
+        "maxmem": 2 << 30,
+        "maxdisk": 0,
+        "mem": 11,
+        "memhost": 12,
+        "diskread": 13,
+        "diskwrite": 14,
+        "netin": 15,
+        "netout": 16,
+        "disk": 17,
+        "pid": 19,
+        "uptime": 600,
+    }
 
 
 def test_a_container_without_cores_has_all_of_the_nodes():

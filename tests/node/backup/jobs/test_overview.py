@@ -26,12 +26,19 @@ def saved(seconds, tested_s):
     return record.render(record.Record(record.Good(1, "", "alpha", seconds, 0, 0, ""), drill=drill))
 
 
-STORE = store_with({
-    "jobs.cfg": JOBS, "user.cfg": "pool:lab::102::\n", "nodes/alpha/qemu-server/100.conf": "name: web\n",
-    "nodes/alpha/lxc/101.conf": "hostname: db\n", "nodes/beta/qemu-server/102.conf": "template: 1\n",
-    "backups/100.json": saved(300, 20), "backups/101.json": saved(40, 5), "backups/102.json": saved(700, 9),
-    "nodes/beta/backup-jobs.json": json.dumps({"nightly": {"upid": "u", "start_s": 1, "end_s": 2, "status": "OK"}}),
-})  # fmt: skip
+STORE = store_with(
+    {
+        "jobs.cfg": JOBS,
+        "user.cfg": "pool:lab::102::\n",
+        "nodes/alpha/qemu-server/100.conf": "name: web\n",
+        "nodes/alpha/lxc/101.conf": "hostname: db\n",
+        "nodes/beta/qemu-server/102.conf": "template: 1\n",
+        "backups/100.json": saved(300, 20),
+        "backups/101.json": saved(40, 5),
+        "backups/102.json": saved(700, 9),
+        "nodes/beta/backup-jobs.json": json.dumps({"nightly": {"upid": "u", "start_s": 1, "end_s": 2, "status": "OK"}}),
+    }
+)
 FILES = JobFiles(STORE, GuestFiles("alpha", STORE))
 OVERVIEW = Overview(FILES, lambda: ["alpha", "beta", "gamma"], lambda: NOON_S)
 
