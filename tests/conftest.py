@@ -156,8 +156,7 @@ def refuse_skip_in_ci(report: pytest.TestReport | pytest.CollectReport) -> None:
 def pytest_runtest_makereport(item: pytest.Item) -> Generator[None, pytest.TestReport, pytest.TestReport]:
     report = yield
     refuse_skip_in_ci(report)
-    if report.failed:
-        report.sections.extend(node_logs.sections())
+    report.sections.extend(node_logs.take_sections(failed=report.failed))
     return report
 
 

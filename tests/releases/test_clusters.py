@@ -39,9 +39,7 @@ def cluster(request):
     """The three members, and delta as a new server."""
     with tempfile.TemporaryDirectory(prefix="quire-t") as folder:  # short enough for sockets
         before.unpack(f"{request.param}.cluster.txz", state := Path(folder))
-        node_logs.demos.add(state)
-        request.addfinalizer(lambda: node_logs.demos.remove(state))
-        with forked_visit(state, 4, "loopback", f"{NETWORK}.11", 0, "simulated") as demo:
+        with forked_visit(state, 4, "loopback", f"{NETWORK}.11", 0, "simulated") as demo, node_logs.reported(state):
             demo.await_online(3, [demo[name] for name in MEMBERS], 60)
             eventually("quorum", lambda: accepts_write(demo.first), 60)
             paths = [f"/nodes/{name}/storage/ceph/status" for name in MEMBERS]

@@ -47,14 +47,13 @@ def demo_of(
 
     With `program` it is started as users start it; otherwise its nodes are forked, which is much cheaper."""
     state = Path(tempfile.mkdtemp(prefix="quire-t"))
-    node_logs.demos.add(state)
     try:
         chosen = (state, nodes, engine, first_address, disk_mib, hypervisor)
         options = ("--ceph-disks", str(ceph_disks)) if ceph_disks else ()
-        with visit(*chosen, program, options) if program else forked_visit(*chosen, ceph_disks) as visiting:
+        demo = visit(*chosen, program, options) if program else forked_visit(*chosen, ceph_disks)
+        with demo as visiting, node_logs.reported(state):
             yield visiting
     finally:
-        node_logs.demos.remove(state)
         shutil.rmtree(state, ignore_errors=True)
 
 
