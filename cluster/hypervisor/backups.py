@@ -33,7 +33,7 @@ class MachineBackups(Protocol):
     ) -> dict[str, Export]:
         """Holds these disks' moment until `end`: what the guest overwrites goes to the folder `buffer` first. Each
         disk remembers under `mark` what is written from now on, until QEMU ends; of `bases` the first that it has
-        counts. A disk that the machine cannot write has no export."""
+        counts. A disk that the machine cannot write has no export. The caller empties `buffer` after `end`."""
 
     async def end(self, guest_id: int, owner: str = OWNER) -> None:
         """Done as well where nothing was begun."""

@@ -7,7 +7,7 @@ from __future__ import annotations
 
 import json
 from collections.abc import Callable, Mapping
-from dataclasses import dataclass, field
+from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
 from typing import Any, Protocol
@@ -53,7 +53,6 @@ class Usage:
     disk_written: int = 0
     net_in: int = 0
     net_out: int = 0
-    disks: dict[str, int] = field(default_factory=dict)  # by config key: bytes taken on the storage
     root_used: int = 0  # of a container's root file system
     balloon_size: int = 0  # the memory that the balloon leaves to the guest; 0: unknown
     balloon_max: int = 0

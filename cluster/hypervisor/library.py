@@ -24,6 +24,7 @@ RESTORE_PAUSED = 4  # virDomainSaveRestoreFlags
 STATES = {1: "running", 2: "running", 3: "paused", 4: "running", 5: "stopped", 6: "stopped", 7: "suspended"}
 # virDomainBlockCopyFlags, virDomainBlockJobAbortFlags
 COPY_TO_WHAT_IS_THERE, ABORT_PIVOT = 2, 2
+BACKUP_REUSE = 1  # virDomainBackupBeginFlags: the scratch files exist
 PULL_BANDWIDTH_BYTES = 64  # virDomainBlockPullFlags
 PAUSED_IOERROR = 5  # virDomainPausedReason
 # virDomainEventID, virDomainEventType
@@ -43,9 +44,8 @@ UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE, TLS, PARALLEL = 1 << 9, 1 << 12, 1 << 13,
 KEEP_NVRAM, KEEP_TPM = 1 << 3, 1 << 6  # virDomainUndefineFlagsValues
 JOB_NONE = 0  # virDomainJobType
 STOPPED_REASONS = {0: "shutdown", 1: "destroyed", 2: "crashed", 3: "migrated", 4: "saved", 5: "failed", 6: "restored"}
-# virDomainStatsTypes: state, processor, balloon, interfaces, disks
-STATS_WITHOUT_DISKS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4
-STATS = STATS_WITHOUT_DISKS | 1 << 5
+# virDomainStatsTypes: state, processor, balloon, interfaces. For the disks, see `libvirt_statistics.py`.
+STATS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4
 STATS_DIRTY_RATE = 1 << 9
 # virTypedParameterType → member of the union
 MEMBERS = {1: "i", 2: "ui", 3: "l", 4: "ul", 5: "d", 6: "b", 7: "s"}
@@ -89,6 +89,8 @@ int virConnectDomainEventRegisterAny(virConnectPtr, virDomainPtr, int, virConnec
 int virConnectDomainEventDeregisterAny(virConnectPtr, int);
 int virConnectGetAllDomainStats(virConnectPtr, unsigned int, virDomainStatsRecord ***, unsigned int);
 void virDomainStatsRecordListFree(virDomainStatsRecord **);
+typedef struct { long long rd_req, rd_bytes, wr_req, wr_bytes, errs; } virDomainBlockStatsStruct;
+int virDomainBlockStats(virDomainPtr, const char *, virDomainBlockStatsStruct *, size_t);
 virDomainPtr virDomainLookupByName(virConnectPtr, const char *);
 char *virConnectDomainXMLToNative(virConnectPtr, const char *, const char *, unsigned int);
 virDomainPtr virDomainCreateXML(virConnectPtr, const char *, unsigned int);

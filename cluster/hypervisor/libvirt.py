@@ -65,8 +65,7 @@ class LibvirtHypervisor:
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
         self.cpus: Cpus = LibvirtCpus(self._libvirt, self.abilities)
         self.migrator: Migrator = LibvirtMigrator(self._libvirt, SOCKETS, self.monitor)
-        self._backups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
-        self.backups: MachineBackups = self._backups
+        self.backups: MachineBackups = LibvirtBackups(self._libvirt, uri, self.monitor, self.ask_agent)
         self._callbacks: list[Callable[[RunEvent], None]] = []
         self._known: Abilities | None = None  # of this connection
         self._probed_s, self._probed_device_ns = 0.0, 0
@@ -274,7 +273,7 @@ class LibvirtHypervisor:
             raise Unavailable(f"QEMU does not answer at {socket}. Was the VM started by another program?") from None
 
     async def usage(self) -> list[Usage]:
-        return await self._libvirt.call(partial(usage, self._libvirt, self._backups.streaming()))
+        return await self._libvirt.call(partial(usage, self._libvirt))
 
     def know(self, adopted: Adopted) -> None:
         self._libvirt.adopted = adopted

@@ -20,6 +20,8 @@ from cluster.hypervisor.backups import OWNER, Export
 from cluster.hypervisor.block_exports import flush, private_folder
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.libvirt_connection import CALL_TIMEOUT_S, Connection, checked, description, taken
+from cluster.process import aio
+from cluster.shielding import shielded
 
 LOOK_S = 0.02
 log = logging.getLogger(__name__)
@@ -60,12 +62,11 @@ class LibvirtBackups:
         listed = ET.SubElement(wanted, "disks")
         for key, disk in written.items():
             entry = ET.SubElement(listed, "disk", name=_device(disk), backup="yes", type="file", exportname=key)
-            ET.SubElement(entry, "scratch", file=f"{buffer}/{key}.qcow2")
+            ET.SubElement(entry, "scratch", file=(scratch := f"{buffer}/{key}.qcow2"))
+            await _create_scratch(scratch, nodes[key]["image"]["virtual-size"])
         await self._forget(guest_id, lambda name: name in (f"{owner}-changes", f"{owner}/{mark}"))
         await self._at_once(guest_id, [_add(node["node-name"], f"{owner}/{mark}") for node in nodes.values()])
-        await self._libvirt.on(
-            guest_id, lambda lib, domain: lib.main.virDomainBackupBegin(domain, ET.tostring(wanted), lib.ffi.NULL, 0)
-        )
+        await shielded(self._libvirt.on(guest_id, partial(_begin, wanted)))  # or `end` would miss the job
         return {key: await self._export(guest_id, key, node, socket, bases, owner) for key, node in nodes.items()}
 
     async def _export(
@@ -121,10 +122,6 @@ class LibvirtBackups:
             self._pulled.discard((guest_id, path))
             raise
 
-    def streaming(self) -> set[int]:
-        """The guests with a `pull` in progress."""
-        return {guest_id for guest_id, _ in self._pulled}
-
     async def _pull(self, guest_id: int, path: str, disk: ET.Element, rate: int) -> float:
         device = _device(disk).encode()
         if (share := await self._libvirt.on(guest_id, lambda lib, domain: _pulled(lib, domain, device))) is not None:
@@ -174,6 +171,12 @@ class LibvirtBackups:
         await self._monitor(guest_id, "transaction", {"actions": actions})
 
 
+async def _create_scratch(path: str, size: int) -> None:
+    """libvirt would create it with a job in QEMU, during which any `query-named-block-nodes` crashes QEMU 7.2."""
+    words = ("qemu-img", "create", "-q", "-f", "qcow2", "--", path, str(size))
+    (await aio.run(*words, timeout_s=CALL_TIMEOUT_S, umask=0o077)).check("qemu-img")
+
+
 def _add(node: str, name: str, *, disabled: bool = False) -> dict[str, Any]:
     bitmap = {"node": node, "name": name, "disabled": disabled, "granularity": 64 << 10}  # a cluster of the backup
     return {"type": "block-dirty-bitmap-add", "data": bitmap}
@@ -189,6 +192,10 @@ def _alias(disk: ET.Element) -> str:
 
 def _inserted(blocks: list[Any], disk: ET.Element) -> Any:
     return next(each["inserted"] for each in blocks if _alias(disk) in each.get("qdev", "").split("/"))
+
+
+def _begin(backup: ET.Element, lib: c.Libvirt, domain: Any) -> Any:
+    return lib.main.virDomainBackupBegin(domain, ET.tostring(backup), lib.ffi.NULL, c.BACKUP_REUSE)
 
 
 def _is_backing_up(owner: str, lib: c.Libvirt, domain: Any) -> bool:

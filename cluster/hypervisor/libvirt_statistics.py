@@ -2,18 +2,11 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection
-from functools import partial
 from typing import Any
 
 from cluster.hypervisor import library as c
 from cluster.hypervisor.base import Run, Usage
-from cluster.hypervisor.libvirt_connection import (
-    Connection,
-    checked,
-    listed_domains,
-    typed_values,
-)
+from cluster.hypervisor.libvirt_connection import Connection, checked, typed_values
 from cluster.hypervisor.migrating_qemu import STATE_FOLDER
 
 
@@ -22,32 +15,31 @@ def run_of(state: int, reason: int) -> Run:
     return Run.IO_ERROR if run is Run.PAUSED and reason == c.PAUSED_IOERROR else run
 
 
-def usage(libvirt: Connection, streaming: Collection[int], lib: c.Libvirt, connection: Any) -> list[Usage]:
-    """Omits the disks of the `streaming` guests: QEMU 7.2 crashes if they are queried just as a block stream ends."""
-    if not streaming:
-        return _usages(libvirt, lib, partial(lib.main.virConnectGetAllDomainStats, connection, c.STATS), c.LIST_ACTIVE)
-    found: list[Usage] = []
-    with listed_domains(lib, connection, c.LIST_ACTIVE) as domains:
-        for is_streaming, wanted in ((False, c.STATS), (True, c.STATS_WITHOUT_DISKS)):
-            if some := [each for each in domains if (libvirt.guest_of(lib, each) in streaming) == is_streaming]:
-                query = partial(lib.main.virDomainListGetStats, [*some, lib.ffi.NULL], wanted)
-                found += _usages(libvirt, lib, query, 0)
-    return found
-
-
-def _usages(libvirt: Connection, lib: c.Libvirt, query: Callable[[Any, int], int], flags: int) -> list[Usage]:
+def usage(libvirt: Connection, lib: c.Libvirt, connection: Any) -> list[Usage]:
     records = lib.ffi.new("virDomainStatsRecord ***")
-    count = checked(lib, query(records, flags))
+    count = checked(lib, lib.main.virConnectGetAllDomainStats(connection, c.STATS, records, c.LIST_ACTIVE))
     try:
         found = []
         for index in range(count):
             record = records[0][index]
             if (guest_id := libvirt.guest_of(lib, record.dom)) is not None:
                 pid = qemu_pid(lib.ffi.string(lib.main.virDomainGetName(record.dom)).decode())
-                found.append(_usage_of(guest_id, pid, typed_values(lib, record.params, record.nparams)))
+                values = typed_values(lib, record.params, record.nparams)
+                found.append(_usage_of(guest_id, pid, values, *_disk_bytes(lib, record.dom)))
         return found
     finally:
         lib.main.virDomainStatsRecordListFree(records[0])
+
+
+def _disk_bytes(lib: c.Libvirt, domain: Any) -> tuple[int, int]:
+    """The bytes read and written on all disks, or zeros if the VM is busy, has stopped or is just releasing a disk.
+
+    The bulk statistics would also send `query-named-block-nodes`, which crashes QEMU 7.2 as a block stream ends."""
+    totals = lib.ffi.new("virDomainBlockStatsStruct *")
+    if lib.main.virDomainBlockStats(domain, b"", totals, lib.ffi.sizeof(totals[0])) < 0:
+        lib.main.virResetLastError()
+        return 0, 0
+    return totals.rd_bytes, totals.wr_bytes
 
 
 def qemu_pid(name: str) -> int:
@@ -57,9 +49,9 @@ def qemu_pid(name: str) -> int:
         return 0
 
 
-def _usage_of(guest_id: int, pid: int, values: dict[str, Any]) -> Usage:
-    def total(group: str, key: str) -> int:
-        return sum(values.get(f"{group}.{number}.{key}", 0) for number in range(values.get(f"{group}.count", 0)))
+def _usage_of(guest_id: int, pid: int, values: dict[str, Any], disk_read: int, disk_written: int) -> Usage:
+    def of_all_nics(key: str) -> int:
+        return sum(values.get(f"net.{number}.{key}", 0) for number in range(values.get("net.count", 0)))
 
     available, unused = values.get("balloon.available", 0), values.get("balloon.usable", 0)
     return Usage(
@@ -72,14 +64,10 @@ def _usage_of(guest_id: int, pid: int, values: dict[str, Any]) -> Usage:
         memory_total=available * 1024,
         balloon_size=values.get("balloon.current", 0) * 1024,
         balloon_max=values.get("balloon.maximum", 0) * 1024,
-        disk_read=total("block", "rd.bytes"),
-        disk_written=total("block", "wr.bytes"),
-        net_in=total("net", "rx.bytes"),
-        net_out=total("net", "tx.bytes"),
-        disks={
-            values[f"block.{number}.name"]: values.get(f"block.{number}.allocation", 0)
-            for number in range(values.get("block.count", 0))
-        },
+        disk_read=disk_read,
+        disk_written=disk_written,
+        net_in=of_all_nics("rx.bytes"),
+        net_out=of_all_nics("tx.bytes"),
     )
 
 

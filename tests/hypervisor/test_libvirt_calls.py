@@ -50,11 +50,12 @@ async def test_live_changes_have_the_units_and_flags_of_libvirt(calls):
     await host.close()
 
 
-async def test_a_backup_is_incremental_only_from_a_bitmap_that_still_records(calls):
+async def test_a_backup_is_incremental_only_from_a_bitmap_that_still_records(calls, tmp_path):
     bitmaps = [{"name": f"own/{name}", "recording": name != "stopped"} for name in ("stopped", "older", "newer")]
+    image = {"virtual-size": 1 << 20}
     nodes = [
-        {"node-name": "n10"},
-        {"node-name": "n1", "dirty-bitmaps": [*bitmaps, {"name": "x/older", "recording": 1}]},
+        {"node-name": "n10", "image": image},
+        {"node-name": "n1", "image": image, "dirty-bitmaps": [*bitmaps, {"name": "x/older", "recording": 1}]},
     ]
     answers = {
         "query-block": [{"qdev": "ua-scsi10", "inserted": nodes[0]}, {"qdev": "ua-scsi1", "inserted": nodes[1]}],
@@ -64,7 +65,7 @@ async def test_a_backup_is_incremental_only_from_a_bitmap_that_still_records(cal
     monitor = AsyncMock(side_effect=lambda guest_id, command, arguments=None: answers.get(command))
     backups = LibvirtBackups(Connection("test:///default", Mock(), Mock()), "", monitor, AsyncMock())
     paths = {"scsi1": "/a", "scsi10": "rbd:pool/image:id=admin", "scsi2": "/dev/c"}
-    assert await backups.begin(100, paths, "/buffer", "now", ["stopped", "newer", "older"], "own") == {
+    assert await backups.begin(100, paths, str(tmp_path), "now", ["stopped", "newer", "older"], "own") == {
         "scsi1": Export("/vm/own.sock", "newer", "own-changes-scsi1", "own-changes"),
         "scsi10": Export("/vm/own.sock"),
     }

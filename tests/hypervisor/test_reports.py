@@ -25,19 +25,13 @@ def test_statistics_are_summed_over_devices_and_converted_from_kib():
         "balloon.unused": 50,
         "balloon.current": 600,
         "balloon.maximum": 800,
-        "block.count": 2,
-        "block.0.name": "sda",
-        "block.0.rd.bytes": 1,
-        "block.0.wr.bytes": 2,
-        "block.0.allocation": 7,
-        "net.count": 1,
-        "block.1.name": "sdb",
-        "block.1.rd.bytes": 10,
-        "block.1.wr.bytes": 20,
+        "net.count": 2,
         "net.0.rx.bytes": 3,
         "net.0.tx.bytes": 4,
+        "net.1.rx.bytes": 30,
+        "net.1.tx.bytes": 40,
     }
-    assert _usage_of(100, 42, values) == Usage(
+    assert _usage_of(100, 42, values, 11, 22) == Usage(
         100,
         Run.IO_ERROR,
         cpu_ns=9,
@@ -49,11 +43,10 @@ def test_statistics_are_summed_over_devices_and_converted_from_kib():
         balloon_max=800 << 10,
         disk_read=11,
         disk_written=22,
-        net_in=3,
-        net_out=4,
-        disks={"sda": 7, "sdb": 0},
+        net_in=33,
+        net_out=44,
     )
-    assert _usage_of(100, 42, {"balloon.available": 500}).memory_guest == 0
+    assert _usage_of(100, 42, {"balloon.available": 500}, 0, 0).memory_guest == 0
 
 
 def test_states_and_events_become_run_states():

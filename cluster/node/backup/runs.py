@@ -294,6 +294,7 @@ class Runs:
             if archive.is_restic and config.kind is Kind.MACHINE and await self._guests.power.is_up(guest_id):
                 with contextlib.suppress(NotFound):  # a running VM would keep filling the buffer during the upload
                     await self._guests.hypervisor.backups.end(guest_id)
+                await empty(Path(buffer))
             await _complete(task, archive, name, notes, options.protected, {folder: filled[folder]})
             return written
 

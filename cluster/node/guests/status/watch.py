@@ -155,8 +155,7 @@ class MachineWatch:
             self.tell()
 
     def _state(self, usage: Usage, now_s: float) -> MachineState:
-        known = self._states.get(usage.guest_id)
-        since_s = known.since_s if known is not None else now_s
+        known = self._states.get(usage.guest_id) or MachineState(usage.guest_id, usage.run.value, now_s)
         before_s, before_ns = self._before.get(usage.guest_id, (now_s, usage.cpu_ns))
         self._before[usage.guest_id] = (now_s, usage.cpu_ns)
         passed_s = now_s - before_s
@@ -165,12 +164,12 @@ class MachineWatch:
         return MachineState(
             usage.guest_id,
             usage.run.value,
-            since_s,
+            known.since_s,
             round(max(cores, 0.0), 4),
             usage.memory_guest,
             usage.memory_host,
-            usage.disk_read,
-            usage.disk_written,
+            usage.disk_read or known.disk_read,  # after a failed reading, the next would look like a burst of I/O
+            usage.disk_written or known.disk_written,
             usage.net_in,
             usage.net_out,
             usage.root_used,
