@@ -45,8 +45,8 @@ def test_guests_start_and_stop_while_the_disk_is_full() -> None:
             assert stopped.state() == "running" and container.sh("echo up") == "up"
             for guest in (running, stopped, container):
                 guest.do("status/stop")
-        eventually("the logs are on disk again", lambda: not is_in_memory(QEMU_LOGS), SOON_S)
-        assert not is_in_memory(QEMU_STATE)
+        eventually("the last directory is on disk again", lambda: not is_in_memory(QEMU_STATE), SOON_S)
+        assert not is_in_memory(QEMU_LOGS)
         assert "starting up" in lab.path(node.name, f"{QEMU_LOGS}/quire-101.log").read_text()
         container.do("status/start")
         assert not is_in_memory("/var/lib/lxc/102")
