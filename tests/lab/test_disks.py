@@ -38,7 +38,8 @@ def lab() -> Iterator[Lab]:
 
 def test_a_power_cut_takes_what_was_not_flushed_and_every_process(lab: Lab) -> None:
     pid = lab.spawn("alpha", ["sleep", "1000"])
-    assert lab.output("alpha", [sys.executable, "-c", WRITE]) == "written\n"
+    python = os.path.realpath(sys.executable)  # the node's /srv hides a checkout below it
+    assert lab.output("alpha", [python, "-c", WRITE]) == "written\n"
     faults.cut_power(lab, ["alpha"])
     assert lab.init_pid("alpha") is None and lab.init_pid("beta") is not None
     assert not os.path.exists(f"/proc/{pid}")
