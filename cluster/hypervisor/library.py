@@ -44,7 +44,7 @@ UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE, TLS, PARALLEL = 1 << 9, 1 << 12, 1 << 13,
 KEEP_NVRAM, KEEP_TPM = 1 << 3, 1 << 6  # virDomainUndefineFlagsValues
 JOB_NONE = 0  # virDomainJobType
 STOPPED_REASONS = {0: "shutdown", 1: "destroyed", 2: "crashed", 3: "migrated", 4: "saved", 5: "failed", 6: "restored"}
-# virDomainStatsTypes: state, processor, balloon, interfaces. For the disks, see `libvirt_statistics.py`.
+# virDomainStatsTypes: state, processor, balloon, interfaces. The disks can crash QEMU (`libvirt_statistics.py`).
 STATS = 1 << 0 | 1 << 1 | 1 << 2 | 1 << 4
 STATS_DIRTY_RATE = 1 << 9
 # virTypedParameterType → member of the union

@@ -25,14 +25,16 @@ def usage(libvirt: Connection, lib: c.Libvirt, connection: Any) -> list[Usage]:
             if (guest_id := libvirt.guest_of(lib, record.dom)) is not None:
                 pid = qemu_pid(lib.ffi.string(lib.main.virDomainGetName(record.dom)).decode())
                 values = typed_values(lib, record.params, record.nparams)
-                found.append(_usage_of(guest_id, pid, values, *_disk_bytes(lib, record.dom)))
+                is_busy = "balloon.rss" not in values  # libvirt gave up on the VM's lock, and would wait again
+                disk_bytes = (0, 0) if is_busy else _disk_bytes(lib, record.dom)
+                found.append(_usage_of(guest_id, pid, values, *disk_bytes))
         return found
     finally:
         lib.main.virDomainStatsRecordListFree(records[0])
 
 
 def _disk_bytes(lib: c.Libvirt, domain: Any) -> tuple[int, int]:
-    """The bytes read and written on all disks, or zeros if the VM is busy, has stopped or is just releasing a disk.
+    """The bytes read and written on all disks, or zeros if the VM has stopped or is detaching a disk.
 
     The bulk statistics would also send `query-named-block-nodes`, which crashes QEMU 7.2 as a block stream ends."""
     totals = lib.ffi.new("virDomainBlockStatsStruct *")

@@ -28,22 +28,15 @@ async def test_that_the_last_machine_has_ended_is_told():
         await watching
 
 
-async def test_disk_counters_that_could_not_be_read_keep_their_values(monkeypatch):
+async def test_disk_counters_that_could_not_be_read_keep_their_values_until_the_guest_restarts(monkeypatch):
     async def usage():
-        read, written = counters.pop(0)
-        return [Usage(100, Run.RUNNING, disk_read=read, disk_written=written)]
+        pid, read, written = readings.pop(0)
+        return [Usage(100, Run.RUNNING, disk_read=read, disk_written=written, pid=pid)]
 
-    counters, hypervisor, published = [(5, 7), (0, 0), (6, 8), (0, 0)], SimulatedHypervisor(lambda: 1000.0), []
+    readings, published = [(1, 5, 7), (1, 0, 0), (1, 6, 8), (2, 0, 4)], []
+    hypervisor = SimulatedHypervisor(lambda: 1000.0)
     monkeypatch.setattr(hypervisor, "usage", usage)
-    watch = MachineWatch(hypervisor, published.append)
-    for _ in range(3):
+    watch = MachineWatch(hypervisor, lambda each: published.extend(each.machines))
+    while readings:
         await watch._measure()
-    assert [(each.machines[0].disk_read, each.machines[0].disk_written) for each in published] == [
-        (5, 7),
-        (5, 7),
-        (6, 8),
-    ]
-    await hypervisor.start(100, XML)
-    await hypervisor.stop(100)
-    await watch._measure()
-    assert (published[-1].machines[0].disk_read, published[-1].machines[0].disk_written) == (0, 0)
+    assert [(each.disk_read, each.disk_written) for each in published] == [(5, 7), (5, 7), (6, 8), (0, 4)]

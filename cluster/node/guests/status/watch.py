@@ -161,6 +161,9 @@ class MachineWatch:
         passed_s = now_s - before_s
         cores = (usage.cpu_ns - before_ns) / 1e9 / passed_s if passed_s > 0 else 0.0
         root = FileSystem("/", usage.root_used, usage.root_used + usage.root_free) if usage.root_used > 0 else None
+        # After a failed reading, the next one would look like a burst of I/O.
+        is_unread = usage.pid == known.pid and not usage.disk_read and not usage.disk_written
+        disks = known if is_unread else usage
         return MachineState(
             usage.guest_id,
             usage.run.value,
@@ -168,8 +171,8 @@ class MachineWatch:
             round(max(cores, 0.0), 4),
             usage.memory_guest,
             usage.memory_host,
-            usage.disk_read or known.disk_read,  # after a failed reading, the next would look like a burst of I/O
-            usage.disk_written or known.disk_written,
+            disks.disk_read,
+            disks.disk_written,
             usage.net_in,
             usage.net_out,
             usage.root_used,
