@@ -291,9 +291,10 @@ class Runs:
                 hook=lambda phase: self._hook(task, options, phase),
             )
             written = await (backup.machine() if config.kind is Kind.MACHINE else backup.container())
-            if archive.is_restic and config.kind is Kind.MACHINE and await self._guests.power.is_up(guest_id):
-                with contextlib.suppress(NotFound):  # a running VM would keep filling the buffer during the upload
-                    await self._guests.hypervisor.backups.end(guest_id)
+            if archive.is_restic and config.kind is Kind.MACHINE:
+                if await self._guests.power.is_up(guest_id):  # it would keep filling the buffer during the upload
+                    with contextlib.suppress(NotFound):
+                        await self._guests.hypervisor.backups.end(guest_id)
                 await empty(Path(buffer))
             await _complete(task, archive, name, notes, options.protected, {folder: filled[folder]})
             return written
