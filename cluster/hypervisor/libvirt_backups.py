@@ -15,11 +15,13 @@ from typing import Any
 from xml.etree import ElementTree as ET
 
 from cluster.errors import QuireError, TaskFailed, Unavailable
+from cluster.guests.disks import IOTHREADS_FROM
 from cluster.hypervisor import library as c
 from cluster.hypervisor.backups import OWNER, Export
 from cluster.hypervisor.block_exports import flush, private_folder
 from cluster.hypervisor.freezing import frozen
 from cluster.hypervisor.libvirt_connection import CALL_TIMEOUT_S, Connection, checked, description, taken
+from cluster.message import Message
 from cluster.process import aio
 from cluster.shielding import shielded
 
@@ -54,6 +56,7 @@ class LibvirtBackups:
         written = {key: disks[path] for key, path in paths.items() if disks[path].find("readonly") is None}
         if not written:
             return {}
+        await self._check_iothreads(guest_id)
         blocks = await self._monitor(guest_id, "query-block")
         nodes = {key: _inserted(blocks, disk) for key, disk in written.items()}
         socket = str(await private_folder(self._monitor, guest_id) / f"{owner}.sock")
@@ -66,8 +69,22 @@ class LibvirtBackups:
             await _create_scratch(scratch, nodes[key]["image"]["virtual-size"])
         await self._forget(guest_id, lambda name: name in (f"{owner}-changes", f"{owner}/{mark}"))
         await self._at_once(guest_id, [_add(node["node-name"], f"{owner}/{mark}") for node in nodes.values()])
-        await shielded(self._libvirt.on(guest_id, partial(_begin, wanted)))  # or `end` would miss the job
+        # If canceled, wait, so that `end` finds the job.
+        await shielded(self._libvirt.on(guest_id, partial(_begin, wanted)))
         return {key: await self._export(guest_id, key, node, socket, bases, owner) for key, node in nodes.items()}
+
+    async def _check_iothreads(self, guest_id: int) -> None:
+        """Quire starts its own VMs without IO threads on such a QEMU, but an adopted VM keeps them."""
+        if (await self._libvirt.on(guest_id, description)).find("devices/*/driver[@iothread]") is None:
+            return
+        version = (await self._monitor(guest_id, "query-version"))["qemu"]
+        if (version["major"], version["minor"]) < IOTHREADS_FROM:
+            raise TaskFailed(
+                Message(
+                    "This QEMU version crashes when it backs up a running VM with IO threads. "
+                    "Shut the VM down first, or upgrade to Debian 13."
+                )
+            )
 
     async def _export(
         self, guest_id: int, key: str, node: Any, socket: str, bases: Sequence[str], owner: str

@@ -10,9 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.libvirt import LibvirtHypervisor
-from tests.hypervisor.own_libvirt import libvirtd
+from tests.hypervisor.own_libvirt import libvirtd, run_beside
 
 pytestmark = [pytest.mark.root, pytest.mark.slow]
 
@@ -134,3 +135,18 @@ async def test_a_vm_survives_polls_while_a_block_stream_ends(host, daemon):
     await asyncio.gather(poll(), poll(), stream.wait())
     assert stream.returncode == 0
     assert await host.running() == {100: Run.PAUSED}
+
+
+async def test_a_vm_with_an_io_thread_survives_its_backup(host, daemon, disks):
+    """An adopted VM keeps its IO threads on every QEMU."""
+    await host.stop(100)
+    xml = DOMAIN.format(disks).replace("<devices>", "<iothreads>1</iothreads><devices>")
+    await host.start(100, xml.replace("'virtio-scsi'/>", "'virtio-scsi'><driver iothread='1'/></controller>"))
+    beginning = host.backups.begin(100, {"scsi0": str(disks / "a")}, str(disks), "first", [])
+    if (await host.monitor(100, "query-version"))["qemu"]["major"] < 10:
+        with pytest.raises(TaskFailed, match="IO threads"):
+            await beginning
+    else:
+        export = f"nbd+unix:///scsi0?socket={(await beginning)['scsi0'].socket}"
+        run_beside(daemon[1], "qemu-img", "compare", export, str(disks / "z"))
+    assert await host.running() == {100: Run.RUNNING}
