@@ -87,6 +87,7 @@ nav:
           - reference/commands.md
           - reference/api.md
           - reference/api-endpoints.md
+          - reference/differences.md
           - reference/permissions.md
           - reference/guest-permissions.md
       - Configuration:

@@ -1,0 +1,21 @@
+"""The intended differences from Proxmox VE, which `script/compare` accepts."""
+
+from __future__ import annotations
+
+import tomllib
+from collections.abc import Iterator
+from itertools import groupby
+from pathlib import Path
+from typing import Any
+
+from docgen.tables import table
+
+
+def intended() -> list[dict[str, Any]]:
+    return list(tomllib.loads(Path(__file__).with_suffix(".toml").read_text())["difference"])
+
+
+def lines() -> Iterator[str]:
+    for topic, entries in groupby(intended(), lambda entry: entry["topic"]):
+        yield f"\n## {topic}"
+        yield from table(("In Quire", "Reason"), ((entry["text"], entry["reason"]) for entry in entries))

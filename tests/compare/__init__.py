@@ -1,0 +1,1 @@
+"""The differential test behind `script/compare`: the same generated steps on Quire and on Proxmox VE."""

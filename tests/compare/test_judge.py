@@ -1,0 +1,100 @@
+"""The comparison reports what a client would notice, and nothing that varies between two runs."""
+
+import random
+import re
+
+import pytest
+
+from docgen import differences
+from tests.compare import judge, report, state
+from tests.compare.areas import Area
+from tests.compare.nodes import Broken, Result, Shell
+from tests.compare.steps import Generator, Step
+
+CONFIG = "nodes/alpha/qemu-server/100.conf"
+
+
+def found(theirs, ours, **step):
+    return [text for text, _ in judge.in_results(theirs, ours, Step("GET /x", {}, **step))]
+
+
+@pytest.mark.parametrize(
+    ("theirs", "ours", "expected"),
+    [
+        (Result(200, {"a": 1}), Result(200, {"a": 1, "b": 2}), []),
+        (Result(200, {"a": 1, "b": 2}), Result(200, {"a": 1}), ["response.b is missing"]),
+        (Result(200, {"a": 1}), Result(200, {"a": "1"}), ["response.a is a string, not a number"]),
+        (Result(200, [{"id": "a", "x": 1}, {"id": "b"}]), Result(200, [{"id": "b"}, {"id": "a", "x": 1}]), []),
+        (Result(200, {"digest": "a" * 40, "uptime": 1}), Result(200, {"digest": "b" * 40, "uptime": 2}), []),
+        (Result(200, task="OK"), Result(200, task="WARNINGS: 1"), []),
+        (Result(200, task="OK"), Result(500, error="VM 100 not running"), ["only Quire fails: VM N not running"]),
+        (Result(200, task="job errors"), Result(200, task="OK"), ["only Proxmox VE fails: job errors"]),
+        (Result(500, error="x failed: role 'a' does not exist"), Result(500, error="role 'a' does not exist."), []),
+        (
+            Result(500, error="role 'a' does not exist\n"),
+            Result(500, error="role 'a' does not exist."),
+            ["error lacks role 'a' does not exist; it is 500: role 'a' does not exist."],
+        ),
+        (
+            Result(500, error="No such job"),
+            Result(400, error="No such job"),
+            ["fails with 400, not 500, for No such job"],
+        ),
+    ],
+)
+def test_results(theirs, ours, expected):
+    assert found(theirs, ours) == expected
+
+
+def test_a_command_may_fail_with_any_exit_code_but_must_print_the_same_lines():
+    assert found(Result(2), Result(255), form="command") == []
+    assert found(Result(0, "a\nb\n"), Result(0, "a\nc\n"), form="command") == ["output lacks: b", "output adds: c"]
+
+
+def test_files_differ_by_setting_and_not_by_generated_values():
+    theirs = "net0: virtio=BC:24:11:AB:CD:EF\nscsi0: one:100/vm-100-disk-0.raw,size=1G\n[blue]\nmemory: 32\n"
+    ours = "net0: virtio=BC:24:11:12:34:56\nscsi0: one:100/vm-100-disk-0.raw,size=2G\nmemory: 32\n[blue]\n"
+    assert [text for text, _ in judge.in_files({CONFIG: theirs}, {CONFIG: ours})] == [
+        "qemu-server/N.conf: memory is added",
+        "qemu-server/N.conf: scsiN differs in size",
+        "qemu-server/N.conf: memory is missing",
+    ]
+
+
+def test_a_seed_gives_the_same_steps_in_every_form():
+    tags = {"type": "string", "format": "pve-tag-list", "optional": 1}
+    methods = {"PUT /nodes/{node}/qemu/{vmid}/config": [{"node": {}, "vmid": {"format": "pve-vmid"}, "tags": tags}]}
+
+    def steps(seed):
+        generator = Generator(random.Random(seed), Area("/config"), methods, {})
+        return [generator.next(state.State({CONFIG: ""}, [], [])) for _ in range(300)]
+
+    assert steps(1) == steps(1) != steps(2)
+    assert {step.form for step in steps(1)} == {"form", "json", "command"}
+    assert any(re.search(r"qm set 100 --tags \S+ --tags ", str(step)) for step in steps(1))
+
+
+def test_only_an_unlisted_difference_fails_the_run(capsys):
+    def run(difference):
+        return [{"area": "a", "seed": 1, "steps": ["s"], "methods": ["m"], "differences": [[0, difference, ""]]}]
+
+    assert report.show(run("PUT /x: fails with 400, not 500")) == 0
+    assert report.show(run("PUT /x: fails with 400, not 500, for does not exist")) == 1
+    assert "step 1 of a 1: s" in capsys.readouterr().out
+
+
+def test_each_topic_of_the_list_is_one_section_of_the_manual():
+    headings = [line for line in differences.lines() if line.startswith("\n## ")]
+    assert len(headings) == len(set(headings)) > 0
+
+
+def test_a_node_with_a_guest_is_refused(tmp_path):
+    class Node:
+        name, shell = "pve", Shell(["env"])
+
+    (guests := tmp_path / "nodes/pve/lxc").mkdir(parents=True)
+    state.refuse_guests(Node, tmp_path)
+    (guests / "200.conf").touch()
+    with pytest.raises(Broken, match=r"has guests \(200.conf\)"):
+        state.refuse_guests(Node, tmp_path)
+    Node.shell.close()
