@@ -83,7 +83,7 @@ FORMATS = {
 PARAMETERS = {
     r".* node": ("alpha",),
     r".*/lxc/\S+ (disk|volume|target-volume)": ("rootfs", "rootfs", "mp0"),
-    r".* digest": ("0" * 40,),
+    r".* (target-)?digest": ("0" * 40,),
     r".* (archive|volume)": ("newest-qemu", "newest-qemu", "newest-lxc"),
     r".*[ .]remove-vanished": ("none", "acl;entry"),
     r"POST .*/content/\S+ target": ("100/vm-100-disk-7.raw", "two:101/vm-101-disk-7.raw"),

@@ -41,6 +41,7 @@ _IDENTITIES = (
     "cidr",
     "name",
     "subdir",
+    "cmd",
     "userid",
     "tokenid",
     "groupid",
@@ -126,6 +127,8 @@ def _in_data(theirs, ours, at):
                 yield f"{at}.{_general(key)} is missing", repr(value)[:200]
     elif isinstance(theirs, list) and isinstance(ours, list):
         yield from _in_rows(theirs, ours, at)
+    elif at == "response" and isinstance(theirs, str) and "\n" in theirs:
+        yield from in_lines(at, theirs.splitlines(), str(ours).splitlines())
     elif not _MEASURED.fullmatch(name) and (change := _change(name, masked(str(theirs)), masked(str(ours)))):
         yield f"{at} {change}", values
     elif _type(theirs) != _type(ours):
@@ -134,7 +137,9 @@ def _in_data(theirs, ours, at):
 
 def _in_rows(theirs, ours, at):
     """Quire may add entries to a directory of the API."""
-    is_directory = theirs and all(isinstance(row, dict) and [*row] in (["name"], ["subdir"], ["id"]) for row in theirs)
+    is_directory = theirs and all(
+        isinstance(row, dict) and [*row] in (["name"], ["subdir"], ["id"], ["cmd"]) for row in theirs
+    )
     theirs, ours = _by_identity(theirs), _by_identity(ours)
     for key, row in sorted(theirs.items()):
         if key not in ours:

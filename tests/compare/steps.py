@@ -113,8 +113,7 @@ class Generator:
         ]
         others = [each for each in names if each not in needed]
         others = [each for each in others if prefix or areas.may_give(self._area, self._method, each)]
-        if "digest" in others and self._chance(0.9):  # only a wrong one is known
-            others.remove("digest")
+        others = [each for each in others if not each.endswith("digest") or self._chance(0.1)]  # always a wrong one
         count = self._random.choice((1, 1, 2) if self._method.startswith("PUT") and not prefix else (0, 1, 1, 2, 3))
         return needed + self._random.sample(others, min(count, len(others)))
 
