@@ -75,6 +75,7 @@ def test_a_node_imports_none_of_its_own_code_after_preloading(command: str, stat
 def test_the_daemon_imports_a_subsystem_for_its_first_request(state):
     replication = "cluster.node.replication.handlers"
     on_demand = {replication, "cluster.node.devices.handlers", "datacenter.api.table"}
+    on_demand.add("cluster.node.metric_servers.sender")
     log, socket = state / "log", state / "alpha/control.sock"
     with launcher.running([sys.executable, "-v", "-m", "quire", "node", *launcher.node_options(state)], log):
         wait_until(socket.exists)

@@ -41,6 +41,7 @@ KINDS = {
     "update-failed": Message("Rolling update stopped"),
     "renewal-failed": Message("Certificate renewal failed"),
     "snapshot-failed": Message("Snapshot schedule failed"),
+    "metrics-failed": Message("Sending metrics failed"),
     "node-cpu": Message("High node CPU usage"),
     "node-memory": Message("High node memory usage"),
     "guest-cpu": Message("High guest CPU usage"),

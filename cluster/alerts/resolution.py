@@ -11,7 +11,7 @@ RETURN_S = 180.0  # for a node that has returned to repeat its checks
 # An outage of their node does not end these.
 LASTING = {
     "disk", "storage-full", "storage-health", "certificate", "renewal-failed", "backup-failed", "backup-unproven",
-    "replication-failed", "snapshot-failed", "guest-filesystem",
+    "replication-failed", "snapshot-failed", "guest-filesystem", "metrics-failed",
 }  # fmt: skip
 
 

@@ -219,12 +219,13 @@ _OPTIONS = (
         without_guest=alert_settings.without_guest,
     ),
     _private("priv/alerts.cfg"),
+    _shared("status.cfg", restore=Restore.METRIC_SERVERS, secrets=Secrets((masks.value("(?:token|otel-headers)"),))),
+    _private("priv/metricserver/*.pw"),
 )
 # Quire does not use these, but a store that was imported from Proxmox VE has them.
 _PROXMOX_VE = (
     _shared("vzdump.cron"),
     _entries("notifications.cfg", secrets=Secrets((masks.url_path("url"), masks.value("(?:header|body)")))),
-    _entries("status.cfg", join=Join.COPY, secrets=Secrets((masks.value("(?:token|otel-headers)"),))),
     _entries("sdn/ipams.cfg", secrets=Secrets((masks.value("token"),))),
     _entries("sdn/dns.cfg", secrets=_KEY),
     _private("ha/fence.cfg", rescue=Rescue.SET_ASIDE),  # holds passwords

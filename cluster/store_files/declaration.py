@@ -58,9 +58,10 @@ class Restore(Enum):
     GUEST = auto()  # the settings, where the guest is now
     WITH_GUEST = auto()  # if the ID still belongs to the same guest
     USERS = auto()  # without making a credential valid again
-    STORAGES = auto()  # these five: each entry only together with its own secret
+    STORAGES = auto()  # these six: each entry only together with its own secret
     REALMS = auto()
     ALERTS = auto()
+    METRIC_SERVERS = auto()
     FENCE_DEVICES = auto()
     ENTRIES = auto()
     OPTIONS = auto()  # except those whose secret has changed

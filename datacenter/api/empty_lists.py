@@ -1,4 +1,4 @@
-"""Lists of what this product has none of yet: metric servers … Typed, and empty.
+"""Lists of what this product has none of yet: SDN controllers … Typed, and empty.
 
 Programs that walk through everything find each list where they look for it, with rows described as they would be.
 What could not be an empty list without being a lie is refused with a reason instead: `not_implemented.py`.
@@ -22,7 +22,6 @@ CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
     "/cluster/bulk-action": (SIGNED_IN, "BulkAction", {"name": str}),
     "/cluster/qemu": (SIGNED_IN, "GuestSetting", {"name": str}),
     "/cluster/jobs/realm-sync": (AUDIT, "RealmSyncJob", {"id": str, "realm": str}),
-    "/cluster/metrics/server": (AUDIT, "MetricServer", {"id": str, "type": str, "server": str}),
     "/cluster/notifications/endpoints/gotify": (NOTIFICATIONS, "GotifyTarget", {"name": str}),
     "/cluster/notifications/endpoints/sendmail": (NOTIFICATIONS, "SendmailTarget", {"name": str}),
     "/cluster/notifications/endpoints/smtp": (NOTIFICATIONS, "SmtpTarget", {"name": str}),

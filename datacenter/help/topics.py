@@ -151,6 +151,7 @@ TOPICS: dict[str, dict[str, str]] = {
     },
     "datacenter/options": {
         "compatibility": "../reference/limits#settings-that-are-stored-but-not-applied",
+        "metric-servers": "metrics#send-metrics-to-influxdb-or-graphite",
         "": "options",
     },
     "datacenter/palette": {"": "web-ui#keyboard-shortcuts"},

@@ -14,6 +14,7 @@ from cluster.errors import InvalidInput
 from datacenter.api import internal_call
 from datacenter.api.config.option_keys import FLAG, OPTIONS, Check, OneOf, Option
 from datacenter.options.labels import APPLIED, STORED_ONLY, Input, Structured
+from datacenter.options.metric_servers import METRIC_SERVERS
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field, Layout
 from datacenter.sheets.page import TablePage
@@ -141,4 +142,4 @@ COMPATIBILITY = _table(
     STORED_ONLY,
     _("These options are stored for Proxmox VE API clients. Quire does not apply them."),
 )
-PAGE = TablePage("options", _("Options"), (GENERAL, COMPATIBILITY))
+PAGE = TablePage("options", _("Options"), (GENERAL, METRIC_SERVERS, COMPATIBILITY))

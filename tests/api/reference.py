@@ -138,6 +138,10 @@ TEXT = """
 /cluster/metrics GET
 /cluster/metrics/export GET history local-only node-list start-time
 /cluster/metrics/server GET
+/cluster/metrics/server/{id} GET
+/cluster/metrics/server/{id} POST type server port disable mtu timeout proto path influxdbproto bucket token
+/cluster/metrics/server/{id} PUT server port disable mtu timeout proto path influxdbproto bucket token delete digest
+/cluster/metrics/server/{id} DELETE
 /cluster/nextid GET vmid
 /cluster/notifications GET
 /cluster/notifications/endpoints GET

@@ -30,7 +30,7 @@ DATACENTER = (
     "permissions/acl", "permissions/tokens", "permissions/two-factor", "permissions/realms",
     "permissions/rights?userid=root@pam", "tasks", "log", "events", "alerts", "alerts/history", "alerts/rules",
     "alerts/targets", "alerts/silences", "config", "api", "updates", "acme", "acme/plugins", "ceph",
-    "mappings", "mappings/usb", "mappings/dir", "capacity",
+    "mappings", "mappings/usb", "mappings/dir", "capacity", "options/metric-servers",
 )  # fmt: skip
 NODE = ("", "/network", "/storage", "/time", "/services", "/journal", "/certificates", "/updates", "/tasks")
 NODE += ("/options", "/disks", "/disk-usage")

@@ -22,6 +22,7 @@ REFUSED = {
     r".*/termproxy (cmd-opts|cmd=ceph_install|cmd=upgrade)": "the shell is a login shell",
     r".*/tfa/\S+ type=(u2f|yubico)": "WebAuthn replaces both",
     r"POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
+    r".*/metrics/server/\S+ (otel-\S+|type=opentelemetry)": "no OpenTelemetry",
     r".* bwlimit=1\.5": "whole KiB/s only",
 }
 FIELDS = {

@@ -105,6 +105,8 @@ async def _plant_in_services(site: Site) -> None:
         await site.as_root(
             "PUT", f"/cluster/alerts/settings/{kind}/item", values | {"secret": mark(kind), "disable": "1"}
         )
+    inline = f"\ttoken {mark('inlinetoken')}\n\totel-headers {mark('otelheaders')}\n"
+    await site.node.write("status.cfg", f"influxdb: item\n\tserver 127.0.0.1\n\tport 1\n\tdisable 1\n{inline}")
     options = {
         "http_proxy": f"http://user:{mark('proxypassword')}@127.0.0.1:1",
         "template-server": f"http://user:{mark('mirrorpassword')}@127.0.0.1:1",
@@ -128,6 +130,7 @@ async def _plant_in_services(site: Site) -> None:
         "fence.cfg": f"fence: alpha\n\tagent fence_dummy\n\tpassword {mark('fencepassword')}\n",
         "acme/plugins.cfg": f"dns: item\n\tapi hook\n\tdata {dns}\n",
         "acme/item": json.dumps({"directory": host, "location": host, "key": mark("acmekey"), "account": {}}),
+        "metricserver/item.pw": mark("influxtoken"),
         "corosync.key": mark("corosynckey"),
     }
     for path, text in files.items():

@@ -36,6 +36,7 @@ FILES = {
     "[first]\nsnaptime: 1\nunprivileged: 1\n",
     "nodes/alpha/lxc/103.conf": "rootfs: local:103/vm-103-disk-0.raw,size=2M\nunprivileged: 1\n",
     "replication.cfg": "local: 100-0\n\ttarget beta\n\tdisable 1\n",
+    "status.cfg": "influxdb: item\n\tserver 127.0.0.1\n\tport 1\n\tdisable 1\n",
 }
 OBJECTS: tuple[tuple[str, dict[str, str]], ...] = (
     ("/access/groups", {"groupid": "staff"}),
@@ -94,6 +95,7 @@ VALUES_BY_ENDPOINT = {
     "/tfa": {"type": "recovery"},
     "/domains": {"type": "ldap"},
     "/acme": {"type": "dns"},
+    "/metrics/server": {"type": "influxdb"},
     "/alerts": {"type": "webhook"},
     "/ha/rules": {"type": "node-affinity"},
     "POST /storage": {"type": "dir"},

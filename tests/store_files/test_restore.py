@@ -214,6 +214,7 @@ def test_the_access_that_returns_with_a_realm_is_named():
 ENTRIES = [
     ("storage.cfg", "cifs: nas\n\tserver {}\n", "priv/storage/nas.pw", "password={}\n"),
     ("domains.cfg", "ldap: nas\n\tserver1 {}\n", "priv/realm/nas.pw", "{}\n"),
+    ("status.cfg", "influxdb: nas\n\tserver {}\n", "priv/metricserver/nas.pw", "{}"),
     ("alerts.cfg", "webhook: nas\n\turl https://{}/\n", "priv/alerts.cfg", "webhook: nas\n\tsecret {}\n"),
 ]
 

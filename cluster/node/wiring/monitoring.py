@@ -12,6 +12,7 @@ from cluster.node.host.notes import HostNotes, lost_link_addresses
 from cluster.node.host.raid import RaidWatch
 from cluster.node.host.security_updates import SecurityUpdates
 from cluster.node.host.system import RealSystem
+from cluster.node.metric_servers.loader import MetricServers, Sources
 from cluster.node.metrics.export_handlers import MetricsExport
 from cluster.node.metrics.sampling import Sampling
 from cluster.node.metrics.trends import TrendBoard
@@ -37,6 +38,8 @@ class MonitoringServices(AdministrationServices):
         )
         self.metrics_export = MetricsExport(self.publisher.current, self.guests.files)
         self.board.sampled.connect(self.metrics_export.on_sample)
+        sources = Sources(self.publisher.current, self.guests.files, self.guests.watcher.balloons, self.storages.all)
+        self.metric_servers = MetricServers(store, sources)
         self.host_notes = HostNotes(
             options.name,
             options.address,
@@ -69,6 +72,7 @@ class MonitoringServices(AdministrationServices):
                 self.ceph_loader.conditions,
                 self.crashes.conditions,
                 self.snapshot_scheduler.conditions,
+                self.metric_servers.conditions,
             ),
         )
         self.tasks.state_changed.connect(self.alerting.task)

@@ -45,6 +45,7 @@ class Services(InstallationServices):
             self.health,
             self.sampling,
             self.metrics_export,
+            self.metric_servers,
             self.alerting,
             self.heartbeat,
             self.links,

@@ -54,6 +54,12 @@ def alert_settings(draft: Draft, data: bytes) -> bytes:
     return with_own_secrets(draft, alerts.PATH, data, secrets_of)
 
 
+def metric_servers(draft: Draft, data: bytes) -> bytes:
+    return with_own_secrets(
+        draft, "status.cfg", data, lambda read, name: _existing(read, f"priv/metricserver/{name}.pw")
+    )
+
+
 def fence_devices(draft: Draft, data: bytes) -> bytes:
     return with_own_secrets(draft, fence_options.PATH, data, is_secret=fence_options.is_secret)
 

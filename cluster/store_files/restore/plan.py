@@ -40,6 +40,7 @@ _RULES: Mapping[Restore, Callable[[Draft, bytes], bytes]] = {
     Restore.STORAGES: entries.storages,
     Restore.REALMS: entries.realms,
     Restore.ALERTS: entries.alert_settings,
+    Restore.METRIC_SERVERS: entries.metric_servers,
     Restore.FENCE_DEVICES: entries.fence_devices,
     Restore.OPTIONS: entries.options,
     Restore.HA_RESOURCES: entries.ha_resources,

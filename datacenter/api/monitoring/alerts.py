@@ -19,7 +19,7 @@ Kind = Literal[
     "witness-gone", "task-failed", "configuration", "backup-failed", "backup-unproven", "replication-failed",
     "ha-failed", "ha-unprotected", "storage-full", "storage-health", "update-failed", "renewal-failed",
     "guest-stray", "partial-partition", "snapshot-failed", "node-cpu", "node-memory", "guest-cpu", "guest-memory",
-    "guest-filesystem", "guest-stopped", "ceph-health",
+    "guest-filesystem", "guest-stopped", "ceph-health", "metrics-failed",
 ]  # fmt: skip
 Severity = Literal["info", "warning", "critical"]
 Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "heartbeat", "silence"]

@@ -91,6 +91,10 @@ class GuestWatch:
         """Host memory in bytes; 0 until it is measured."""
         return next((each.memory_host for each in self.states() if each.guest_id == guest_id), 0)
 
+    def balloons(self) -> Mapping[int, int]:
+        """The memory that each VM's balloon leaves to it, in bytes; 0 if unknown."""
+        return self._watches[0].balloons
+
     async def watch(self) -> None:
         async with asyncio.TaskGroup() as group:
             for each in self._watches:
@@ -113,6 +117,7 @@ class MachineWatch:
         self._changed: set[int] = set()  # guests with an event since the last measurement began
         self.abilities = Abilities(kvm=True)  # no problem until the first check
         self.file_systems: Mapping[int, FileSystem] = {}
+        self.balloons: Mapping[int, int] = {}
         hypervisor.subscribe(self._on_event)
 
     def tell(self) -> None:
@@ -148,6 +153,7 @@ class MachineWatch:
             usages, now_s = await self._hypervisor.usage(), time.time()
         except QuireError:
             return  # the next `abilities` call reports the reason
+        self.balloons = {each.guest_id: each.balloon_size for each in usages}
         newer = {guest_id: state for guest_id, state in self._states.items() if guest_id in self._changed}
         states = {each.guest_id: self._state(each, now_s) for each in usages if each.guest_id not in self._changed}
         if states or self._states:

@@ -10,5 +10,6 @@ SUBSYSTEMS = {
     "administration": ("host", "apt", "update", "acme", "what_if"),
     "accounts": ("access", "realm", "session"),
     "ceph": ("ceph", "ceph_operation"),
+    "metric_servers": ("metrics",),
 }
 WITH_CEPH = ("administration", "ceph")  # their handlers receive Ceph's services

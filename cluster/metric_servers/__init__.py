@@ -1,0 +1,1 @@
+"""External metric servers: their configuration and their line formats. Pure."""
