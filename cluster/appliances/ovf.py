@@ -68,8 +68,9 @@ def read_ovf(data: bytes) -> Appliance:
 def _add_device(appliance: Appliance, item: Item) -> None:
     type_, model = item["ResourceType"], item["ResourceSubType"].lower()
     if type_ == _CPU:
-        appliance.cpus = number_in("The number of CPUs", item["VirtualQuantity"])
         sockets = _hint(item["num_of_sockets"])
+        of_topology = sockets * _hint(item["cpu_per_socket"]) * (_hint(item["threads_per_cpu"]) or 1)  # oVirt's
+        appliance.cpus = number_in("The number of CPUs", item["VirtualQuantity"] or str(of_topology or ""))
         appliance.cores_per_socket = appliance.cpus // sockets if sockets else _hint(item["CoresPerSocket"])
     elif type_ == _MEMORY:
         size = number_in("The memory", item["VirtualQuantity"]) * _unit(item["AllocationUnits"] or "MB")
@@ -104,7 +105,7 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
         f"${{{each.get('key')}}}": next((one for one in each.iterfind("Value") if _applies(one, chosen)), each)
         for each in root.iter("Property")
     }
-    for item in _in_boot_order(root, [each for each in items if each["ResourceType"] in _DISKS]):
+    for item in _in_boot_order(root, _by_unit([each for each in items if each["ResourceType"] in _DISKS])):
         disk = disks.get(_disk_id(item))
         if disk is None and not item["HostResource"] and item["VirtualQuantity"]:
             disk = ET.Element("", capacity=item["VirtualQuantity"], capacityAllocationUnits=item["AllocationUnits"])
@@ -131,6 +132,14 @@ def _disks(root: ET.Element, items: list[Item], chosen: str) -> Iterator[SourceD
             stated_bytes=_hint(size),
             is_chunked="chunkSize" in file.attrib,
         )
+
+
+def _by_unit(items: list[Item]) -> list[Item]:
+    """The disks of a controller exchange places only with each other."""
+    of_controller = defaultdict[str, list[Item]](list)
+    for item in sorted(items, key=lambda each: _hint(each["AddressOnParent"])):
+        of_controller[item["Parent"]].append(item)
+    return [of_controller[item["Parent"]].pop(0) for item in items]
 
 
 def _in_boot_order(root: ET.Element, items: list[Item]) -> list[Item]:

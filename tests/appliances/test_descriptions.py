@@ -95,3 +95,22 @@ def test_the_default_configuration_of_an_ovf_file():
         skipped=["floppy", "parallel", "sound", "pcipassthrough"],
     )  # fmt: skip
     assert read_ovf(OVF.replace("ITEMS", item(4, VirtualQuantity=512)).encode()).memory_mib == 512
+
+
+def test_ovf_disks_of_a_controller_are_ordered_by_unit_after_the_boot_disk():
+    def sizes(boot=""):
+        addresses = {1: ("a", 10), 2: ("b", 0), 3: ("a", 0), 4: ("a", 2)}
+        items = [item(6, InstanceID=name) for name in "ab"] + [
+            item(17, InstanceID=size, VirtualQuantity=size, Parent=parent, AddressOnParent=unit)
+            for size, (parent, unit) in addresses.items()
+        ]
+        return [each.size for each in read_ovf(OVF.replace("ITEMS", "".join(items) + boot).encode()).disks]
+
+    assert sizes() == [3, 2, 4, 1]
+    assert sizes('<BootOrderSection instanceId="4"/>') == [4, 3, 2, 1]
+
+
+def test_an_ovirt_topology_stands_for_a_missing_cpu_count():
+    for more, expected in (({}, (6, 3)), ({"threads_per_cpu": 2}, (12, 6))):
+        found = read_ovf(OVF.replace("ITEMS", item(3, num_of_sockets=2, cpu_per_socket=3, **more)).encode())
+        assert (found.cpus, found.cores_per_socket) == expected
