@@ -14,11 +14,20 @@ _ADDRESS = re.compile(r"(?:v[12]:)?(?:\[([0-9A-Fa-f:.]+)\]|([A-Za-z0-9][A-Za-z0-
 
 def monitors(text: str) -> list[tuple[str, int]]:
     """Host and port of each monitor; port 0 stands for Ceph's defaults. Raises ValueError."""
-    words = re.split(r"[\s,;]+", _GROUP.sub(lambda group: group[1].partition(",")[0], text))
-    found = list(dict.fromkeys(_monitor(word) for word in words if word))
+    found = list(dict.fromkeys(map(_monitor, _addresses(text))))
     if not 0 < len(found) <= MONITORS_MAX:
         raise ValueError(text)
     return found
+
+
+def protocols(text: str) -> set[str]:
+    """The protocols, `v1` and `v2`, that the list states for the addresses in `monitors`."""
+    return {word[:2] for word in _addresses(text) if word.startswith(("v1:", "v2:"))}
+
+
+def _addresses(text: str) -> list[str]:
+    """The first of each monitor."""
+    return re.findall(r"[^\s,;]+", _GROUP.sub(lambda group: group[1].partition(",")[0], text))
 
 
 def mon_host(text: str) -> str:

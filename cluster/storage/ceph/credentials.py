@@ -24,12 +24,14 @@ class Credentials:
     user: str
     mon_host: str
     key_file: str
+    stated_monitors: str  # as in storage.cfg, where they may name their protocols
 
 
 def written(storage: Storage) -> Credentials:
     """`storage` has its secrets. Raises Unavailable."""
+    stated = storage.properties.get("monhost", "")
     try:
-        mon_host = ceph_monitors.mon_host(storage.properties.get("monhost", ""))
+        mon_host = ceph_monitors.mon_host(stated)
     except ValueError:
         raise Unavailable(Message("The storage has no valid monitor addresses. Set monhost.")) from None
     conf, key = Path(storage.runtime, f"{storage.name}.conf"), storage.properties.get(KEYRING, "")
@@ -49,4 +51,4 @@ def written(storage: Storage) -> Credentials:
     if key:
         write_private(key_file, key)
     write_private(conf, "[global]\n" + "".join(f"{name} = {value}\n" for name, value in settings.items()))
-    return Credentials(str(conf), ceph_user(storage.properties), mon_host, str(key_file) if key else "")
+    return Credentials(str(conf), ceph_user(storage.properties), mon_host, str(key_file) if key else "", stated)

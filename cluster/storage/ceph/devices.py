@@ -42,7 +42,7 @@ class Device:
             options = [
                 "noshare",
                 *(["rxbounce"] if for_vm else []),
-                *([MS_MODE] if needs_msgr2(files.mon_host) else []),
+                *([MS_MODE] if needs_msgr2(files.stated_monitors) else []),
             ]
             run("rbd", "--conf", files.conf, "--id", files.user, "map", "-o", ",".join(options), spec, timeout_s=MAP_S)
             if not (device := self._mapped()):

@@ -5,7 +5,7 @@ from __future__ import annotations
 import socket
 import time
 
-from cluster.formats.ceph_monitors import monitors
+from cluster.formats.ceph_monitors import monitors, protocols
 
 MS_MODE = "ms_mode=prefer-crc"
 MSGR1_PORT, MSGR2_PORT = 6789, 3300
@@ -13,9 +13,11 @@ CONNECT_S, PROBE_S = 1.0, 5.0
 _MSGR1, _MSGR2 = b"ceph v0", b"ceph v2"  # a monitor sends its banner first
 
 
-def needs_msgr2(mon_host: str) -> bool:
-    """The standard ports decide. Without them, the first monitor that responds does."""
-    listed = monitors(mon_host)
+def needs_msgr2(monhost: str) -> bool:
+    """The protocols that the storage's `monhost` states decide, then the standard ports, then the first response."""
+    if stated := protocols(monhost):
+        return "v1" not in stated
+    listed = monitors(monhost)
     if standard := {port for _, port in listed} & {MSGR1_PORT, MSGR2_PORT}:
         return MSGR1_PORT not in standard
     end_s = time.monotonic() + PROBE_S

@@ -60,7 +60,7 @@ def _cephfs(storage: Storage) -> tuple[str, list[str]]:
     options += [f"secretfile={files.key_file}"] if files.key_file else []
     options += [f"mds_namespace={name}"] if name else []
     monitors = files.mon_host
-    if protocol.needs_msgr2(monitors):
+    if protocol.needs_msgr2(files.stated_monitors):
         monitors, options = protocol.with_msgr2_ports(monitors), [*options, protocol.MS_MODE]
     return f"{monitors}:{storage.properties.get('subdir', '/')}", options
 
