@@ -12,7 +12,7 @@ from contextlib import closing, contextmanager, suppress
 from typing import TYPE_CHECKING
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, flag, flags, option
-from cluster.cli.output import format_revision, present, show_plan
+from cluster.cli.output import format_revision, format_time, present, show_plan
 from cluster.control.blocking import BlockingClient
 from cluster.errors import Conflict, InvalidInput, Unavailable
 
@@ -62,10 +62,12 @@ def import_(values: Values, daemon: BlockingClient) -> int:
     request = {"method": "store.import", "name": stage(source, values, daemon), **flags(values, "force", "dry-run")}
     imported: Imported = daemon.call(request, EXCHANGE_S)
     size = f"{imported['entries']} entries ({imported['bytes']} bytes)"
+    # A plain copy of a database in use lacks the changes in its -wal file, and only its age shows that.
+    age = f"Last change in the file: {format_time(imported['time']) if imported['time'] else 'unknown'}."
     if values.get("dry-run"):
-        steps = ["Back up this node's store.", f"Replace the store with {source}: {size}."]
+        steps = ["Back up this node's store.", f"Replace the store with {source}: {size}. {age}"]
         return show_plan({"steps": steps, "warnings": imported["notes"]}, values)
-    lines = [f"Imported {size}.", f"Backup of the previous store: {imported['backup']}", *imported["notes"]]
+    lines = [f"Imported {size}.", f"Backup of the previous store: {imported['backup']}", *imported["notes"], age]
     present(imported, values, lines)
     return 0
 

@@ -178,11 +178,11 @@ class Imported(TypedDict):
     bytes: int
     backup: str  # the path of the replaced store; empty after a dry run
     notes: list[str]
+    time: int  # of the last change in the file
 
 
 class Rescued(Imported):
     guests: dict[str, str]  # guest ID → its former node
-    time: int
 
 
 class StorePoint(Request[ReadPoint], tag="store.point"):

@@ -81,7 +81,7 @@ class ExchangeHandlers:
     ) -> requests.Imported:
         if not request.force and not await self.host.store_is_pristine():
             raise Conflict("This node already has a configuration. Use --force to back it up and replace it.")
-        files = await asyncio.to_thread(files_of, foreign)
+        files, time_s = await asyncio.to_thread(files_of, foreign), foreign.mtime_s
         # Even a standalone node's guests may have moved to a cluster since the export.
         guards = store_copies.disarmed(files, self.options.name)
         if record := lockout.on_restoring(files.get, self.store.tree.read):
@@ -102,7 +102,7 @@ class ExchangeHandlers:
         notes += tuple(note for each, note in _GUARD_NOTES.items() if each in guards)
         notes += tuple(operation_notes)
         size = sum(entry.size for entry in foreign.entries)
-        return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes)}
+        return {"entries": len(foreign.entries), "bytes": size, "backup": backup, "notes": list(notes), "time": time_s}
 
     def _check_standalone(self) -> None:
         if self.store.clustered:

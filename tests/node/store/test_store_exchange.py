@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import asyncio
 import gzip
 import re
 import sqlite3
@@ -69,6 +70,18 @@ async def test_import_and_export_preserve_every_row(node: Alone, tmp_path: Path)
     exported = {row[0]: row for row in dump(target)[1:]}
     assert {inode: exported[inode] for inode in imported} == imported
     assert all(inode > 12 for inode in exported.keys() - imported.keys())
+
+
+async def test_an_import_shows_how_recent_a_copy_without_its_write_ahead_log_is(node: Alone, tmp_path: Path) -> None:
+    source, copy, backup = make(tmp_path / "config.db", GOOD), tmp_path / "copy.db", tmp_path / "backup.db"
+    with closing(sqlite3.connect(source, isolation_level=None)) as running:
+        running.execute("PRAGMA journal_mode = WAL")
+        running.execute("UPDATE tree SET mtime = mtime + 86400 WHERE inode = 0")
+        for command in (["cp", source, copy], ["sqlite3", source, f".backup '{backup}'"]):
+            await asyncio.to_thread(subprocess.run, command, check=True, timeout=30)
+    for words, day in (((copy, "--dry-run"), 14), ((backup,), 15)):
+        ran = await pvecm("store", "import", *map(str, words), socket=node.daemon.options.socket, TZ="UTC")
+        assert f"Last change in the file: 2023-11-{day} 22:13:20" in ran.out + ran.err
 
 
 async def test_an_edited_tree_is_transferred_to_another_node_unchanged(node: Alone, tmp_path: Path) -> None:
