@@ -1,16 +1,16 @@
-"""Selects the notification targets of an alert by its severity, and by the tags and the pool of its guest. Pure."""
+"""Selects the notification targets of an alert: by its severity, its guest's tags and pool, and matchers. Pure."""
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass
 
+from cluster.alerts import matchers
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import SEVERITIES
 from cluster.alerts.dispatch import Send
 from cluster.alerts.notification import Notification, grouped
-from cluster.alerts.settings import Settings
+from cluster.alerts.settings import MATCHER, Settings
 from cluster.formats.sections import Section
 
 
@@ -33,12 +33,29 @@ def matches(target: Section, severity: str, subject: Subject) -> bool:
     return not (tags or pools) or has_tag or any(f"{subject.pool}/".startswith(f"{pool}/") for pool in pools)
 
 
+def targets_of(condition: Condition, subject: Subject, settings: Settings, time_s: float) -> tuple[Section, ...]:
+    """A target that any matcher names, or that has `matchers-only`, also needs one of them to match."""
+    severity, metadata = settings.severity(condition.kind), settings.metadata(condition, time_s)
+    selected: dict[str, bool] = {}
+    for matcher in (each for each in settings.sections if each.kind == MATCHER):
+        is_match = matchers.matches(matcher, metadata)
+        selected |= {name: is_match or selected.get(name, False) for name in matcher.listed("target")}
+    return tuple(
+        target
+        for target in settings.targets
+        if selected.get(target.name, not target.is_on("matchers-only")) and matches(target, severity, subject)
+    )
+
+
 def routed(
-    due: Iterable[Send], settings: Settings, subject_of: Callable[[Condition], Subject]
+    due: Iterable[Send], settings: Settings, subject_of: Callable[[Condition], Subject], now_s: float
 ) -> list[tuple[Notification, tuple[Section, ...]]]:
-    """Alerts share a notification only if they have the same targets, so that none receives another's alerts."""
-    targets, by_route = settings.targets, defaultdict[tuple[int, ...], list[Send]](list)
+    """Alerts share a notification only if they have the same targets, so that none receives another's alerts.
+
+    A resolution is matched with the time of its alert's notification, so that it reaches the same targets."""
+    routes: dict[tuple[int, ...], tuple[tuple[Section, ...], list[Send]]] = {}
     for send in due:
-        severity, subject = settings.severity(send.condition.kind), subject_of(send.condition)
-        by_route[tuple(at for at, each in enumerate(targets) if matches(each, severity, subject))].append(send)
-    return [(each, tuple(targets[at] for at in route)) for route, sends in by_route.items() for each in grouped(sends)]
+        time_s = now_s if send.word == "raised" else send.since_s
+        targets = targets_of(send.condition, subject_of(send.condition), settings, time_s)
+        routes.setdefault(tuple(map(id, targets)), (targets, []))[1].append(send)
+    return [(each, targets) for targets, sends in routes.values() for each in grouped(sends)]

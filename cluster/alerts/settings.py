@@ -1,17 +1,18 @@
-"""Parses and validates `alerts.cfg`: rules, targets and silences. Pure.
+"""Parses and validates `alerts.cfg`: rules, targets, matchers and silences. Pure.
 
-A target's secret is in `priv/alerts.cfg`. A webhook template only substitutes `{{ name }}`, with JSON escaping.
+A target's secrets are in `priv/alerts.cfg`.
 """
 
 from __future__ import annotations
 
-import json
+import contextlib
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable
 from dataclasses import dataclass
 from urllib.parse import urlsplit
 
 from cluster.access.stored_secrets import Addresses
+from cluster.alerts import lists, matchers, templates
 from cluster.alerts.condition import Condition
 from cluster.alerts.conditions import CRITICAL, DURATIONS, KINDS, SEVERITIES, THRESHOLDS, USAGE_PERCENT
 from cluster.errors import InvalidInput, wrong_field
@@ -21,33 +22,46 @@ from cluster.message import Message
 
 PATH, SECRETS = "alerts.cfg", "priv/alerts.cfg"
 SECTIONS_MAX = 200
-HEARTBEAT = "heartbeat"
-TARGETS = ("smtp", "webhook", "ntfy", "gotify", HEARTBEAT)
+HEARTBEAT, MATCHER = "heartbeat", "matcher"
+MAIL = ("smtp", "sendmail")
+TARGETS = (*MAIL, "webhook", "ntfy", "gotify", HEARTBEAT)
+NAMED_SECRETS = "named-secrets"
+# Written by /cluster/notifications. `default-mode` records that the client left an SMTP target's mode out.
+ENDPOINT_KEYS = ("to-user", "author", "default-mode", "method", "header", "body", "matchers-only")
 SMTP_MODES = ("insecure", "starttls", "tls")
 ROUTING = ("min-severity", "tag", "pool")
+_TARGET = ("comment", "disable", "matchers-only", *ROUTING)
+_MAIL = ("from", "to", "to-user", "author")
 DURATION_MAX = 24 * 60
 KEYS: dict[str, tuple[str, ...]] = {
     "rule": ("disable", "threshold", "duration", "severity"),
     "silence": ("about", "node", "vmid", "until", "comment"),
-    "smtp": ("server", "port", "mode", "username", "from", "to", "comment", "disable", "local", *ROUTING),
-    "webhook": ("url", "template", "comment", "disable", "local", *ROUTING),
-    "ntfy": ("url", "comment", "disable", "local", *ROUTING),
-    "gotify": ("url", "comment", "disable", "local", *ROUTING),
+    "smtp": ("server", "port", "mode", "default-mode", "username", "local", *_MAIL, *_TARGET),
+    "sendmail": (*_MAIL, *_TARGET),
+    "webhook": ("url", "template", "method", "header", "body", "local", *_TARGET),
+    "ntfy": ("url", "local", *_TARGET),
+    "gotify": ("url", "local", *_TARGET),
+    MATCHER: ("target", *matchers.RULES, "mode", "invert-match", "comment", "disable"),
     HEARTBEAT: ("url", "comment", "disable", "local"),
 }
 NEEDED = {
     "silence": ("until",),
     "smtp": ("server", "from", "to"),
+    "sendmail": ("to",),
     "webhook": ("url",),
     "ntfy": ("url",),
     "gotify": ("url",),
     HEARTBEAT: ("url",),
 }
-TEMPLATE = '{"title": "{{ title }}", "text": "{{ text }}", "kind": "{{ kind }}", "node": "{{ node }}"}'
-_NEWER_VALUES = ("status", "severity", "vmid")
-VALUES = ("title", "text", "kind", "node", "cluster", *_NEWER_VALUES, "word")  # `word` is the former `status`
+# Proxmox VE has these from the start, and scripts change them. Here the matcher has no target, so they send nothing.
+MAIL_TO_ROOT = Section("sendmail", "mail-to-root", {"to-user": "root@pam", "matchers-only": "1"})
+BUILT_IN = (MAIL_TO_ROOT, Section(MATCHER, "default-matcher", {"mode": "all"}))
+PAIR_FAULT = Message("must be name=NAME,value=BASE64")
+_LONG = ("body", "header", *matchers.RULES)
+_METHODS = ("post", "put", "get")
+_HEADER = re.compile(r"(?!(?:host|content-length|transfer-encoding)$)[\w!#$%&'*+.^`|~-]+", re.ASCII | re.IGNORECASE)
+_ACCOUNT = re.compile(r"\w[\w.+-]*", re.ASCII)
 _NAMES = re.compile(r"[,; ]*\w[\w.+/,; -]*")
-_PLACE = re.compile(r"\{\{\s*([a-z]*)\s*\}\}")
 _NAME = re.compile(r"[A-Za-z0-9][A-Za-z0-9._-]{0,63}")
 _HOST = re.compile(r"[A-Za-z0-9][A-Za-z0-9.:-]{0,252}")
 
@@ -60,6 +74,14 @@ class Settings:
     def targets(self) -> tuple[Section, ...]:
         """Those that receive notifications."""
         return tuple(one for one in self.sections if one.kind in TARGETS and one.kind != HEARTBEAT)
+
+    def matchers_of(self, target: Section) -> list[Section]:
+        """Those that name it, enabled or not."""
+        return [one for one in self.sections if one.kind == MATCHER and target.name in one.listed("target")]
+
+    def metadata(self, one: Condition, time_s: float) -> matchers.Metadata:
+        rule = self.find("rule", one.kind)
+        return matchers.metadata(one, self.severity(one.kind), not (rule and "severity" in rule.properties), time_s)
 
     @property
     def thresholds(self) -> dict[str, float]:
@@ -98,7 +120,10 @@ class Settings:
 
 
 def read(data: bytes | None) -> Settings:
-    return Settings(tuple(one for one in parse(data or b"").sections if one.kind in KEYS)[:SECTIONS_MAX])
+    stored = Settings(tuple(one for one in parse(data or b"").sections if one.kind in KEYS)[:SECTIONS_MAX])
+    if stored.matchers_of(MAIL_TO_ROOT) and all(one.name != MAIL_TO_ROOT.name for one in stored.targets):
+        return Settings((*stored.sections, MAIL_TO_ROOT))
+    return stored
 
 
 def with_disabled_heartbeats(data: bytes) -> bytes:
@@ -120,9 +145,20 @@ def without_guest(data: bytes, guest_id: int) -> bytes:
 
 def needs_routing_release(section: Section) -> bool:
     """Whether a sender with Quire 0.3.0 would ignore a part of this setting."""
-    variables = _PLACE.findall(section.properties.get("template", ""))
+    variables = templates.expressions(section.properties.get("template", ""))
     return any(key in section.properties for key in (*ROUTING, "vmid")) or any(
-        each in _NEWER_VALUES for each in variables
+        each in templates.ROUTING_VALUES for each in variables
+    )
+
+
+def needs_matcher_release(section: Section) -> bool:
+    """Whether a sender with Quire 0.4.0 would ignore a part of this setting."""
+    given = section.properties
+    return (
+        section.kind in (MATCHER, "sendmail")
+        or any(key in given for key in ENDPOINT_KEYS)
+        or any(each not in templates.OWN_VALUES for each in templates.expressions(given.get("template", "")))
+        or (section.kind == "webhook" and "{{" in given.get("url", ""))
     )
 
 
@@ -138,9 +174,10 @@ def check(section: Section) -> None:
     for key, value in section.properties.items():
         if key not in KEYS[section.kind]:
             faults[key] = Message("is not a setting of the type {type}", type=section.kind)
-        elif (reason := _fault(key, value)) is not None:
+        elif (reason := _fault(section.kind, key, value)) is not None:
             faults[key] = reason
-    faults |= {key: Message("is required") for key in NEEDED.get(section.kind, ()) if not section.properties.get(key)}
+    given = section.properties | ({"to": "users"} if section.listed("to-user") else {})
+    faults |= {key: Message("is required") for key in NEEDED.get(section.kind, ()) if not given.get(key)}
     if faults := faults or _rule_faults(section):
         raise InvalidInput(Message("The alert setting is invalid."), fields=faults)
 
@@ -156,9 +193,18 @@ def _rule_faults(rule: Section) -> dict[str, str]:
     }
 
 
-def _fault(key: str, value: str) -> str | None:
-    if "\n" in value or "\r" in value or not value.isprintable() or len(value) > 2000:
-        return Message("must be one line of at most {count} characters", count=2000)
+def _fault(kind: str, key: str, value: str) -> str | None:
+    limit = 16 << 10 if key in _LONG else 2000
+    if not value.isprintable() or len(value) > limit:
+        return Message("must be one line of at most {count} characters", count=limit)
+    if key in matchers.RULES:
+        return matchers.fault(key, value)
+    if kind == "webhook" and key in ("url", "template", "method", "header", "body"):
+        return _webhook_fault(key, value)
+    if kind == "sendmail" and key in ("from", "to"):  # the host's mail server also knows local accounts
+        value = ",".join(f"{each}@localhost" if _ACCOUNT.fullmatch(each) else each for each in recipients(value))
+    if (kind, key) == (MATCHER, "mode"):
+        return None if value in ("all", "any") else _one_of(("all", "any"))
     if key in ("threshold", "until", "port", "duration", "vmid"):
         return None if _is_number(value) else Message("must be a number")
     if key == "about":
@@ -178,8 +224,6 @@ def _fault(key: str, value: str) -> str | None:
         return None if is_valid else Message("must be email addresses separated by commas")
     if key == "url":
         return _url_fault(value)
-    if key == "template":
-        return _template_fault(value)
     return None
 
 
@@ -187,9 +231,39 @@ def _one_of(choices: Iterable[str]) -> str:
     return Message("must be one of {choices}", choices=", ".join(choices))
 
 
-def secret_of(target: Section, secrets: bytes | None) -> str:
+def _private(target: Section, secrets: bytes | None) -> Section:
     stored = (one for one in parse(secrets or b"").sections if (one.kind, one.name) == (target.kind, target.name))
-    return next((one.properties.get("secret", "") for one in stored), "")
+    return next(stored, Section(target.kind, target.name))
+
+
+def secret_of(target: Section, secrets: bytes | None) -> str:
+    """The password or token."""
+    return _private(target, secrets).properties.get("secret", "")
+
+
+def named_secrets_of(target: Section, secrets: bytes | None) -> dict[str, str]:
+    """Those for a webhook's templates."""
+    named = {}
+    for each in lists.items(_private(target, secrets), NAMED_SECRETS):
+        with contextlib.suppress(ValueError):  # in a hand-edited file
+            name, value = lists.pair(each)
+            named[name] = value or ""
+    return named
+
+
+def headers(target: Section) -> list[tuple[str, str]]:
+    """Names and templates. Raises ValueError."""
+    return [(name, value or "") for name, value in map(lists.pair, lists.items(target, "header"))]
+
+
+def templates_of(target: Section) -> list[tuple[str, str]]:
+    """Keys and their templates. The target must have passed `check`."""
+    given = target.properties if target.kind == "webhook" else {}
+    return [
+        *((key, given[key]) for key in ("url", "template") if key in given),
+        *(("header", text) for _, text in headers(target)),
+        ("body", lists.decoded(given.get("body", ""))),
+    ]
 
 
 def smtp_mode(target: Section) -> str:
@@ -231,19 +305,26 @@ def _url_fault(value: str) -> str | None:
     return None if sound else Message("must be an http:// or https:// URL without a user, password or #")
 
 
-def _template_fault(value: str) -> str | None:
-    unknown = [name for name in _PLACE.findall(value) if name not in VALUES]
-    if unknown:
-        return Message("has the unknown variable {name}; use one of {names}", name=unknown[0], names=", ".join(VALUES))
+def _webhook_fault(key: str, value: str) -> str | None:
+    if key == "template":
+        return templates.fault(value)
+    if key == "method":
+        return None if value in _METHODS else _one_of(_METHODS)
+    if key == "url":
+        if "{" in re.split(r"(?<![:/])[/?]", value)[0]:  # or a stored secret could be sent to another server
+            return Message("can have variables only after the host and the port")
+        return templates.raw_fault(value) or _url_fault(value if "#" in value else templates.fill_raw(value, {}))
     try:
-        json.loads(fill(value, dict.fromkeys(VALUES, 'a "quoted" word')))
+        if key == "body":
+            return templates.raw_fault(lists.decoded(value))
+        pairs = [lists.pair(each) for each in lists.unpacked(value)]
     except ValueError:
-        return Message("must be valid JSON after the variables are substituted")
-    return None
-
-
-def fill(template: str, values: Mapping[str, str]) -> str:
-    return _PLACE.sub(lambda place: json.dumps(values.get(place[1], ""))[1:-1], template)
+        return Message("must be UTF-8 text in base64") if key == "body" else PAIR_FAULT
+    if any(text is None for _, text in pairs):
+        return PAIR_FAULT
+    if refused := [name for name, _ in pairs if not _HEADER.fullmatch(name)]:
+        return Message("cannot set the header {name}", name=refused[0][:40])
+    return next(filter(None, (templates.raw_fault(text or "") for _, text in pairs)), None)
 
 
 def _is_number(value: str) -> bool:

@@ -214,7 +214,7 @@ _OPTIONS = (
     _shared(
         "alerts.cfg",
         restore=Restore.ALERTS,
-        secrets=Secrets((masks.url_path("url"), masks.value("template")), "Sys.Modify"),
+        secrets=Secrets((masks.url_path("url"), masks.value("(?:template|header|body)")), "Sys.Modify"),
         nodes=node_lists("alert"),
         without_guest=alert_settings.without_guest,
     ),

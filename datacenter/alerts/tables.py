@@ -11,6 +11,7 @@ from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
 from cluster.errors import wrong_field
+from cluster.formats.sections import is_true
 from datacenter.api import internal_call
 from datacenter.cells import status_cell
 from datacenter.machines import inventory
@@ -26,6 +27,7 @@ LEVELS = {"info": "info", "warning": "warning", "critical": "bad"}
 MINIMUMS = {"": _("Any severity"), "warning": _("Warning or critical"), "critical": _("Critical")}
 TYPES = {
     "smtp": _("SMTP"),
+    "sendmail": _("Sendmail"),
     "webhook": _("Webhook"),
     "ntfy": _("ntfy"),
     "gotify": _("Gotify"),
@@ -53,6 +55,7 @@ _ROUTING = (
         optional=True,
         layout=_GROUP,
     ),
+    Field("matchers-only", _("Only alerts that a matcher selects"), "check", layout=_GROUP),
 )
 _OFF = Field("disable", _("Disabled"), "check")
 _LOCAL = Field("local", _("Allow loopback and link-local addresses (root@pam only)"), "check")
@@ -112,9 +115,8 @@ async def targets(request: Any) -> list[dict[str, Any]]:
     return [
         {
             **row,
-            "on": int("disable" not in row),
-            "disable": int("disable" in row),
-            "local": int("local" in row),
+            **{key: int(is_true(row.get(key, "0"))) for key in ("disable", "local", "matchers-only")},
+            "on": int(not is_true(row.get("disable", "0"))),
             "mailfrom": row.get("from", ""),
             "mailto": row.get("to", ""),
             "secret": "",
@@ -125,11 +127,18 @@ async def targets(request: Any) -> list[dict[str, Any]]:
                 "severity": MINIMUMS.get(row.get("min-severity", ""), MINIMUMS[""]),
                 "tags": row.get("tag", ""),
                 "pools": row.get("pool", ""),
+                "matchers": row.get("matchers", "").replace(",", ", "),
+                "needs_matcher": is_true(row.get("matchers-only", "0")),
             },
-            "where": row.get("url") or f"{row.get('server', '')} → {row.get('to', '')}",
+            "where": row.get("url") or _mail_route(row),
         }
         for row in rows
     ]
+
+
+def _mail_route(row: dict[str, Any]) -> str:
+    recipients = ",".join(filter(None, (row.get("to"), row.get("to-user"))))
+    return f"{row.get('server', 'sendmail')} → {recipients}"
 
 
 async def silences(request: Any) -> list[dict[str, Any]]:
@@ -149,6 +158,9 @@ async def silences(request: Any) -> list[dict[str, Any]]:
 def _fields(kind: str) -> tuple[Field, ...]:
     secret = Field("secret", {"smtp": _("Password"), "gotify": _("Token")}.get(kind, _("Bearer token")), "password",
                    _("Leave empty to keep the current value."), optional=True, autocomplete="new-password")  # fmt: skip
+    recipients = Field("mailto", _("Recipients"), hint=_("Comma-separated."))
+    if kind == "sendmail":
+        return (Field("mailfrom", _("From address"), placeholder=_("default")), recipients, _COMMENT, _OFF, *_ROUTING)
     if kind == "smtp":
         modes = (("starttls", "STARTTLS"), ("tls", "TLS"), ("insecure", _("Unencrypted")))
         specific: tuple[Field, ...] = (
@@ -158,7 +170,7 @@ def _fields(kind: str) -> tuple[Field, ...]:
             Field("username", _("User name"), optional=True),
             secret,
             Field("mailfrom", _("From address")),
-            Field("mailto", _("Recipients"), hint=_("Comma-separated.")),
+            recipients,
         )
     else:
         hint = {

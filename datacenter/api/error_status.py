@@ -24,6 +24,8 @@ async def status_for(call: Call, endpoint: Endpoint, error: QuireError) -> int:
         return status
     if await wants_detailed(call.user):
         return status
+    if endpoint.path.startswith("/cluster/notifications/") and status in (404, 409):
+        return 404 if status == 404 else 400  # here, Proxmox VE does send these for a missing object and an old digest
     return 400 if status == 404 and error.fields else 500
 
 

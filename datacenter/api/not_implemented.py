@@ -13,7 +13,6 @@ PACKAGES = "Quire does not change repositories or show changelogs: use the host'
 HOST = "Quire does not manage this host setting: change it directly on the host"
 CONSOLE = "Quire provides the node shell only through termproxy"
 SDN = "Quire supports simple, VLAN and VXLAN zones, but no controllers, fabrics, VNet firewalls, external IPAM or DNS"
-NOTIFICATIONS = "Quire does not support this notification API: use /cluster/alerts"
 SUBSCRIPTION = "Quire does not require a subscription"
 
 # "METHOD /path" or "/path" for all methods.
@@ -36,7 +35,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
     "/cluster/bulk-action": GUESTS,
     "/cluster/jobs": "Quire does not support scheduled realm synchronization",
-    "/cluster/notifications": NOTIFICATIONS,
     "/cluster/qemu": GUESTS,
     "/cluster/sdn": SDN,
     "/access/vncticket": CONSOLE,

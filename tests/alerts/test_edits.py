@@ -15,7 +15,7 @@ FILES = {
 
 
 def edit(secret, url="https://n.example/b", user="bob@pve"):
-    return edits.replaced(FILES.get, Section("ntfy", "ops", {"url": url}), secret, user)
+    return edits.replaced(FILES.get, edits.Edit(Section("ntfy", "ops", {"url": url}), secret), user)
 
 
 def test_a_secret_is_kept_replaced_or_deleted_and_those_of_other_targets_stay():

@@ -24,7 +24,7 @@ def test_a_target_receives_only_the_alerts_of_its_severity_tags_and_pools():
     due = [Send("raised", Condition(key, key.partition("/")[0], "beta", ""), 0) for key in subjects]
     assert [
         ([send.condition.key for send in notification.sends], [each.name for each in targets])
-        for notification, targets in routed(due, SETTINGS, lambda condition: subjects[condition.key])
+        for notification, targets in routed(due, SETTINGS, lambda condition: subjects[condition.key], 0)
     ] == [
         (["node-gone/beta"], ["all", "phone", "chat"]), (["clock/beta"], ["all", "chat"]),
         (["guest-cpu/100", "guest-cpu/101", "guest-cpu/102"], ["all", "shop"]), (["guest-cpu/103"], ["all"]),

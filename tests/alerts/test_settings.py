@@ -8,7 +8,8 @@ import pytest
 
 from cluster.alerts import settings
 from cluster.alerts.condition import Condition
-from cluster.alerts.settings import TEMPLATE, VALUES, check, fill, read
+from cluster.alerts.settings import check, read
+from cluster.alerts.templates import DEFAULT, VALUES, fill
 from cluster.errors import InvalidInput
 from cluster.formats.sections import Section, render
 
@@ -24,7 +25,7 @@ def faults(kind: str, name: str = "ops", **given: str) -> dict[str, str]:
 
 
 def test_whole_settings_are_taken() -> None:
-    assert faults("webhook", url=ROOT, template=TEMPLATE, comment="us") == {}
+    assert faults("webhook", url=ROOT, template=DEFAULT, comment="us") == {}
     assert faults("smtp", server="mail.example", to="a@b.c,d@e.f", mode="tls", **{"from": "q@b.c"}) == {}
     assert faults("rule", "latency", threshold="20") == faults("silence", until="2000000000", about="disk") == {}
 
@@ -50,7 +51,7 @@ def test_what_is_missing_or_unknown_is_named() -> None:
 
 def test_a_template_puts_values_in_their_places_and_does_nothing_else() -> None:
     nasty = 'quote " backslash \\ line\nend {{ title }} <b>'
-    whole = json.loads(fill(TEMPLATE, dict.fromkeys(VALUES, nasty)))
+    whole = json.loads(fill(DEFAULT, dict.fromkeys(VALUES, nasty)))
     assert whole["text"] == whole["title"] == nasty
     assert set(faults("webhook", url=ROOT, template='{"a": "{{ password }}"}')) == {"template"}
     assert set(faults("webhook", url=ROOT, template='{"a": {{ title }}')) == {"template"}

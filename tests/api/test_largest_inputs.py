@@ -33,7 +33,7 @@ LACKING = {
     "real storage": "/scan/|/disks/|/repository$",
     "Ceph on other nodes": "/ceph/(deploy|add-|replace-|retire-|operation|mon/)|/out$",
     "a Ceph daemon that is not needed": "DELETE .*/ceph/(mgr|osd)/|/ceph/purge",
-    "a server": "/sync$|/openid/|/acme/(account|meta|tos)|-url|/oci-registry-pull|POST .*/aplinfo",
+    "a server": "/sync$|/openid/|/acme/(account|meta|tos)|-url|/oci-registry-pull|POST .*/aplinfo|/targets/.*/test",
     "an object that may be changed": "DELETE .*/(network|subnets)/|PUT /access/tfa",
 }
 

@@ -265,9 +265,5 @@ CEPH = (
 WITHOUT_DATA = (
     *(Case(f"GET {each}", quire=ANYONE) for each in INDEXES),
     *(Case(f"GET /cluster/sdn/{each}") for each in ("controllers", "dns")),
-    *(
-        Case(f"GET /cluster/notifications/endpoints/{each}", quire=on("/mapping/notifications", *MAPPING))
-        for each in ("gotify", "sendmail", "smtp", "webhook")
-    ),
 )
 CASES = (*GUESTS, *ACCESS, *NODES, *STORAGES, *BACKUPS, *NETWORKS, *CEPH, *WITHOUT_DATA)

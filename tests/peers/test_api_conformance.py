@@ -116,6 +116,9 @@ async def add_objects(site):
     await site.as_root("POST", "/nodes/alpha/firewall/rules", RULE)
     await site.as_root("POST", "/cluster/firewall/groups", {"group": "item"})
     await site.as_root("POST", "/cluster/firewall/groups/item", RULE)
+    targets = "smtp: item\n\tserver 127.0.0.1\n\tfrom a@b\nsendmail: item\nmatcher: item\n"
+    targets += "".join(f"{kind}: item\n\turl http://127.0.0.1:1\n" for kind in ("gotify", "webhook"))
+    await site.append("alerts.cfg", targets)
     await site.as_root("POST", "/cluster/acme/plugins", {"id": "item", "type": "standalone"})
     await site.as_root("POST", f"/access/tfa/{OWNER}", {"type": "recovery"})
     await site.as_root("PUT", "/access/acl", {"path": "/vms/100", "roles": "item", "users": OWNER})

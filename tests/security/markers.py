@@ -12,9 +12,10 @@ from tests.security.populated import DISK, OWNER, Site
 
 # For each marker, the sets of privileges that may reveal it. Every other marker is for root@pam only.
 READERS = {
-    "webhookpath": [{"Sys.Modify"}],
-    "webhookquery": [{"Sys.Modify"}],
-    "webhookbody": [{"Sys.Modify"}],
+    **{
+        f"webhook{part}": [{"Sys.Modify"}, {"Mapping.Modify", "Sys.AccessNetwork"}]
+        for part in ("path", "query", "body", "header")
+    },
     "ntfytopic": [{"Sys.Modify"}],
     "proxypassword": [{"Sys.Modify"}],
     "mirrorpassword": [{"Sys.Modify"}],
@@ -107,6 +108,10 @@ async def _plant_in_services(site: Site) -> None:
         )
     inline = f"\ttoken {mark('inlinetoken')}\n\totel-headers {mark('otelheaders')}\n"
     await site.node.write("status.cfg", f"influxdb: item\n\tserver 127.0.0.1\n\tport 1\n\tdisable 1\n{inline}")
+    pairs = {
+        key: f"name=A,value={base64.b64encode(mark(f'webhook{key}').encode()).decode()}" for key in ("header", "secret")
+    }
+    await site.as_root("PUT", "/cluster/notifications/endpoints/webhook/item", pairs)
     options = {
         "http_proxy": f"http://user:{mark('proxypassword')}@127.0.0.1:1",
         "template-server": f"http://user:{mark('mirrorpassword')}@127.0.0.1:1",

@@ -97,6 +97,8 @@ VALUES_BY_ENDPOINT = {
     "/acme": {"type": "dns"},
     "/metrics/server": {"type": "influxdb"},
     "/alerts": {"type": "webhook"},
+    "/notifications": {"method": "post", "from-address": "a@example.org"},
+    "/endpoints/gotify": {"server": "http://127.0.0.1:1"},
     "/ha/rules": {"type": "node-affinity"},
     "POST /storage": {"type": "dir"},
     "/download-url|/upload": {"content": "iso", "filename": "a.iso"},

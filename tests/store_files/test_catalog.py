@@ -75,7 +75,7 @@ def test_computed_paths_are_declared():
         *custom.certificate_paths("a"),
     ]
     alerts = edits.replaced(
-        lambda _path: None, Section("webhook", "ops", {"url": "https://ops.example"}), "s", "root@pam"
+        lambda _path: None, edits.Edit(Section("webhook", "ops", {"url": "https://ops.example"}), "s"), "root@pam"
     )
     assert len(alerts) == 2
     assert undeclared([*networks, *certificates, firewall_files.path_of("/nodes/a"), *alerts]) == set()

@@ -4,9 +4,11 @@ from __future__ import annotations
 
 from dataclasses import dataclass
 
-from cluster.alerts import settings
+from cluster.alerts import edits, settings
 from cluster.control.alert_requests import AlertOverview, AlertRemove, Alerts, AlertSet, AlertTest, TestResult
+from cluster.errors import NotFound
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.alerts.watch import Alerting
@@ -30,13 +32,16 @@ class AlertHandlers:
     async def set(self, request: AlertSet) -> None:
         section = Section(request.type, request.id, dict(request.properties))
         secret = None if request.value is None else request.value.reveal()
-        await self.alerting.put(section, secret, request.user)
+        await self.alerting.put(lambda read: edits.completed(read, section, secret), request.user)
 
     @handles(AlertRemove, _modify)
     async def remove(self, request: AlertRemove) -> None:
-        await self.alerting.remove(request.type, request.id, request.user)
+        await self.alerting.write(lambda read: edits.removed(read, request.type, request.id), request.user)
 
     @handles(AlertTest, _modify)
     async def test(self, request: AlertTest) -> TestResult:
-        delivery = await self.alerting.test(request.type, request.id)
+        target = self.alerting.settings.find(request.type, request.id)
+        if target is None or target.kind not in settings.TARGETS:
+            raise NotFound(Message("There is no such target."))
+        delivery = await self.alerting.test(target)
         return {"arrived": delivery.arrived, "answer": delivery.full_answer}

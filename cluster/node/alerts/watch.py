@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from cluster.access import user_cfg
-from cluster.alerts import conditions, edits, resolution, routing, settings
+from cluster.alerts import conditions, edits, resolution, routing, settings, templates
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
@@ -22,9 +22,10 @@ from cluster.alerts.retries import Retries, Retry
 from cluster.alerts.sender import Sender, has_quorum
 from cluster.alerts.usage_conditions import UsageConditions
 from cluster.control.alert_requests import AlertOverview, AlertRule
-from cluster.errors import Forbidden, NotFound, wrong_field
+from cluster.errors import Forbidden, wrong_field
 from cluster.events import task_text
 from cluster.events.recorded import Recorded
+from cluster.formats.key_values import before_comment, read_key_values
 from cluster.formats.sections import Section
 from cluster.health import releases
 from cluster.message import Message, clipped, joined
@@ -49,6 +50,7 @@ LOOK_EVERY_S = 1.0
 FACTS_EVERY_S, USAGE_EVERY_S = 60.0, 5.0
 LATE_S = 120.0  # how long a one-time condition stays available for sending
 SHARED_MAX = 100
+MATCHERS_RELEASE = "0.5.0"
 
 _settings_of = lru_cache(maxsize=2)(settings.read)  # read often, and rarely changed
 
@@ -177,7 +179,7 @@ class Alerting(NodeService):
         self._share_marks()
         again = self._retries.due(now_s, self.dispatcher.marks)
         self._subjects.follow((one.condition for one in self.dispatcher.current.values()), self._unresolved())
-        routes = routing.routed(due, current, self._subjects.of)
+        routes = routing.routed(due, current, self._subjects.of, now_s)
         for work in (*(self._send(*each) for each in routes), *map(self._send_again, again)):
             job = asyncio.get_running_loop().create_task(work)
             self.sending.add(job)
@@ -197,9 +199,7 @@ class Alerting(NodeService):
         return resolution.may_persist(condition, node, self.settings, raised_s, now_s)
 
     def _has_target(self, condition: Condition) -> bool:
-        kept, subject = self.settings, self._subjects.of(condition)
-        severity = kept.severity(condition.kind)
-        return any(routing.matches(target, severity, subject) for target in kept.targets)
+        return bool(routing.targets_of(condition, self._subjects.of(condition), self.settings, time.time()))
 
     def _states(self, now_s: float) -> tuple[AlertState, ...]:
         kept, unsent = self.settings, self.dispatcher.unsent
@@ -302,19 +302,41 @@ class Alerting(NodeService):
         )
 
     async def deliver(self, target: Section, values: dict[str, str]) -> Delivery:
-        """A retry's `target` may be outdated, and the secret belongs to the current address."""
+        """A retry's `target` may be outdated, and the secrets belong to the current address."""
         current = self.settings.find(target.kind, target.name)
-        if current and settings.addresses(current) != settings.addresses(target):
+        if current and (target.kind == "webhook" or settings.addresses(current) != settings.addresses(target)):
             target = current
-        return await asyncio.to_thread(deliver, target, self._secret(target) if current else "", values)
+        if target.kind in settings.MAIL and not (target := self._addressed(target)).properties["to"]:
+            return Delivery(False, Message("No recipient of {target} has an email address.", target=target.name))
+        stored = self._local_store.tree.read(settings.SECRETS) if current else None
+        named = {templates.SECRET_PREFIX + key: text for key, text in settings.named_secrets_of(target, stored).items()}
+        return await asyncio.to_thread(deliver, target, settings.secret_of(target, stored), values | named)
+
+    def _addressed(self, target: Section) -> Section:
+        """A mail target with its users' current addresses, and with a sender."""
+        read, given = self._local_store.tree.read, target.properties
+        users = user_cfg.parse(read(user_cfg.PATH) or b"").users
+        of_users = filter(
+            settings.is_address, (users[each].email for each in target.listed("to-user") if each in users)
+        )
+        to = dict.fromkeys(filter(None, [*settings.recipients(given.get("to", "")), *of_users]))
+        option = before_comment(read_key_values(read("datacenter.cfg") or b"").values.get("email_from", "")).strip()
+        sender = {"from": option or f"root@{self._options.name}"} if target.kind == "sendmail" else {}
+        return replace(target, properties=sender | given | {"to": ",".join(to)})
 
     def _values(self, notification: Notification) -> dict[str, str]:
         one, state = notification.first, self._state()
         name = state.name if state is not None else ""
         title = f"[{name or one.node}] {notification.title}"
+        text = notification.text(lambda condition: self._subjects.of(condition).name)
+        metadata = self.settings.metadata(one, time.time())
         return {
             "title": title,
-            "text": notification.text(lambda condition: self._subjects.of(condition).name),
+            "text": text,
+            "message": text,
+            "timestamp": str(int(time.time())),
+            "matcher-severity": metadata.severity if notification.word == "raised" else "info",
+            **{f"fields.{key}": value for key, value in metadata.fields.items()},
             "kind": one.kind,
             "node": one.node,
             "cluster": name,
@@ -338,10 +360,15 @@ class Alerting(NodeService):
     # --- asked ------------------------------------------------------------------------------------------------------
 
     def overview(self, hidden: Secrets, may_see: Callable[[int], bool]) -> AlertOverview:
-        listed: list[dict[str, str | bool]] = [
-            {"type": one.kind, "id": one.name, **one.properties, "secret": bool(self._secret(one))}
-            for one in settings.read(hidden.masked(self._local_store.tree.read(settings.PATH) or b"")).sections
-        ]
+        masked = settings.read(hidden.masked(self._local_store.tree.read(settings.PATH) or b""))
+        listed: list[dict[str, str | bool]] = []
+        for each in masked.sections:
+            if each.kind != settings.MATCHER:
+                listed.append(
+                    {"type": each.kind, "id": each.name, **each.properties, "secret": bool(self._secret(each))}
+                )
+            if each in masked.targets and (matchers := masked.matchers_of(each)):
+                listed[-1]["matchers"] = ",".join(matcher.name for matcher in matchers)
         current, unrouted = [], []
         for one in self._states(time.time()):
             subject = self._subjects.of(condition := self.dispatcher.current[one.key].condition)
@@ -362,39 +389,37 @@ class Alerting(NodeService):
             rule["duration"] = int(kept.durations[kind])
         return rule
 
-    def _check_routing(self, section: Section) -> None:
+    def _check(self, edit: edits.Edit, user: str) -> None:
+        settings.check(section := edit.section)
         if settings.needs_routing_release(section):
             releases.require(self._state(), releases.ROUTES_ALERTS)
+        if settings.needs_matcher_release(section) or edit.named:
+            releases.require(self._state(), MATCHERS_RELEASE)
         if pools := section.listed("pool"):
             known = user_cfg.parse(self._local_store.tree.read(user_cfg.PATH) or b"").pools
             if unknown := [each for each in pools if each not in known]:
                 raise wrong_field("pool", Message("pool '{pool}' does not exist", pool=unknown[0]))
-
-    async def test(self, kind: str, name: str) -> Delivery:
-        """Raises NotFound."""
-        target = self.settings.find(kind, name) if kind in settings.TARGETS else None
-        if target is None:
-            raise NotFound(Message("There is no such target."))
-        text = f"This is a test notification for the target {name}, sent by {self._options.name}."
-        values = dict.fromkeys(settings.VALUES, "") | {"title": "Test notification", "text": text}
-        values |= {"status": "test", "word": "test", "severity": "info"}
-        return await self.deliver(target, values)
-
-    async def put(self, section: Section, secret: str | None, user: str) -> None:
-        """Creates or replaces a setting. Raises InvalidInput, Forbidden."""
-        settings.check(section)
-        self._check_routing(section)
         if (vmid := section.properties.get("vmid")) and int(vmid) not in self._guests.ids():
             raise wrong_field("vmid", Message("Guest {vmid} does not exist.", vmid=vmid))
         if section.is_on("local") and user != "root@pam":
             raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
-        await self._write(lambda read: edits.replaced(read, section, secret, user), user)
 
-    async def remove(self, kind: str, name: str, user: str) -> None:
-        """Raises NotFound."""
-        await self._write(lambda read: edits.removed(read, kind, name), user)
+    async def test(self, target: Section) -> Delivery:
+        text = f"This is a test notification for the target {target.name}, sent by {self._options.name}."
+        values = dict.fromkeys(templates.OWN_VALUES, "") | {"title": "Test notification", "text": text, "message": text}
+        values |= {"status": "test", "word": "test", "severity": "info", "matcher-severity": "info"}
+        return await self.deliver(target, values | {"timestamp": str(int(time.time()))})
 
-    async def _write(self, edit: Callable[[edits.Read], dict[str, bytes]], user: str) -> None:
+    async def put(self, make: Callable[[edits.Read], edits.Edit], user: str) -> None:
+        """Creates or replaces a setting. Raises InvalidInput, Forbidden."""
+
+        def files(read: edits.Read) -> dict[str, bytes]:
+            self._check(edit := make(read), user)
+            return edits.replaced(read, edit, user)
+
+        await self.write(files, user)
+
+    async def write(self, edit: Callable[[edits.Read], dict[str, bytes]], user: str) -> None:
         def operations() -> list[AnyOperation]:
             tree = self._local_store.tree
             # Both files are guarded, or concurrent changes could pair one's address with the other's secret.

@@ -1,4 +1,4 @@
-"""/cluster/alerts: active alerts, rules, targets and silences. Proxmox VE has no such path."""
+"""/cluster/alerts: active alerts, rules, targets and silences. `notifications.py` has Proxmox VE's paths."""
 
 from __future__ import annotations
 
@@ -22,7 +22,7 @@ Kind = Literal[
     "guest-filesystem", "guest-stopped", "ceph-health", "metrics-failed",
 ]  # fmt: skip
 Severity = Literal["info", "warning", "critical"]
-Type = Literal["rule", "smtp", "webhook", "ntfy", "gotify", "heartbeat", "silence"]
+Type = Literal["rule", "smtp", "sendmail", "webhook", "ntfy", "gotify", "heartbeat", "silence"]
 Id = Annotated[
     str,
     Meta(
@@ -47,6 +47,7 @@ class SetParameters(SettingParameters, kw_only=True, rename="kebab"):
     duration: Annotated[int, Meta(ge=1, le=1440, description="a number of minutes from 1 to 1440")] | None = None
     severity: Severity | None = None
     min_severity: Severity | None = None
+    matchers_only: bool | None = None
     tag: Text | None = None
     pool: Text | None = None
     vmid: GuestId | None = None
@@ -124,11 +125,13 @@ async def rules(call: Call, _params: Parameters) -> list[AlertRule]:
 
 
 async def put(call: Call, params: SetParameters) -> None:
-    names = {"mailfrom": "from", "mailto": "to", "min_severity": "min-severity"}
+    names = {"mailfrom": "from", "mailto": "to", "min_severity": "min-severity", "matchers_only": "matchers-only"}
     given = {name: getattr(params, name) for name in params.__struct_fields__ if name not in ("type", "id", "secret")}
     plain = {names.get(name, name): _text(value) for name, value in given.items() if value not in (None, False, "")}
     if params.threshold == 0 and params.id.startswith(("node-", "guest-")):
         plain["threshold"] = "0"  # to be refused; for the other rules, 0 has always selected the default
+    if params.matchers_only is not None:  # without it, the stored value is kept
+        plain["matchers-only"] = "1" if params.matchers_only else "0"
     value = None if params.secret is None else Secret(params.secret)
     await gateway.call(AlertSet(params.type, params.id, plain, value, call.user))
 

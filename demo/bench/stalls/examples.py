@@ -18,6 +18,7 @@ FILES = ("vztmpl/a.tar.gz", "iso/a.iso", "snippets/a.yaml", "import/a.ova")
 _NODE = "/nodes/{node}"
 _VM, _CT = f"{_NODE}/qemu/{{vmid}}", f"{_NODE}/lxc/{{vmid}}"
 _URL = "https://127.0.0.1:1/a"
+_NOTIFIED = ("smtp", "sendmail", "gotify", "webhook", "matchers")
 _KEY = "ssh-ed25519%20AAAAC3NzaC1lZDI1NTE5AAAAIAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAAA%20a"
 
 
@@ -126,6 +127,13 @@ _GIVEN = {
     "/import-metadata": "volume=import/a.ova",
     "PUT /access/acl": "users=old@pve",
     "/alerts/settings/": f"type=webhook url={_URL}",
+    "/notifications/endpoints/s": "from-address=a@localhost.localdomain mailto=a@localhost.localdomain",
+    "/notifications/endpoints/gotify": f"server={_URL}",
+    "/notifications/endpoints/": "disable=1",
+    "/notifications/matchers": "target=mail-to-root match-field=exact:type=a match-severity=info match-calendar=9-17",
+    **{f"/notifications/.*{kind}": f"name=old-{kind}" for kind in _NOTIFIED},
+    "POST /cluster/notifications": "name=new",
+    "/notifications/targets/": "name=old-gotify",
     "/acme/": f"directory={_URL}",
     "/metrics/server/": "type=influxdb server=127.0.0.1 port=1 disable=1",
     "POST .*/metrics/server/": "id=new",
@@ -221,6 +229,8 @@ SETUP = (
     "PUT /cluster/sdn",
     "POST /cluster/sdn/vnets/{vnet}/ips ip=10.0.0.5 mac=BC:24:11:00:00:01",
     "PUT /cluster/alerts/settings/{type}/{id} disable=1",
+    *(f"POST /cluster/notifications/endpoints/{kind} name=old-{kind}" for kind in _NOTIFIED[:-1]),
+    "POST /cluster/notifications/matchers name=old-matchers",
     "POST /cluster/acme/plugins id=old",
     "POST /cluster/metrics/server/{id} id=old",
     *(f"POST /cluster/mapping/{kind} id=old" for kind in ("pci", "usb", "dir")),

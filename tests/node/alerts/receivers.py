@@ -17,12 +17,14 @@ from tests.places import own_port
 class Target:
     def __init__(self, address: str = "127.0.0.1") -> None:
         self.asked: list[tuple[str, dict[str, str], bytes]] = []
+        self.methods: list[str] = []
         self.status, self.location, self.body = 200, "", b"heard\x1b[31m"
         outer = self
 
         class Handler(http.server.BaseHTTPRequestHandler):
             def do_POST(self) -> None:
                 body = self.rfile.read(int(self.headers["Content-Length"]))
+                outer.methods.append(self.command)
                 outer.asked.append((self.path, dict(self.headers), body))
                 self.send_response(outer.status, self.path)
                 if outer.location:
@@ -30,7 +32,7 @@ class Target:
                 self.end_headers()
                 self.wfile.write(outer.body)
 
-            do_GET = do_POST  # noqa: N815 - http.server's name
+            do_GET = do_PUT = do_POST  # noqa: N815 - http.server's name
 
             def log_message(self, *_arguments: Any) -> None:
                 pass

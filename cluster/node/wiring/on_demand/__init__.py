@@ -7,7 +7,7 @@ SUBSYSTEMS = {
     "network": ("network", "network_test", "rollout", "sdn", "vnet", "firewall"),
     "peer_lines": (),
     "guest_dialogs": ("preview", "deployment", "ssh_key"),
-    "administration": ("host", "apt", "update", "acme", "what_if"),
+    "administration": ("host", "apt", "update", "acme", "what_if", "notification"),
     "accounts": ("access", "realm", "session"),
     "ceph": ("ceph", "ceph_operation"),
     "metric_servers": ("metrics",),

@@ -5,6 +5,7 @@ from __future__ import annotations
 from cluster.node.acme.account_handlers import AccountHandlers
 from cluster.node.acme.handlers import AcmeHandlers
 from cluster.node.acme.plugin_handlers import PluginHandlers
+from cluster.node.alerts.notification_handlers import NotificationHandlers
 from cluster.node.console_offers import Offers
 from cluster.node.host.handlers import HostHandlers
 from cluster.node.power.handlers import HostPowerHandlers
@@ -33,5 +34,6 @@ def build_handlers(node: Services) -> list[object]:
         AcmeHandlers(name, node.acme, rights),
         AccountHandlers(store, node.acme.authority, node.tasks, rights),
         PluginHandlers(store, rights),
+        NotificationHandlers(node.alerting, store, state, rights),
         WhatIfHandlers(node.local_store.document, simulator),
     ]
