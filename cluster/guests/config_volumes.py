@@ -6,9 +6,11 @@ from collections.abc import Iterator, Mapping
 
 from cluster.guests import cloud_init
 from cluster.guests.config import GuestConfig
+from cluster.guests.drives import base_of, volume_in
 from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
+from cluster.guests.volume_ids import file_of, renamed
 
 
 def volumes_of(config: GuestConfig) -> list[str]:
@@ -22,6 +24,16 @@ def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
     for values, key in volume_settings(config):
         if (volume := parse_properties(values[key], "file").get("file", "")) in names:
             values[key] = values[key].replace(volume, names[volume], 1)
+
+
+def rename_files(config: GuestConfig, files: Mapping[str, str]) -> None:
+    """Give volumes a new last part of their ID, also where they are named as the base of a linked clone."""
+    for values, key in volume_settings(config):
+        if volume := volume_in(key, values[key]):
+            new = renamed(volume, files.get(volume, file_of(volume)))
+            if (base := base_of(volume)) in files:
+                new = renamed(base, files[base]) + new.removeprefix(base)
+            values[key] = values[key].replace(volume, new, 1)
 
 
 def volume_settings(config: GuestConfig) -> Iterator[tuple[dict[str, str], str]]:

@@ -13,7 +13,7 @@ from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass
 
 from cluster.formats.download_urls import url_fault
-from cluster.guests import cloud_init, unfinished
+from cluster.guests import cloud_init, trash_names, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, base_of, is_address, is_base, is_memory, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive, is_mount
@@ -57,8 +57,8 @@ def references(config: GuestConfig, guest_id: int, trash: str = "") -> Iterator[
     for snapshot, values in (("", config.main), ("", config.pending), *snapshots):
         for key, value in values.items():
             volume = volume_in(key, value)
-            # A cloud-init drive is regenerated at every start, and the next guest with this ID takes it over.
-            if not volume or (trash and cloud_init.is_disc(volume)):
+            # A cloud-init drive is regenerated at every start, so the next guest may take over one that kept its name.
+            if not volume or (trash and cloud_init.is_disc(volume) and not trash_names.is_marked(volume)):
                 continue
             yield Reference(volume, config.kind, guest_id, key, snapshot, trash)
             if base := base_of(volume):

@@ -16,10 +16,9 @@ def volumes_of(storage: Storage) -> Volumes:
 
         return ZfsVolumes(storage)
     if storage.kind == "lvmthin":
-        from cluster.storage.pools.lvm_thin import ThinPool
-        from cluster.storage.pools.volumes import PoolVolumes
+        from cluster.storage.pools.thin_volumes import ThinVolumes
 
-        return PoolVolumes(storage, ThinPool(storage))
+        return ThinVolumes(storage)
     from cluster.storage.directory import DirectoryVolumes
     from cluster.storage.restic import ResticVolumes
 

@@ -36,6 +36,11 @@ def create_over(path: Path, parent: str, parent_format: str) -> None:
     qemu_img("create", "-q", "-f", "qcow2", "-F", parent_format, "-b", parent, "--", str(path))
 
 
+def set_parent(path: Path, parent: str, parent_format: str) -> None:
+    """After a linked clone's parent was renamed. Only the header changes."""
+    qemu_img("rebase", "-q", "-u", "-f", "qcow2", "-F", parent_format, "-b", parent, "--", str(path))
+
+
 def copy(source: str, source_format: str, path: Path, format: str, snapshot: str = "", limit_kib_s: int = 0) -> None:
     """Copy a guest's own volume. The caller syncs the result. Any other source goes through `untrusted.py`."""
     then = ["--force-share", "-l", f"snapshot.name={snapshot}"] if snapshot else []  # a machine never writes to those

@@ -138,6 +138,16 @@ class SimulatedVolumes:
         del self.kept[made]
         return self._rename(name, f"{base}/{made}" if base else made)
 
+    def rename(self, name: str, file: str) -> None:
+        folder, slash, _ = name.rpartition("/")
+        if (new := f"{folder}{slash}{file}") not in self.kept:
+            self._rename(name, new)
+        elif name in self.kept:
+            raise Conflict(f"volume '{self.storage.name}:{new}' already exists")
+        for clone in [each for each in self.kept if each.startswith(f"{name}/")]:
+            moved = self._rename(clone, new + clone.removeprefix(name))
+            self.kept[moved] = dataclasses.replace(self.kept[moved], parent=f"../{new}")
+
     def become_base(self, name: str) -> str:
         folder, slash, file = name.rpartition("/")
         made = f"{folder}{slash}{base_name(file)}"

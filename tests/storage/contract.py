@@ -141,6 +141,36 @@ class DiskContract:
         assert driver.names(guest) == [renamed]
         driver.io(renamed, "read -P 1 0 1M")
 
+    def test_a_renamed_volume_keeps_its_snapshots_and_leaves_none_to_its_former_name(self, driver):
+        name = driver.new_disk("write -P 1 0 1M")
+        guest, file = driver("look", name=name)["guest"], name.rpartition("/")[2]
+        for snapshot in ("z_old", "a_new"):
+            driver("snapshot", name=name, act="create", snapshot=snapshot)
+        driver.io(name, "write -P 2 0 1M")
+        renamed = name.replace("-disk-", "-trash-0123abcd-disk-")
+        for _ in range(2):
+            driver("rename", name=name, file=renamed.rpartition("/")[2])
+        assert driver("allocate", guest=guest, size=MIB, format=driver.format) == name
+        assert driver("snapshot_names", name=name) == []
+        with pytest.raises(Conflict):
+            driver("rename", name=renamed, file=file)
+        driver("free", name=name)
+        driver("rename", name=renamed, file=file)
+        assert driver.names(guest) == [name] and driver("snapshot_names", name=name) == ["z_old", "a_new"]
+        driver.io(name, "read -P 2 0 1M")
+        driver("snapshot", name=name, act="apply", snapshot="a_new")
+        driver.io(name, "read -P 1 0 1M")
+        with pytest.raises(NotFound):
+            driver("rename", name=renamed, file=file.replace("-disk-0", "-disk-1"))
+
+    def test_a_linked_clone_follows_its_renamed_base(self, driver):
+        base = driver("become_base", name=driver.new_disk("write -P 1 0 1M"))
+        clone = driver("link", guest=(guest := driver.new_guest()), base=base)
+        renamed = base.replace("-disk-", "-trash-0123abcd-disk-")
+        driver("rename", name=base, file=renamed.rpartition("/")[2])
+        assert driver.names(guest) == [clone := clone.replace(base, renamed)]
+        driver.io(clone, "read -P 1 0 1M")
+
     def test_a_small_volume_is_written_and_read_back(self, driver):
         name, data = driver.new_disk(size=4 * MIB), base64.b64encode(b"firmware" * 1000).decode()
         driver("fill", name=name, data=data)

@@ -28,7 +28,7 @@ LOOKS_AT_ONCE, WORKS_AT_ONCE = 2, 4
 # Not `fill`: a guest that starts with lowered expected votes rewrites its own cloud-init drive and TPM state.
 _CHANGES = frozenset({
     "allocate", "become_base", "copy", "describe", "drop_snapshots", "duplicate", "fence", "free", "hand_over", "link",
-    "resize", "snapshot", "take",
+    "rename", "resize", "snapshot", "take",
 })  # fmt: skip
 
 log = logging.getLogger(__name__)

@@ -41,8 +41,7 @@ class CopyTarget:
         with contextlib.suppress(NotFound):
             await self.disks.size(volume)
             raise Conflict(f"volume '{volume}' already exists")
-        if any(each.trash for each in self.disks.ownership.references(volume)):  # its purge would delete the copy
-            raise Conflict(f"volume '{volume}' belongs to a guest in the trash. Choose another name.")
+        self.disks.ownership.check_not_in_trash(volume)
 
     @contextlib.asynccontextmanager
     async def temporary(self, beside: str) -> AsyncIterator[str]:

@@ -94,6 +94,13 @@ class ThinPool:
             raise Conflict(f"{self._full(name)} cannot be renamed, because it has snapshots.")
         self._change("lvrename", self._group, name, new)
 
+    def rename_with_snapshots(self, name: str, new: str) -> None:
+        """Repeating an interrupted call completes it, and a call with the names exchanged undoes it."""
+        pairs = {name: new, _RESTORED.format(name): _RESTORED.format(new)}
+        pairs |= {f"snap_{name}_{each}": f"snap_{new}_{each}" for each in self.snapshots(name)}
+        for old in [each for each in pairs if each in self._volumes()]:
+            self._change("lvrename", self._group, old, pairs[old])
+
     def protect(self, name: str) -> None:
         attributes = self._volumes()[name]["lv_attr"]
         if attributes[_PERMISSION] == "w":

@@ -169,6 +169,19 @@ class PoolVolumes:
         self._pool.rename(entry.name, new)
         return name.removesuffix(entry.name) + new
 
+    def rename(self, name: str, file: str) -> None:
+        own, new = self._own(name), self._own(file)
+        if self._pool.entry(new) is None:
+            for snapshot in self._pool.snapshots(self._existing(name).name):
+                self._drop_view(own, snapshot)
+        elif self._pool.entry(own) is not None:
+            raise self._taken(new)
+        self._rename_with_snapshots(own, new)
+
+    def _rename_with_snapshots(self, name: str, new: str) -> None:
+        if self._pool.entry(name) is not None:
+            self._pool.rename(name, new)
+
     def become_base(self, name: str) -> str:
         base = base_name(own := self._own(name))
         if self._pool.entry(base) is None:

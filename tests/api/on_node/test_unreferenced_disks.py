@@ -6,6 +6,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.guests.trash_names import unmarked
 from tests.api.on_node.conftest import NODE, RealNode
 
 
@@ -14,7 +15,8 @@ async def test_only_disks_that_nothing_uses_go_to_the_trash_with_the_guest(
     site: RealNode, kind: str, folder: str
 ) -> None:
     async def volumes() -> list[str]:
-        return sorted(each["volid"] for each in await site.api("GET", f"{NODE}/storage/local/content"))
+        listed = await site.api("GET", f"{NODE}/storage/local/content", references=1)
+        return sorted(unmarked(each["volid"]) for each in listed)
 
     for guest_id in (100, 100, 100, 102):
         await site.daemon.volumes.look("local", "allocate", guest=guest_id, size=1 << 20, format="raw")

@@ -27,20 +27,20 @@ async def test_its_id_is_free_at_once_and_whoever_has_it_stays(office: Office) -
     assert await office.tasks.outcome() == "OK"
     await office.provisioning.create({"memory": "64", "scsi0": "local:1"}, "root@pam", 100)
     assert await office.tasks.outcome() == "OK"
-    assert "vm-100-disk-1" in office.files.here(100).config.main["scsi0"]
+    assert "vm-100-disk-0" in office.files.here(100).config.main["scsi0"]
     with pytest.raises(Conflict, match="VM 100 already exists"):
         await office.deleted.bring_back(100, "root@pam")
     office.deleted.purge(100, "root@pam")
     assert await office.tasks.outcome() == "OK"
-    assert await office.volumes.names() == ["100/vm-100-disk-1.qcow2"]
+    assert await office.volumes.names() == ["100/vm-100-disk-0.qcow2"]
     with pytest.raises(NotFound):
         office.deleted.purge(100, "root@pam")
 
 
 async def test_a_disk_that_another_guest_took_over_outlives_it(office: Office) -> None:
+    await office.files.create(101, parse(b"scsi0: local:100/vm-100-disk-0.qcow2\n"), "root@pam")
     office.provisioning.destroy(100, "root@pam")
     assert await office.tasks.outcome() == "OK"
-    await office.files.create(101, parse(b"scsi0: local:100/vm-100-disk-0.qcow2\n"), "root@pam")
     office.deleted.purge(100, "root@pam")
     assert await office.tasks.outcome() == "OK"
     assert await office.volumes.names() == ["100/vm-100-disk-0.qcow2"]

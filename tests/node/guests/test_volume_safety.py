@@ -103,11 +103,19 @@ async def test_protection_covers_the_disks(office):
     assert office.holds(100, 1)
 
 
-async def test_a_disk_in_the_trash_survives_the_next_guest_with_that_id(office):
+async def trashed_disk(office):
     await office.done(ask.DestroyGuest(100))
+    return office.daemon.guests.deleted.one(100, ROOT).config.main["scsi0"].partition(",")[0]
+
+
+async def test_a_disk_in_the_trash_survives_the_next_guest_with_that_id(office):
+    disk = await trashed_disk(office)
     with pytest.raises(Conflict, match="trash"):
-        await office.ask(VolumeRemove(ROOT, "local", DISK.partition(":")[2]))
-    await office.done(ask.CreateGuest({"scsi0": DISK}, 100))
+        await office.ask(VolumeRemove(ROOT, "local", disk.partition(":")[2]))
+    with pytest.raises(InvalidInput):
+        await office.ask(ask.CreateGuest({"scsi0": disk}, 100))
+    await office.done(ask.CreateGuest({"scsi0": f"local:0,import-from={disk},format=qcow2"}, 100))
+    assert office.holds(100, 1)
     await office.done(ask.DestroyGuest(100, for_good=True))
     await office.ask(ask.RestoreGuest(100))
     assert office.holds(100, 1)
@@ -248,9 +256,9 @@ async def test_every_volume_in_a_setting_needs_permission(office):
 
 
 async def test_the_next_guest_with_an_id_cannot_read_the_disks_in_the_trash(office):
-    await office.done(ask.DestroyGuest(100))
+    disk = await trashed_disk(office)
     await office.grant(ALICE, {"/vms/100": "PVEVMAdmin", "/storage/local": "PVEDatastoreUser"})
-    for value in (DISK, f"local:0,import-from={DISK}"):
+    for value in (disk, f"local:0,import-from={disk}"):
         with pytest.raises(Forbidden):
             await office.ask(ask.CreateGuest({"scsi0": value}, 100, user=ALICE))
 

@@ -112,6 +112,7 @@ class Sequence:
         else:
             self.expected, self.written = {}, set()
         self._check()
+        await self._check_names_are_free()
 
     def _choose(self, choices):
         chosen = self.random.choice(sorted(choices))
@@ -246,6 +247,27 @@ class Sequence:
                 self._fill(path)
             now = dict(self._scan())
         self.disks = now
+
+    async def _check_names_are_free(self):
+        """The trash holds a guest's volume under its usual name only while an existing guest needs that volume."""
+        if self._held_names():  # its last user has just gone
+            for node in self.pair.nodes.values():
+                for guest_id in IDS:
+                    await node.guests.deleted.volumes.release(guest_id, self.history.append)
+            self.expected, self.written = {}, set()
+            self._check()
+        if held := self._held_names():
+            self._fail(f"the trash holds the name of {held[0]}")
+
+    def _held_names(self):
+        used = " ".join(disk.volume for slot, disk in self.disks.items() if isinstance(slot.holder, int))
+        return [
+            disk.volume
+            for slot, disk in self.disks.items()
+            if (own := re.search(r"deleted-guests/(\d+)-", str(slot.holder)))
+            and re.match(rf"(vm|base)-{own[1]}-disk-", disk.path.name)
+            and disk.path.name not in used
+        ]
 
     def _scan(self):
         tree = self.pair.tree

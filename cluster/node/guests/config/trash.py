@@ -6,9 +6,11 @@ import re
 from collections.abc import Iterator
 from dataclasses import dataclass
 
+from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.replica.tree import Tree
 
+PURGING = "destroyed"  # the lock of an entry whose volumes are being deleted
 _NAME = re.compile(r"([1-9][0-9]{0,8})-([0-9]{1,12})(-lxc)?\.conf")
 
 
@@ -18,6 +20,10 @@ class Entry:
     kind: Kind
     deleted_s: int
     path: str
+
+
+def is_purging(config: GuestConfig) -> bool:
+    return config.main.get("lock") == PURGING
 
 
 def folder_of(node: str) -> str:

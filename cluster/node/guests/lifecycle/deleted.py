@@ -1,7 +1,8 @@
 """The trash: deleted guests are kept with their disks for a week, and can be restored under their ID.
 
 Deleting is one store change, which moves the config and the guest's permissions to the trash (`trash.py`). The ID is
-free at once. The week is measured in the daemon's running time, so that a wrong clock cannot shorten it.
+free at once, and `trashed_volumes.py` frees the names of the volumes. The week is measured in the daemon's running
+time, so that a wrong clock cannot shorten it.
 """
 
 from __future__ import annotations
@@ -15,7 +16,7 @@ from dataclasses import dataclass
 from posixpath import basename
 
 from cluster.access.names import ROOT
-from cluster.conflicts import is_stale
+from cluster.conflicts import read_modify_write
 from cluster.control.guest_requests import DeletedGuest
 from cluster.errors import Conflict, Forbidden, NotFound, QuireError, StoreRefusal
 from cluster.guests import snapshots
@@ -31,6 +32,8 @@ from cluster.node.guests.admission import Proposal
 from cluster.node.guests.config import trash
 from cluster.node.guests.config.address_changes import FULL, unchanged
 from cluster.node.guests.config.files import Found, GuestFiles, Store, path_of
+from cluster.node.guests.config.trash import PURGING
+from cluster.node.guests.lifecycle.trashed_volumes import TrashedVolumes
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.guests.volumes.disks import Disks
@@ -46,7 +49,6 @@ ALLOCATE = "Datastore.AllocateSpace"
 KEPT_S = 7 * 86400
 LOOK_EVERY_S = 600.0
 SCOPE = "trash"
-PURGING = "destroyed"  # the lock of a trash entry whose volumes are being deleted
 
 log = logging.getLogger(__name__)
 
@@ -60,7 +62,11 @@ class Deleted:
 
     @property
     def is_purging(self) -> bool:
-        return self.config.main.get("lock") == PURGING
+        return trash.is_purging(self.config)
+
+    @property
+    def entry(self) -> trash.Entry:
+        return trash.Entry(self.guest_id, self.config.kind, self.deleted_s, self.path)
 
 
 class DeletedGuests:
@@ -78,6 +84,7 @@ class DeletedGuests:
         self._rights, self._ages, self._now_s = rights, ages, now_s
         self._entries, self._purging = files.cached(self._scan), files.cached(self._scan_purging)
         self._may_manage = operations.admission.foreign_ids.is_own
+        self.volumes = TrashedVolumes(files, store, disks)
 
     def check_deletable(self, found: Found, *, for_good: bool, despite: str = "") -> None:
         """Raises Conflict."""
@@ -138,6 +145,7 @@ class DeletedGuests:
         if for_good:
             await self._free(task, gone)
         else:
+            await self.volumes.release(guest_id, task.log)
             title = gone.config.kind.title
             task.log(f"{title} {guest_id} stays in the trash for seven days. Its disks use storage space until then.")
 
@@ -224,7 +232,7 @@ class DeletedGuests:
         self._ages.observe(SCOPE, [basename(each.path) for each in self._entries()])
 
     async def bring_back(self, guest_id: int, user: str) -> list[str]:
-        """Returns how its permissions differ from before. Raises Conflict if the ID is in use."""
+        """Returns how its permissions and volume names differ from before. Raises Conflict if the ID is in use."""
         found = self._admitted(guest_id, user)
         is_free = guest_id not in self._files.ids()
         if is_free and guest_id in await self._operations.admission.foreign_ids.with_data(user, guest_id):
@@ -238,21 +246,29 @@ class DeletedGuests:
             Message("VM {guest_id} already exists. Delete that guest before restoring this one.", guest_id=guest_id)
         )
 
-        def plan(tree: Tree) -> Change:
-            if guest_id in tree.guests:
+        def check() -> None:
+            if guest_id in self._store.tree.guests:
                 raise in_use
-            if found.is_purging or self.one(guest_id, user) != found:
+            if (now := self.one(guest_id, user)).is_purging or now.path != found.path:
                 raise Conflict(Message("Guest {guest_id} is being deleted permanently.", guest_id=guest_id))
+
+        def plan(tree: Tree) -> Change:
+            check()
             path = path_of(self._files.node, found.config.kind, guest_id)
             change = guest_lifecycle.restored(tree, guest_id, found.path, path, user)
-            change.operations.insert(0, unchanged(tree, found.path))
+            change.operations[:0] = self.volumes.guards(
+                found.entry, own_volumes(self._load(found.entry).config, guest_id)
+            )
             return change
 
+        check()
+        kept: list[str] = []
         try:
-            change = await self._files.commit(guest_id, found.config, plan, user, FULL)
+            async with self.volumes.restoring(found.entry, kept.append):
+                change = await self._files.commit(guest_id, found.config, plan, user, FULL)
         except StoreRefusal as error:
             raise (in_use if error.errno == errno.EEXIST else error) from None
-        return [*change.warnings, *change.notes]
+        return [*dict.fromkeys(kept), *change.warnings, *change.notes]
 
     def purge(self, guest_id: int, user: str) -> str:
         return self._purge(self._admitted(guest_id, user), user)
@@ -277,16 +293,18 @@ class DeletedGuests:
 
     def _purge(self, found: Deleted, user: str) -> str:
         self._check_unneeded(found.guest_id, found.config, for_good=True)
-        expected = unchanged(self._store.tree, found.path)
+
+        async def mark() -> Deleted:
+            if not self._store.tree.find(found.path):
+                raise Conflict("The guest was restored or deleted in the meantime.")
+            now = self._load(found.entry)
+            await self._store.propose([unchanged(self._store.tree, now.path), _marking(now.path, now.config)], user)
+            return now
 
         async def work(task: Task) -> None:
-            try:
-                await self._store.propose([expected, _marking(found.path, found.config)], user)
-            except StoreRefusal as error:
-                if not is_stale(error):
-                    raise
-                raise Conflict("The guest was restored or deleted in the meantime.") from None
-            await self._free(task, found)
+            async with self.volumes.purging(found.entry):
+                marked = await read_modify_write(mark)
+            await self._free(task, marked)
 
         return self._operations.tasks.start("qmdestroy", str(found.guest_id), user, work)
 

@@ -221,6 +221,7 @@ class Provisioning:
         for warning in claim.change.warnings:
             task.warn(warning)
         try:
+            await self._deleted.volumes.release(claim.guest_id, task.log)
             yield
         except BaseException:
             task.log("Rolling back.")

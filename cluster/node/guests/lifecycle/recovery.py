@@ -88,6 +88,7 @@ class Recovery:
         await self._trash.finish_purges(self._is_held)
         if is_whole:
             self._conclude_the_rest()
+        await self._trash.volumes.release_all()
 
     def _scan(self) -> list[int]:
         """A guest that is locked on behalf of another comes last, so that it stays locked during that cleanup."""

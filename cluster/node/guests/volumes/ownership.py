@@ -13,7 +13,7 @@ from collections.abc import Callable, Iterable, Iterator, Mapping
 
 from cluster.errors import Conflict, InvalidInput
 from cluster.formats.pool_names import pool_name
-from cluster.guests import ownership, unfinished
+from cluster.guests import ownership, trash_names, unfinished
 from cluster.guests.cloud_init import is_disc
 from cluster.guests.config import GuestConfig, parse
 from cluster.guests.drives import is_base, owner_of, volume_in
@@ -57,6 +57,7 @@ class Ownership:
     def __init__(self, files: GuestFiles, store: Store, storages: Callable[[], Iterable[Storage]]) -> None:
         self._files, self.store, self.storages = files, store, storages
         self._deleting: list[str] = []
+        self._trash = files.cached(lambda: trash.all_entries(store.tree))
 
     def references(self, volume: str, *, everywhere: bool = False) -> list[Reference]:
         """Every use of this node's volume. With `everywhere`, also guests elsewhere that use the same name."""
@@ -66,6 +67,27 @@ class Ownership:
         """The running operations of other guests that need this node's volume."""
         found = self._find(volume, ownership.in_progress, everywhere=guest_id is None)
         return [each for each in found if each.guest_id != guest_id]
+
+    def guest_using(self, volume: str) -> Reference | None:
+        """A use by a guest that is not in the trash."""
+        return next((each for each in self.references(volume) if not each.trash), None)
+
+    def trash_owners(self, volume: str) -> list[Reference]:
+        """The uses by deleted guests that own the volume."""
+        owner = owner_of(volume)
+        if all(each.guest_id != owner for each in self._trash()):
+            return []
+        return [each for each in self.references(volume) if each.trash and each.guest_id == owner and not each.as_base]
+
+    def only_in_trash(self, volumes: Iterable[str]) -> set[str]:
+        """Those of this node's volumes that were renamed for the trash, and that no other guest refers to."""
+        if not (paths := self.paths(filter(trash_names.is_marked, volumes))):
+            return set()
+        mark, tree = trash_names.MARK.encode(), self.store.tree
+        configs = [each for each in self._configs() if mark in (tree.read(each[3] or path_of(*each[:3])) or b"")]
+        deleted, existing = ([each for each in configs if bool(each[3]) is wanted] for wanted in (True, False))
+        hidden = self._used_by(deleted) - self._used_by(existing)
+        return {volume for volume, path in paths.items() if path in hidden}
 
     def _find(self, volume: str, references: _Extractor, everywhere: bool) -> list[Reference]:
         storages = {each.name: each for each in self.storages()}
@@ -95,8 +117,11 @@ class Ownership:
         return {each: _locate(each, storages)[0] for each in volumes}
 
     def used_paths(self) -> set[str]:
+        return self._used_by(self._configs())
+
+    def _used_by(self, configs: Iterable[tuple[str, Kind, int, str]]) -> set[str]:
         storages, used = {each.name: each for each in self.storages()}, set()
-        for node, kind, guest_id, entry in self._configs():
+        for node, kind, guest_id, entry in configs:
             config = parse(self.store.tree.read(entry or path_of(node, kind, guest_id)) or b"", kind)
             named = [(each.volume, node) for each in ownership.references(config, guest_id, entry)]
             named += [(each, node) for each in unfinished.get(config, unfinished.IMAGES).split(",")]
@@ -111,10 +136,17 @@ class Ownership:
         tree, volumes = self.store.tree, set[str]()
         for node, kind, its_id, entry in self._configs():
             if its_id == guest_id:
-                volumes |= ownership.own_volumes(
-                    parse(tree.read(entry or path_of(node, kind, its_id)) or b"", kind), guest_id
-                )
+                config = parse(tree.read(entry or path_of(node, kind, its_id)) or b"", kind)
+                volumes |= {
+                    *ownership.own_volumes(config, guest_id),
+                    *(unfinished.copies(config).values() if entry else ()),
+                }
         return {file_of(each) for each in volumes if each.startswith(f"{storage}:") and not is_disc(each)}
+
+    def check_not_in_trash(self, volume: str) -> None:
+        """For a new volume with a given name. Raises Conflict, because a purge of the trash would delete it."""
+        if any(each.trash for each in self.references(volume) + self.in_progress(volume, None)):
+            raise Conflict(f"volume '{volume}' belongs to a guest in the trash. Choose another name.")
 
     def distinct(self, volumes: Iterable[str]) -> list[str]:
         """Two storages on one directory list the same volume under two names."""
@@ -162,6 +194,15 @@ class Ownership:
             owner = owner_of(volume := volume_in(key, value))
             if volume in self._deleting:
                 faults.setdefault(key, Message("is being deleted"))
+            if owner and (deleted := self._deleted_owner(volume, guest_id)):
+                faults.setdefault(
+                    key,
+                    Message(
+                        "belongs to {kind} {owner} in the trash: restore that guest, or copy the disk with import-from",
+                        kind=deleted.kind.title,
+                        owner=owner,
+                    ),
+                )
             # A renumbered guest's rollback cannot be finished, or would overwrite data, once its disk is shared.
             if owner and (heir := self._first_user(volume, in_snapshot_operation() - {owner, guest_id})):
                 faults.setdefault(key, f"is used by a snapshot operation of guest {heir}")
@@ -173,6 +214,12 @@ class Ownership:
                 faults.setdefault(key, f"belongs to guest {owner}, which is locked ({lock})")
         if faults:
             raise InvalidInput("Parameter verification failed.", fields=faults)
+
+    def _deleted_owner(self, volume: str, guest_id: int | None) -> Reference | None:
+        """None also if the guest already uses the volume."""
+        owners = self.trash_owners(volume)
+        is_used = owners and guest_id is not None and any(map(of_guest(guest_id), self.references(volume)))
+        return owners[0] if owners and not is_used else None
 
     def _guests_in_snapshot_operation(self) -> set[int]:
         found, key = set(), unfinished.SNAPSHOT.encode()

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Callable, Sequence
 
 from cluster.errors import Conflict, InvalidInput, NotFound, QuireError
-from cluster.guests import snapshots
+from cluster.guests import snapshots, trash_names
 from cluster.guests.config import GuestConfig
-from cluster.guests.drives import owner_of
+from cluster.guests.drives import base_of, owner_of
 from cluster.guests.volume_ids import has_snapshots
 from cluster.message import Message, listed
 from cluster.node.guests.volumes.disks import Disks
@@ -63,6 +63,13 @@ class SnapshotChecks:
         fix = "Choose another snapshot, or restore a backup."
         self.check_owner(guest_id, volumes, refusal, fix)
         self.check_unshared(guest_id, volumes)
+        # Saved RAM includes the paths of the disks and their base images, which may now lead to other volumes.
+        for key, volume in snapshots.kept_volumes(config, snapshot) if "vmstate" in snapshot else ():
+            if trash_names.is_marked(volume) or trash_names.is_marked(base_of(volume)):
+                raise Conflict(
+                    f"{refusal}: it includes RAM, and {key} ({volume}) was renamed in the trash. "
+                    "Clone the snapshot instead."
+                )
         await self._check_exist(volumes, refusal, fix)
         await self.check_reachable(name, snapshots.internal_disks(config, snapshot))
 

@@ -22,6 +22,7 @@ DEADLINE_S, POLL_S = 60.0, 0.01
 QUEUED_S = 0.3  # an operation that takes no step for this long is assumed to wait for a paused one
 KILL_SHARE = 0.12
 IN_PROGRESS = re.compile(r"^(lock:|snapstate:|\[special:unfinished).*", re.MULTILINE)
+USUAL_NAME = re.compile(r"vm-\d+-disk-\d+")
 
 
 class Rounds:
@@ -166,6 +167,8 @@ class Rounds:
                 return error.message
             left += [f"{path} remains" for path in texts if "leftovers" in path]
             left += [f"{path} keeps {match[0]}" for path, text in texts.items() if (match := IN_PROGRESS.search(text))]
+            trash = (text for path, text in texts.items() if "deleted-guests" in path)
+            left += [f"the trash holds the name {match[0]}" for text in trash if (match := USUAL_NAME.search(text))]
         return "; ".join(left) or ("" if one_store(list(self.nodes.values())) else "the stores differ")
 
     def _check(self):

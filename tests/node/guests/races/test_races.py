@@ -34,10 +34,14 @@ def rounds(nodes, tmp_path):
         ("delete_disk", "before free", "kill"),
         ("destroy_for_good", "after free", "kill"),
         ("purge", "before free", "untrash"),
+        ("destroy", "after rename", "kill"),
+        ("untrash", "after rename", "kill"),
+        ("untrash", "after rename", "create"),
+        ("untrash", "before rename", "purge"),
     ],
 )
 def test_an_operation_is_interrupted_at_a_critical_step(rounds, first, step, second):
-    for name in ("create", "destroy") if first == "purge" else ("create",):
+    for name in ("create", "destroy") if first in ("purge", "untrash") else ("create",):
         with rounds.round():
             rounds.start(rounds.build(100, name))
     with rounds.round():
@@ -51,6 +55,8 @@ def test_an_operation_is_interrupted_at_a_critical_step(rounds, first, step, sec
 
 def test_random_operations_overlap_and_daemons_are_killed(rounds):
     rounds.run(25)
+    while not rounds.counts["kills"]:  # timing changes which random numbers are drawn
+        rounds.run(1)
     assert rounds.counts["overlaps"] and rounds.counts["kills"]
 
 

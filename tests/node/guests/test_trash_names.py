@@ -1,0 +1,280 @@
+"""The trash holds no volume name that a script computes, and a guest returns from it with all its data."""
+
+import asyncio
+import itertools
+import subprocess
+
+import pytest
+
+from cluster.control.storage_requests import VolumeAllocate, VolumeList
+from cluster.errors import Conflict, InvalidInput, Unavailable
+from cluster.node.guests.lifecycle.settings import Wanted
+from cluster.node.guests.tasks import Account
+from cluster.node.migration.planning import Wish
+from cluster.node.storage.volume_handlers import VolumeHandlers
+from cluster.replica.operations import Mkdir, Rename
+from tests.node.guests.office import ONLY_ROOT
+from tests.node.guests.pair import ROOT, Pair
+
+DISK = "0.001,format=qcow2"
+
+
+class Shell:
+    """What a script does on one node."""
+
+    def __init__(self, pair, name):
+        self.pair, self.node, self.guests = pair, pair.nodes[name], pair.nodes[name].guests
+        node, guests = self.node, self.guests
+        self.storage = VolumeHandlers(
+            node.volumes._storages, node.volumes, guests.files, guests.disks, None, None, node.tasks, ONLY_ROOT
+        )
+
+    async def run(self, upid):
+        assert await self.node.outcome(upid) == "OK"
+
+    async def create(self, guest_id, **values):
+        await self.run((await self.guests.provisioning.create(values, ROOT, guest_id))[0])
+
+    async def template(self, guest_id, byte, storage="local"):
+        await self.create(guest_id, scsi0=f"{storage}:{DISK}")
+        self.io(guest_id, f"write -P {byte} 0 4k")
+        await self.run(self.guests.provisioning.make_template(guest_id, ROOT))
+
+    async def clone(self, source_id, guest_id):
+        await self.run((await self.guests.provisioning.clone(source_id, ROOT, guest_id))[0])
+
+    async def set(self, guest_id, **values):
+        await self.guests.settings.change(Account(""), guest_id, Wanted(values))
+
+    async def destroy(self, guest_id, **options):
+        await self.run(self.guests.provisioning.destroy(guest_id, ROOT, **options))
+
+    async def destroy_as_0_4_0(self, guest_id):
+        folder = f"nodes/{self.node.name}/deleted-guests"
+        moved = Rename(self.guests.files.here(guest_id).path, f"{folder}/{guest_id}-1000.conf")
+        await self.pair.propose([Mkdir(folder, parents=True), moved], ROOT, "api")
+
+    async def undelete(self, guest_id):
+        return await self.guests.deleted.bring_back(guest_id, ROOT)
+
+    async def listed(self, guest_id, **options):
+        return [
+            row["volid"] for row in await self.storage.list_volumes(VolumeList(ROOT, "local", "", guest_id, **options))
+        ]
+
+    def config(self, guest_id):
+        return self.guests.files.here(guest_id).config
+
+    def volume(self, guest_id, key="scsi0"):
+        return self.config(guest_id).main[key].partition(",")[0]
+
+    def io(self, guest_id, command):
+        storage, _, name = self.volume(guest_id).partition(":")
+        path = self.node.images[storage].joinpath(*name.split("/")[-2:])
+        subprocess.run(["qemu-io", *["-r"] * command.startswith("read"), "-c", command, path], check=True)
+
+    def files(self):
+        return sorted(path.name for path in self.node.images["local"].glob("*/*"))
+
+
+@pytest.fixture
+async def pair(tmp_path):
+    yield (made := Pair(tmp_path))
+    await made.close()
+
+
+@pytest.fixture
+def alpha(pair):
+    return Shell(pair, "alpha")
+
+
+async def test_a_script_rebuilds_a_vm_under_the_same_names_and_the_old_one_returns_whole(alpha, tmp_path):
+    await alpha.create(140, scsi0=f"local:{DISK}", efidisk0="local:1", ide2="local:cloudinit")
+    alpha.io(140, "write -P 1 0 4k")
+    await alpha.run(alpha.guests.snapshots.take(140, "old", ROOT))
+    alpha.io(140, "write -P 2 0 4k")
+    before, files, attached = alpha.config(140), alpha.files(), alpha.volume(140)
+    await alpha.destroy(140)
+    assert await alpha.listed(140) == await alpha.listed(None) == [] and not set(files) & set(alpha.files())
+    assert len(await alpha.listed(140, check_references=True)) == len(files) == 4
+
+    (image := tmp_path / "new.raw").write_bytes(b"\3" * 4096)
+    await alpha.create(140, ide2="local:cloudinit")
+    await alpha.run(alpha.guests.disk_moves.from_file(140, str(image), "local", "qcow2", ROOT))
+    await alpha.set(140, scsi0="local:140/vm-140-disk-0.qcow2")
+    alpha.io(140, "read -P 3 0 4k")
+
+    await alpha.destroy(140, for_good=True)
+    assert await alpha.undelete(140) == []
+    assert (alpha.config(140), alpha.files(), alpha.volume(140)) == (before, files, attached)
+    alpha.io(140, "read -P 2 0 4k")
+    await alpha.run(alpha.guests.snapshots.roll_back(140, "old", ROOT))
+    alpha.io(140, "read -P 1 0 4k")
+
+
+@pytest.mark.parametrize("order", [(9000, 100), (100, 9000)])
+async def test_a_template_is_rebuilt_while_its_linked_clone_is_in_the_trash(alpha, order):
+    await alpha.template(9000, byte=1)
+    await alpha.clone(9000, 100)
+    before = {each: alpha.config(each) for each in order}
+    await alpha.destroy(100)
+    await alpha.destroy(9000)
+    await alpha.template(9000, byte=2)
+    assert alpha.volume(9000) == "local:9000/base-9000-disk-0.qcow2"
+    await alpha.destroy(9000, for_good=True)
+    for each in order:
+        await alpha.undelete(each)
+        alpha.io(each, "read -P 1 0 4k")
+    assert {each: alpha.config(each) for each in order} == before
+
+
+async def test_a_linked_clone_on_another_node_keeps_its_base_when_the_template_is_rebuilt(pair, alpha):
+    beta = Shell(pair, "beta")
+    await alpha.template(9000, byte=1, storage="nas")
+    await alpha.clone(9000, 100)
+    await alpha.run(await alpha.guests.migration.departure.begin(Wish(100, "beta"), ROOT))
+    await beta.destroy(100)
+    await alpha.destroy(9000)
+    await alpha.template(9000, byte=2, storage="nas")
+    assert alpha.volume(9000) == "nas:9000/base-9000-disk-0.qcow2"
+    await beta.undelete(100)
+    beta.io(100, "read -P 1 0 4k")
+    with pytest.raises(Conflict, match="is the base of VM 100"):
+        alpha.guests.deleted.purge(9000, ROOT)
+
+
+async def test_a_guest_migrates_to_the_node_whose_trash_had_its_names(pair, alpha):
+    beta = Shell(pair, "beta")
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    await alpha.destroy(140)
+    await beta.create(140, scsi0=f"local:{DISK}")
+    await beta.run(await beta.guests.migration.departure.begin(Wish(140, "alpha"), ROOT))
+    assert alpha.volume(140) == "local:140/vm-140-disk-0.qcow2"
+
+
+@pytest.mark.parametrize("trigger", ["recovery", "creation"])
+async def test_an_entry_of_release_0_4_0_gives_up_its_names(alpha, trigger):
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    alpha.io(140, "write -P 1 0 4k")
+    before = alpha.config(140)
+    await alpha.destroy_as_0_4_0(140)
+    if trigger == "recovery":
+        await alpha.guests.recovery.look()
+        assert await alpha.listed(140) == []
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    assert alpha.volume(140) == "local:140/vm-140-disk-0.qcow2"
+    await alpha.destroy(140, for_good=True)
+    await alpha.undelete(140)
+    assert alpha.config(140) == before
+    alpha.io(140, "read -P 1 0 4k")
+
+
+async def test_a_disk_that_another_guest_uses_keeps_its_name_and_is_not_attached_to_the_next_guest(alpha):
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    await alpha.create(141, scsi0=(volume := alpha.volume(140)))
+    await alpha.destroy(140)
+    await alpha.create(140)
+    with pytest.raises(InvalidInput) as refusal:
+        await alpha.set(140, scsi0=volume)
+    assert "VM 140 in the trash" in refusal.value.fields["scsi0"]
+    await alpha.set(141, scsi0=f"{volume},cache=none")
+    alpha.io(141, "read 0 4k")
+
+
+async def test_the_name_of_a_missing_disk_is_not_allocated_while_the_trash_refers_to_it(alpha):
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    (alpha.node.images["local"] / "140/vm-140-disk-0.qcow2").unlink()
+    await alpha.destroy(140)
+    with pytest.raises(Conflict, match="in the trash"):
+        await alpha.storage.allocate(VolumeAllocate(ROOT, "local", 140, filename="vm-140-disk-0.qcow2", size=4096))
+
+
+async def test_a_guest_is_restored_although_its_disks_name_is_taken_but_not_with_ram_that_names_it(alpha):
+    await alpha.create(140, scsi0=f"local:{DISK}", memory="16")
+    alpha.io(140, "write -P 1 0 4k")
+    await alpha.run(alpha.guests.power.start(140, ROOT))
+    await alpha.run(alpha.guests.snapshots.take(140, "ram", ROOT, memory=True))
+    await alpha.run(alpha.guests.power.stop(140, ROOT))
+    await alpha.destroy(140)
+    taken = await alpha.storage.allocate(VolumeAllocate(ROOT, "local", 140, filename="vm-140-disk-0.qcow2", size=4096))
+    (warning,) = await alpha.undelete(140)
+    assert taken in warning and alpha.volume(140) in await alpha.listed(140)
+    alpha.io(140, "read -P 1 0 4k")
+    assert "was renamed" in await alpha.node.outcome(alpha.guests.snapshots.roll_back(140, "ram", ROOT))
+
+
+class Killed(BaseException):
+    pass
+
+
+class Steps:
+    """Counts the moments before and after each change of the store or a volume. From `fatal` on, nothing happens."""
+
+    def __init__(self, shell, monkeypatch):
+        self.number, self.fatal = 0, None
+        monkeypatch.setattr(shell.pair, "propose", self._counted(shell.pair.propose))
+        monkeypatch.setattr(shell.node.volumes, "work", self._counted(shell.node.volumes.work))
+
+    def _counted(self, function):
+        async def counted(*arguments, **named):
+            self._step()
+            result = await function(*arguments, **named)
+            self._step()
+            return result
+
+        return counted
+
+    def _step(self):
+        self.number += 1
+        if self.fatal is not None and self.number >= self.fatal:
+            raise Killed
+
+    async def is_killed(self, fatal, work):
+        self.number, self.fatal = 0, fatal
+        try:
+            await work
+        except Killed:
+            return True
+        finally:
+            self.fatal = None
+        return False
+
+
+@pytest.mark.parametrize("operation", ["destroy", "undelete"])
+@pytest.mark.parametrize("recovers_first", [True, False])
+async def test_a_crash_at_any_step_loses_nothing(alpha, monkeypatch, operation, recovers_first):
+    await alpha.template(9000, byte=1)
+    await alpha.set(9000, scsi1=f"local:{DISK}")
+    await alpha.clone(9000, 100)
+    before, files, steps = [alpha.config(9000), alpha.config(100)], alpha.files(), Steps(alpha, monkeypatch)
+    deleted = alpha.guests.deleted
+    for fatal in itertools.count(1):
+        await alpha.destroy(100)
+        work = deleted.discard(Account(""), 9000, lambda: asyncio.sleep(0), for_good=False, purge=False)
+        if operation == "undelete":
+            await work
+            work = alpha.undelete(9000)
+        is_killed = await steps.is_killed(fatal, work)
+        if recovers_first:
+            await alpha.guests.recovery.look()
+            assert 9000 in alpha.guests.files.ids() or await alpha.listed(9000) == []
+        for each in sorted({9000, 100} - alpha.guests.files.ids().keys()):
+            await alpha.undelete(each)
+        assert ([alpha.config(9000), alpha.config(100)], alpha.files()) == (before, files)
+        alpha.io(100, "read -P 1 0 4k")
+        if not is_killed:
+            break
+    assert fatal > 8
+
+
+async def test_a_storage_that_refuses_to_rename_blocks_neither_deletion_nor_restore(alpha, monkeypatch):
+    def refuse(source, target):
+        if source.exists():
+            raise Unavailable("Read-only file system.")
+
+    await alpha.create(140, scsi0=f"local:{DISK}")
+    before = alpha.config(140)
+    monkeypatch.setattr("cluster.storage.durable.rename", refuse)
+    await alpha.destroy(140)
+    await alpha.undelete(140)
+    assert alpha.config(140) == before and alpha.files() == ["vm-140-disk-0.qcow2"]
