@@ -88,7 +88,8 @@ def volumes_in(site, files):
     """The guest ID and the path of each volume that a guest or a trash entry of a member refers to."""
     hosts = hosts_by_node(site, files)
     for path, data in files.items():
-        if (found := guest_in(path, data)) and found[1] in hosts:
+        is_renaming = DELETED.fullmatch(path) and b"unfinished-copies" in data  # its volumes have either of two names
+        if (found := guest_in(path, data)) and found[1] in hosts and not is_renaming:
             for storage, name in VOLUME.findall(data):
                 folder = site.folder / "nas" if storage == b"nas" else hosts[found[1]].path("/var/lib/vz")
                 yield int(found[2]), folder / "images" / name.decode()

@@ -55,6 +55,16 @@ def test_the_commands_of_each_change(programs):
     assert thin(programs).link(4, "base-3-a") == "vm-4-disk-0"
 
 
+def test_snapshots_are_renamed_with_their_volume_also_after_an_interruption(programs):
+    snapshots = [f"lvrename pve snap_vm-1-a_{each} snap_vm-1-z_{each}" for each in ("old", "new")]
+    thin(programs).rename("vm-1-a", "vm-1-z")
+    assert programs.taken() == ["lvrename pve vm-1-a vm-1-z", *snapshots]
+    thin(programs, more="vm-5-z,9,Vwi---tz--,1,data,,,5 snap_vm-5-a_old,9,Vri---tz-k,1,data,,,6").rename(
+        "vm-5-a", "vm-5-z"
+    )
+    assert programs.taken() == ["lvrename pve snap_vm-5-a_old snap_vm-5-z_old"]
+
+
 def test_a_refused_change_runs_no_command(programs):
     for pool, act, given, error in (
         ("dirty", "allocate", (4, 512, "raw"), Conflict),

@@ -67,6 +67,15 @@ def left(model):
     return {each.removeprefix("tank/") for each in model} - {"tank"}
 
 
+def test_a_rename_takes_the_snapshots_along_and_can_be_repeated(programs):
+    volumes, model = simulated(programs, f"{CT} {CT}@old view_{CT}_old {VM} vm-1-taken")
+    for _ in range(2):
+        volumes.rename(CT, "subvol-1-z")
+    with pytest.raises(Conflict):
+        volumes.rename(VM, "vm-1-taken")
+    assert left(model) == {"subvol-1-z", "subvol-1-z@old", VM, "vm-1-taken"}
+
+
 def test_sizes_and_health(programs):
     volumes, _ = simulated(programs, f"{CT} base-9-a {VM},origin=tank/base-9-a@__base__ replica_vm-2-a other")
     assert [(each.name, each.format, each.size, each.used, each.made_s) for each in volumes.list(guest=1)] == [

@@ -6,8 +6,13 @@ import subprocess
 
 import pytest
 
+from cluster.control import guest_requests as requests
 from cluster.control.storage_requests import VolumeAllocate, VolumeList
 from cluster.errors import Conflict, InvalidInput, Unavailable
+from cluster.guests import trash_names
+from cluster.guests.cloud_init import is_disc
+from cluster.guests.drives import base_of, is_base, is_memory, owner_of
+from cluster.guests.volume_ids import format_of
 from cluster.node.guests.lifecycle.settings import Wanted
 from cluster.node.guests.tasks import Account
 from cluster.node.migration.planning import Wish
@@ -15,6 +20,7 @@ from cluster.node.storage.volume_handlers import VolumeHandlers
 from cluster.replica.operations import Mkdir, Rename
 from tests.node.guests.office import ONLY_ROOT
 from tests.node.guests.pair import ROOT, Pair
+from tests.node.guests.simulated_node import create, simulated_node
 
 DISK = "0.001,format=qcow2"
 
@@ -201,6 +207,41 @@ async def test_a_guest_is_restored_although_its_disks_name_is_taken_but_not_with
     assert taken in warning and alpha.volume(140) in await alpha.listed(140)
     alpha.io(140, "read -P 1 0 4k")
     assert "was renamed" in await alpha.node.outcome(alpha.guests.snapshots.roll_back(140, "ram", ROOT))
+
+
+async def test_a_container_is_created_again_under_the_same_names(tmp_path):
+    async with simulated_node(tmp_path / "alpha") as office:
+        await create(office, 900, "lxc")
+        first = office.values(900)["rootfs"]
+        await office.done(requests.TakeSnapshot(900, "old"))
+        before = office.daemon.guests.files.here(900)
+        await office.done(requests.DestroyGuest(900))
+        await create(office, 900, "lxc")
+        assert office.values(900)["rootfs"] == first
+        await office.done(requests.DestroyGuest(900, for_good=True))
+        await office.ask(requests.RestoreGuest(900))
+        assert office.daemon.guests.files.here(900) == before
+        await office.done(requests.RollBack(900, "old"))
+
+
+@pytest.mark.parametrize(
+    "volume",
+    [
+        "local:7/vm-7-state-old.raw",
+        "local:7/my disk.qcow2",
+        "local:7/base-own.raw",
+        "local:9/base-9-disk-0.raw/7/vm-7-disk-0.qcow2",
+        "tank:basevol-9-disk-0/subvol-7-disk-0",
+        "tank:vm-7-cloudinit",
+        "tank:vm-7-state-old",
+    ],
+)
+def test_a_marked_name_says_the_same_about_its_volume(volume):
+    marked = trash_names.marked(volume, "0123abcd")
+    assert trash_names.is_marked(marked) and not trash_names.is_marked(volume)
+    assert trash_names.unmarked(marked) == volume
+    for fact in (owner_of, base_of, is_base, is_memory, is_disc, format_of):
+        assert fact(marked) == fact(volume)
 
 
 class Killed(BaseException):

@@ -61,7 +61,8 @@ class TrashedVolumes:
         self._retries = {each: self._retries[each] for each in self._holding() if each in self._retries}
         for entry in self._holding():
             due_s, delay_s = self._retries.get(entry, (0.0, RETRY_S))
-            if due_s <= time.monotonic() and entry.guest_id not in self._turns:
+            turn = self._turns.get(entry.guest_id)
+            if due_s <= time.monotonic() and not (turn and turn.locked()):
                 await self._release(entry, log.info)
                 if entry in self._holding():
                     self._retries[entry] = (time.monotonic() + delay_s, min(2 * delay_s, RETRY_MAX_S))
