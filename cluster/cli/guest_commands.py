@@ -16,6 +16,7 @@ from cluster.cli.output import present
 from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
 from cluster.errors import NotFound
+from cluster.guests.missing import reported_as
 
 if TYPE_CHECKING:
     from cluster.control.guest_requests import GuestStatus, StoredConfig
@@ -55,7 +56,8 @@ def restricted(commands: Commands, type_: str, hint: str) -> dict[str, Command]:
     def run(command: Command, values: Values, daemon: BlockingClient) -> int | None:
         if "vmid" in values and daemon.call({"method": "guest.kind", "vmid": values["vmid"]}) not in (type_, None):
             raise NotFound(f"Guest {values['vmid']} is {hint}.")
-        return command.run(values, daemon)
+        with reported_as(type_, values.get("vmid", 0)):
+            return command.run(values, daemon)
 
     return {name: command._replace(run=partial(run, command)) for name, command in commands.items()}
 
@@ -70,6 +72,7 @@ def status_of(values: Values, daemon: BlockingClient) -> GuestStatus:
     guests: list[GuestStatus] = daemon.call({"method": "guests"})
     guest = next((each for each in guests if each["vmid"] == values["vmid"]), None)
     if guest is None:
+        daemon.call({"method": "guest.config", "vmid": values["vmid"]})  # raises the error that scripts match
         raise NotFound(f"Guest {values['vmid']} does not exist.")
     return guest
 

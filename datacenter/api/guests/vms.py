@@ -12,6 +12,7 @@ from cluster.control.container_requests import GuestKind
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.errors import NotFound
+from cluster.guests.missing import reported_as
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
@@ -160,7 +161,8 @@ def of_its_kind(endpoint: Endpoint) -> Endpoint:
             raise NotFound(
                 f"Configuration file 'nodes/{params.node}/{FOLDERS[type_]}/{params.vmid}.conf' does not exist"
             )
-        return await endpoint.handler(call, params)
+        with reported_as(type_, params.vmid):
+            return await endpoint.handler(call, params)
 
     return replace(endpoint, handler=checked)
 
