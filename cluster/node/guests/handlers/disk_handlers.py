@@ -8,7 +8,7 @@ from cluster.control import guest_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests import snapshots
-from cluster.guests.drives import owner_of
+from cluster.guests.drives import grown, owner_of
 from cluster.guests.keys import Kind
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor
@@ -37,6 +37,7 @@ class DiskHandlers:
     @handles(requests.ResizeDisk, require.on_guest("VM.Config.Disk"))
     async def resize(self, request: requests.ResizeDisk) -> TaskStarted:
         self.files.check_native(request.vmid)
+        grown(0, request.size)  # refuses an invalid size before the task starts
         resize = request.vmid, request.disk, request.size, request.user, request.digest
         if self.files.is_container(request.vmid):
             self._check_resizable(request.vmid, request.disk)
