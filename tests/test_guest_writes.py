@@ -36,7 +36,8 @@ EXEMPT = {
     """,
     "copies, marks or deletes what the guest has, and adds no setting": """
         containers/provisioning.make_template containers/snapshots.delete containers/snapshots.take
-        guests/lifecycle/deleted.delete guests/lifecycle/deleted.discard guests/lifecycle/provisioning.finish_template
+        guests/lifecycle/deleted.delete guests/lifecycle/deleted.discard guests/lifecycle/base_images.finish
+        guests/lifecycle/base_images.convert_new
         guests/lifecycle/provisioning.make_template guests/lifecycle/snapshots.delete
         guests/lifecycle/snapshots.describe guests/lifecycle/snapshots.forget guests/lifecycle/snapshots.take
     """,

@@ -9,7 +9,7 @@ from cluster.errors import Conflict, InvalidInput
 from cluster.guests import boot_order, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
-from cluster.guests.pending import pending_deletions
+from cluster.guests.pending import pending_deletions, set_deletions
 from cluster.guests.properties import parse_properties
 from cluster.message import Message
 
@@ -106,14 +106,12 @@ def next_start(config: GuestConfig) -> GuestConfig:
 
 def _merge_pending(config: GuestConfig, is_meant: Callable[[str], bool]) -> None:
     gone = pending_deletions(config.pending)
-    config.pending.pop("delete", None)
+    set_deletions(config.pending, [key for key in gone if not is_meant(key)])
     for key in filter(is_meant, gone):
         config.main.pop(key, None)
-    for key in [key for key in config.pending if is_meant(key)]:
+    for key in [key for key in config.pending if key != "delete" and is_meant(key)]:
         config.main[key] = config.pending.pop(key)
     boot_order.remove(config.main, set(filter(is_meant, gone)))
-    if left := [key for key in gone if not is_meant(key)]:
-        config.pending["delete"] = ",".join(left)
 
 
 def keep_disks(before: GuestConfig, config: GuestConfig) -> None:
@@ -187,17 +185,14 @@ def allows_hotplug(values: Values, key: str) -> bool:
 
 def _postpone(config: GuestConfig, key: str, value: str | None) -> None:
     if value is None:
-        config.pending["delete"] = ",".join(sorted({*pending_deletions(config.pending), key}))
+        set_deletions(config.pending, sorted({*pending_deletions(config.pending), key}))
     else:
         config.pending[key] = value
 
 
 def _forget(config: GuestConfig, key: str) -> None:
     config.pending.pop(key, None)
-    left = [name for name in pending_deletions(config.pending) if name != key]
-    config.pending.pop("delete", None)
-    if left:
-        config.pending["delete"] = ",".join(left)
+    set_deletions(config.pending, [name for name in pending_deletions(config.pending) if name != key])
 
 
 def _put(values: Values, key: str, value: str | None) -> None:

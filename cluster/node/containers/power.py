@@ -1,4 +1,4 @@
-"""Power actions on this node's containers. Unlike with VMs, a wrong state is refused before the task starts."""
+"""Power actions on this node's containers. A wrong state is refused before the task starts."""
 
 from __future__ import annotations
 
@@ -14,7 +14,7 @@ from cluster.hypervisor.containers.base import ContainerHost, Paths
 from cluster.message import Message
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.config.files import GuestFiles
-from cluster.node.guests.operations import Operations
+from cluster.node.guests.operations import Operations, wait_briefly
 from cluster.node.guests.runtime.hooks import Hooks
 from cluster.node.guests.runtime.power import GONE_S, Guard, down_s
 from cluster.node.guests.runtime.start_rule import StartRule
@@ -43,9 +43,12 @@ class ContainerPower:
         self._files.here(guest_id)
         if await self.is_up(guest_id):
             raise Conflict(Message("CT {guest_id} already running", guest_id=guest_id))
-        return self._operations.tasks.start(
-            "vzstart", str(guest_id), user, lambda task: self.power_on(task, guest_id, despite=despite, debug=debug)
-        )
+
+        async def work(task: Task) -> None:
+            await wait_briefly(lambda: bool(self._operations.brief_lock(guest_id)))
+            await self.power_on(task, guest_id, despite=despite, debug=debug)
+
+        return self._operations.tasks.start("vzstart", str(guest_id), user, work)
 
     async def end(
         self,

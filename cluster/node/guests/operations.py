@@ -28,8 +28,19 @@ from cluster.node.guests.volumes.disks import Disks
 
 DISK_LOCK = "disk"
 MUTEX_S = 25.0  # less than an API call's timeout
+BRIEF_S, POLL_S = 10.0, 0.02  # Proxmox VE waits this long for a guest's lock
+LONG_LOCKS = ("backup", "migrate")  # not worth waiting for
 
 Settle = Callable[[Task, int], Awaitable[None]]
+
+
+async def wait_briefly(is_held: Callable[[], bool]) -> bool:
+    """Returns whether the condition has ended in time."""
+    with contextlib.suppress(TimeoutError):
+        async with time_limit(BRIEF_S):
+            while is_held():  # noqa: ASYNC110 - the store, the queues and the tasks have no common signal
+                await asyncio.sleep(POLL_S)
+    return not is_held()
 
 
 class Operations:
@@ -54,6 +65,19 @@ class Operations:
             unfinished.end(found.config)
         snapshots.check_unlocked(found.config, despite)
         return found
+
+    def brief_lock(self, guest_id: int) -> str:
+        """The lock of an operation that may end soon; empty for any other."""
+        if (lock := self._lock_of(guest_id)) in ("", *LONG_LOCKS):
+            return ""
+        return "" if unfinished.read(self._files.here(guest_id).config) is None else lock
+
+    def is_busy(self, guest_id: int) -> bool:
+        """Whether an operation that may end soon has locked the guest, or is about to."""
+        return bool(self.brief_lock(guest_id)) or (self._queues.is_held(guest_id) and not self._lock_of(guest_id))
+
+    def _lock_of(self, guest_id: int) -> str:
+        return self._files.settings(guest_id).get("lock", "") if self._files.is_here(guest_id) else ""
 
     def sources(self, wishes: Iterable[DriveWish], but: int | None = None) -> set[int]:
         """The guests whose disks are imported. Raises Conflict for one that cannot be locked."""

@@ -22,6 +22,9 @@ class GuestQueues:
     def __init__(self) -> None:
         self._turns: list[_Turn] = []
 
+    def is_held(self, guest_id: int) -> bool:
+        return any(guest_id in each.exclusive for each in self._turns)
+
     @contextlib.asynccontextmanager
     async def turn(
         self, log: Callable[[str], None], exclusive: Collection[int], shared: Collection[int] = ()

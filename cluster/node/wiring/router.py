@@ -11,6 +11,7 @@ from cluster.control.conversation import Handler
 from cluster.control.request import Request
 from cluster.node import dispatch
 from cluster.node.api_handlers import ApiHandlers
+from cluster.node.guests.handlers.retries import with_retry
 from cluster.node.wiring import on_demand
 from cluster.node.wiring.handlers import build_handlers
 from cluster.node.wiring.services import Services
@@ -47,4 +48,7 @@ class Router:
             self.loaded |= self._table([self._api])
 
     def _table(self, subjects: Iterable[object]) -> dict[type[Request], Handler]:
-        return dispatch.table(subjects, self._node.access.rights, self._node.availability.interceptor.wrap)
+        return dispatch.table(subjects, self._node.access.rights, self._intercept)
+
+    def _intercept(self, kind: type[Request], handler: Handler) -> Handler:
+        return with_retry(self._node.guests.operations, kind, self._node.availability.interceptor.wrap(kind, handler))

@@ -9,6 +9,7 @@ import pytest
 from cluster.control import guest_requests as guests
 from cluster.control.storage_requests import StorageChange, VolumeRemove
 from cluster.errors import Conflict, Unavailable
+from cluster.node.guests import operations
 from cluster.replica.operations import Mkdir, Rename
 from tests.node.backup.office import ROOT
 from tests.node.guests.tenants import FOREIGN_DISK, tenants
@@ -16,7 +17,8 @@ from tests.waiting import until
 
 
 @pytest.fixture
-async def office(tmp_path):
+async def office(tmp_path, monkeypatch):
+    monkeypatch.setattr(operations, "BRIEF_S", 0.05)  # the paused operations outlast any wait
     async with tenants(tmp_path) as office:
         await office.machine(scsi1="local:0.004")
         yield office

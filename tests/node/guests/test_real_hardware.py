@@ -271,3 +271,10 @@ async def test_a_qcow2_cloud_init_drive_is_written_at_the_start_and_while_the_vm
     await host.set(name="second")
     await cloud_init.renew(host.office.files, host.office.disks, 100, "root@pam")
     assert b"second" in content()
+
+
+async def test_resuming_a_running_vm_and_pausing_a_paused_one_succeed(host):
+    await host.start("memory: 32\n")
+    for action in (host.office.power.resume,) * 2 + (host.office.power.pause,) * 2:
+        action(100, "root@pam")
+        assert await host.office.tasks.outcome() == "OK"

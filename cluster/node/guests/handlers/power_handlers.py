@@ -55,14 +55,19 @@ class PowerHandlers:
             upid = (self.containers if kind is Kind.CONTAINER else self.vms).stop_stray(guest_id, user)
         elif request.how == "reset":
             self.files.check_vm(guest_id)
+            await self.vms.check_running(guest_id)
             upid = self.vms.reset(guest_id, user, permissions.skipped_lock(request))
         elif self.files.is_container(guest_id):
             upid = await self.containers.end(guest_id, user, request.how, request.timeout_s, request.force, skip_lock)
         elif request.how == "stop":
             upid = self.vms.stop(guest_id, user, skip_lock)
         elif request.how == "shutdown":
+            if not request.force:
+                await self.vms.check_awake(guest_id)
             upid = self.vms.shut_down(guest_id, user, request.timeout_s, request.force, skip_lock)
         else:
+            await self.vms.check_awake(guest_id)
+            await self.vms.check_running(guest_id)
             upid = self.vms.reboot(guest_id, user, request.timeout_s)
         if request.overrule_shutdown:
             self._abort_shutdowns(guest_id, user)
@@ -87,12 +92,15 @@ class PowerHandlers:
             }
         if self.files.is_container(request.vmid):
             return {"upid": await self.containers.pause(request.vmid, request.user)}
+        await self.vms.check_running(request.vmid)
         return {"upid": self.vms.pause(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.ResumeGuest, require.on_guest("VM.PowerMgmt"))
     async def resume(self, request: requests.ResumeGuest) -> TaskStarted:
         if self.files.is_container(request.vmid):
             return {"upid": await self.containers.resume(request.vmid, request.user)}
+        if not self.vms.hibernation.holds(request.vmid):
+            await self.vms.check_running(request.vmid)
         return {"upid": self.vms.resume(request.vmid, request.user, permissions.skipped_lock(request))}
 
     @handles(requests.StartGuests, require.on_guests("VM.PowerMgmt"))

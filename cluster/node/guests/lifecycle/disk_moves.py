@@ -24,6 +24,7 @@ from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.config.files import Found, GuestFiles
+from cluster.node.guests.lifecycle.base_images import BaseImages
 from cluster.node.guests.operations import DISK_LOCK, Operations
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
@@ -48,6 +49,7 @@ class DiskMoves:
     ) -> None:
         self._live_copies, self._firmware, self._containers = live_copies, firmware, containers
         self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
+        self._bases = BaseImages(files, operations, disks)
 
     def to_storage(
         self,
@@ -107,6 +109,7 @@ class DiskMoves:
             elif is_borrowed(self._disks.ownership, guest_id, volume):
                 await self._files.change(guest_id, lambda config: _forget(config, volume), user)
             await self._files.change(guest_id, unfinished.end, user)
+            await self._bases.convert_new(task, guest_id, [disk])
 
         return self._operations.start("qmmove", guest_id, user, work)
 

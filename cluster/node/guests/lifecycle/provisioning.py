@@ -17,7 +17,6 @@ from functools import partial
 from cluster.errors import Conflict, Forbidden, InvalidInput, QuireError, TaskFailed, wrong_field
 from cluster.guests import creation, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.drives import DriveWish, Wish, is_address, is_base, read_wish
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.identifiers import Identifiers
@@ -26,11 +25,11 @@ from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.ownership import record_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.restrictions import Origin
-from cluster.guests.volume_ids import renamed
 from cluster.message import Message
 from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle import cloning
+from cluster.node.guests.lifecycle.base_images import LOCK, BaseImages, template_volumes
 from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime.capacity import Room
@@ -97,6 +96,7 @@ class Provisioning:
         self._files, self._operations, self._machines, self._disks, self._ids = files, operations, machines, disks, ids
         self._deleted, self._now_s, self._random = deleted, now_s, random
         self._room, self._images, self._live_copies = room, images, live_copies
+        self._bases = BaseImages(files, operations, disks)
 
     async def create(
         self,
@@ -141,6 +141,7 @@ class Provisioning:
                 self._disks.ownership.check_attachable(guest_id, values)  # it may have waited
                 made = await self._make_disks(task, guest_id, wishes, planned, limit_kib_s)
             await self._finish(task, guest_id, made)
+            await self._bases.convert_new(task, guest_id, planned)
             if activate:
                 await activate(task, guest_id)
             elif start:
@@ -361,11 +362,14 @@ class Provisioning:
             async with contextlib.AsyncExitStack() as locks, self.building(task, claim):
                 await locks.enter_async_context(self._operations.reading(task, guest_id, [source_id]))
                 _, wishes = admitted(guest_id)  # the source's disks may have changed while the task was queued
+                if not full and self._files.settings(source_id).get("template") == "1":
+                    _report_copies(task, source_id, wishes, was_asked_to_link=full is False)
                 planned = await self.plan_disks(task, guest_id, wishes)
                 made = await self._make_disks(task, guest_id, wishes, planned, limit_kib_s, source_id, snapshot)
                 if target is not None:
                     await target.check_access(planned.values())
             await self._finish(task, guest_id, made, target.name if target else "")
+            await self._bases.convert_new(task, guest_id, planned)
             if activate:
                 await activate(task, guest_id)
 
@@ -377,9 +381,9 @@ class Provisioning:
         def check(config: GuestConfig) -> None:
             if config.snapshots:
                 raise Conflict(Message("unable to create template, because VM contains snapshots"))
-            if disk and not _template_volumes(config, disk):
+            if disk and not template_volumes(config, disk):
                 raise wrong_field("disk", "must be one of the VM's disks")
-            for volume in _template_volumes(config, disk):
+            for volume in template_volumes(config, disk):
                 if not is_base(volume):
                     self._disks.ownership.check("convert", guest_id, volume, settings_of(guest_id))
 
@@ -395,30 +399,13 @@ class Provisioning:
                         )
                     )
                 await self._machines.firmware.save(guest_id)
-                await self._operations.lock(task, guest_id, "template", record={unfinished.DISK: disk}, prepare=check)
+                await self._operations.lock(task, guest_id, LOCK, record={unfinished.DISK: disk}, prepare=check)
             await self.finish_template(task, guest_id)
 
         return self._operations.start("qmtemplate", guest_id, user, work)
 
     async def finish_template(self, task: Task, guest_id: int) -> None:
-        """Also recovers a conversion that was interrupted between two disks."""
-        config = self._files.here(guest_id).config
-        for volume in _template_volumes(config, unfinished.get(config, unfinished.DISK)):
-            if is_base(volume):
-                continue
-            if reason := self._disks.ownership.obstacle(guest_id, volume, settings_of(guest_id)):
-                task.warn(f"{volume} stays writable, so clones get a full copy of it: {reason}.")
-                continue
-            file = (await self._disks.act(volume, "become_base")).rpartition("/")[2]
-            await self._files.change(
-                guest_id, partial(rename_volumes, names={volume: renamed(volume, file)}), task.user
-            )
-
-        def finish(config: GuestConfig) -> None:
-            config.main["template"] = "1"
-            unfinished.end(config)
-
-        await self._files.change(guest_id, finish, task.user)
+        await self._bases.finish(task, guest_id)
 
     def destroy(
         self,
@@ -448,11 +435,13 @@ class Provisioning:
         return self._operations.start("qmdestroy", guest_id, user, work)
 
 
+def _report_copies(task: Task, template_id: int, wishes: list[DriveWish], *, was_asked_to_link: bool) -> None:
+    for wish in (each for each in wishes if each.wish is Wish.COPY and each.key not in STATE_DISKS):
+        (task.warn if was_asked_to_link else task.log)(
+            f"{wish.key} is copied in full, because it is not a base image. "
+            f"Run 'qm template {template_id}' to convert it."
+        )
+
+
 def _show_progress(task: Task, key: str, number: int, count: int, share: float) -> None:
     task.step(f"disk {key}", (number + share) / count)
-
-
-def _template_volumes(config: GuestConfig, disk: str) -> list[str]:
-    """The volumes that become base images: that of `disk`, or all if it is empty."""
-    kept = snapshots.kept_volumes(config, config.main)
-    return list(dict.fromkeys(volume for key, volume in kept if disk in ("", key)))

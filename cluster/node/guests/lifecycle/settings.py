@@ -14,6 +14,7 @@ from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of, read_wish
 from cluster.guests.keys import is_drive, series_name
 from cluster.guests.ownership import record_of
+from cluster.guests.pending import force_deletions
 from cluster.guests.properties import parse_properties, render_properties, size_bytes, size_text
 from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Hypervisor, has_disks_open
@@ -22,7 +23,8 @@ from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.config.files import Found, GuestFiles
-from cluster.node.guests.operations import Operations
+from cluster.node.guests.lifecycle.base_images import BaseImages
+from cluster.node.guests.operations import Operations, wait_briefly
 from cluster.node.guests.runtime.cloud_init import kept
 from cluster.node.guests.runtime.hotplug import Hotplug
 from cluster.node.guests.tasks import Task
@@ -41,6 +43,10 @@ class Wanted:
     digest: str = ""
     force: bool = False
     despite: str = ""  # a lock to ignore
+
+    @property
+    def forced(self) -> tuple[str, ...]:
+        return self.delete if self.force else ()
 
     def proposal(self, user: str, found: Found, values: Values, wishes: Iterable[DriveWish]) -> Proposal:
         """`values` are the given ones, normalized."""
@@ -74,12 +80,14 @@ class Settings:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
         self._devices, self._hotplug = devices, Hotplug(files, hypervisor, disks, vlans, devices)
         self._operations, self._live_copies = operations, live_copies
+        self._bases = BaseImages(files, operations, disks)
 
     def change_later(self, guest_id: int, wanted: Wanted, user: str) -> str:
         """Returns the UPID."""
         self._admitted(self._files.here(guest_id), wanted, user)
 
         async def work(task: Task) -> None:
+            await wait_briefly(lambda: bool(self._operations.brief_lock(guest_id)))
             if pending := await self.change(task, guest_id, wanted):
                 task.log(f"Pending until the next start: {', '.join(pending)}")
 
@@ -91,7 +99,7 @@ class Settings:
         values, wishes = self._admitted(planned_on, wanted, task.user)
         sources = operations.sources(wishes, but=guest_id)
         is_import = any(each.wish is Wish.COPY for each in wishes)
-        async with contextlib.AsyncExitStack() as held:
+        async with contextlib.AsyncExitStack() as held, contextlib.AsyncExitStack() as lock:
             # Other changes wait for a short one, and are refused during an import.
             await held.enter_async_context(
                 operations.turn(task, guest_id, reads=sources) if is_import else operations.mutex(guest_id)
@@ -104,7 +112,7 @@ class Settings:
                 images, record = [*planned.values(), *await self._doomed(found, wanted)], record_of(wishes)
                 if is_locked := bool(images or record):
                     wanted.check_lockable()
-                    await held.enter_async_context(
+                    await lock.enter_async_context(
                         operations.locked(
                             task, guest_id, images=images, record=record, digest=wanted.digest, despite=[wanted.despite]
                         )
@@ -115,7 +123,11 @@ class Settings:
                 for wish in wishes:
                     made = await self._disks.make(guest_id, wish, planned.get(wish.key, ""))
                     values[wish.key] = made if is_drive(wish.key) else wish.source
-            return await self._apply(task, guest_id, values, wanted, is_locked=is_locked)
+            pending = await self._apply(task, guest_id, values, wanted, is_locked=is_locked)
+            await lock.aclose()
+            if found.config.main.get("template") == "1":  # as in Proxmox VE, setting the flag renames no disk
+                await self._bases.convert_new(task, guest_id, planned, wanted.despite)
+            return pending
 
     def _admitted(self, found: Found, wanted: Wanted, user: str) -> tuple[Values, list[DriveWish]]:
         """The normalized values, and the volumes to create or attach."""
@@ -166,6 +178,7 @@ class Settings:
             before = config.copy()
             plan = changes.change(config, values, wanted.delete, wanted.revert, is_running)
             changes.keep_disks(before, config)
+            force_deletions(config.pending, wanted.forced)
             return plan, before
 
         plan, before = await self._files.change(guest_id, edit, user, "" if is_locked else wanted.digest)
@@ -175,6 +188,7 @@ class Settings:
             def postpone(config: GuestConfig) -> None:
                 for key in refused:
                     changes.postpone(config, Plan(dict(plan.live)), key)
+                force_deletions(config.pending, wanted.forced)
 
             await self._files.change(guest_id, postpone, user)
         # Only now, because the unused entry protects a volume until QEMU has closed it.
@@ -225,4 +239,4 @@ class Settings:
 
 def _forced(config: GuestConfig, wanted: Wanted) -> list[str]:
     """The attached disks that are deleted instead of kept as unused disks."""
-    return [volume for key, volume in snapshots.volumes(config, config.main) if wanted.force and key in wanted.delete]
+    return [volume for key, volume in snapshots.volumes(config, config.main) if key in wanted.forced]

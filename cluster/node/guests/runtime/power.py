@@ -9,10 +9,11 @@ import asyncio
 import contextlib
 from collections.abc import Awaitable, Callable, Iterator
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, NotFound, TaskFailed
+from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.formats.bounds import is_whole
 from cluster.guests import adoption, changes, cloud_init, machine_type, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
@@ -21,6 +22,7 @@ from cluster.guests.firmware import Firmware
 from cluster.guests.keys import is_drive
 from cluster.guests.layout import record_layout
 from cluster.guests.machine import Node, describe
+from cluster.guests.pending import forced_deletions
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.source import Source
 from cluster.guests.start_options import AS_CONFIGURED, StartOptions
@@ -30,7 +32,7 @@ from cluster.message import Message
 from cluster.node.devices.assignment import HostDevices
 from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.config.files import GuestFiles
-from cluster.node.guests.operations import Operations
+from cluster.node.guests.operations import Operations, wait_briefly
 from cluster.node.guests.runtime.capacity import Room
 from cluster.node.guests.runtime.cloud_init import write_disc
 from cluster.node.guests.runtime.hibernation import SUSPENDED, Hibernation
@@ -46,6 +48,7 @@ from cluster.node.guests.volumes.firmware import FirmwareState, ensure_uuid
 SHUTDOWN_S, START_S = 60, 30
 GONE_S = 15.0  # from a hard stop until the guest is gone
 FOLDER_MODE = 0o711
+ASLEEP = (Run.PAUSED, Run.SUSPENDED)  # the guest OS cannot react to a shutdown request
 
 
 Guard = Callable[[int], Awaitable[None]]  # returns when a guest's firewall is in force
@@ -75,7 +78,19 @@ class PowerControl:
         self._starting: set[int] = set()
         self.firmware = FirmwareState(files, hypervisor, disks, self._starting.__contains__)
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
+        self._actions: dict[object, tuple[int, str]] = {}  # the guest and type of each running task, oldest first
         hypervisor.subscribe(self._on_event)
+
+    async def check_running(self, guest_id: int) -> None:
+        """Raises Conflict, so that a client that does not wait for the task sees the error."""
+        self._files.here(guest_id)
+        if not await self.is_up(guest_id):
+            raise Conflict(Message("VM {guest_id} not running", guest_id=guest_id))
+
+    async def check_awake(self, guest_id: int) -> None:
+        self._files.here(guest_id)
+        if guest_id not in self._starting and (await self._hypervisor.running()).get(guest_id) in ASLEEP:
+            raise Conflict(Message("VM is paused - cannot shutdown"))
 
     def start(self, guest_id: int, user: str, despite: str = "", options: StartOptions = AS_CONFIGURED) -> str:
         config = self._files.here(guest_id).config
@@ -125,6 +140,7 @@ class PowerControl:
             async with self._operations.mutex(guest_id):
                 snapshots.check_unlocked(self._files.here(guest_id).config)  # otherwise it could not start again
             await self._rule.check(guest_id)
+            await self.check_running(guest_id)
             await self.soft_off(task, guest_id, wait_s, force=False)
             await self.power_on(task, guest_id)
 
@@ -150,7 +166,8 @@ class PowerControl:
 
     async def _resume(self, guest_id: int) -> None:
         await self._rule.check_resume(guest_id)
-        await self._hypervisor.resume(guest_id)
+        if (await self._hypervisor.running()).get(guest_id) is not Run.RUNNING:
+            await self._hypervisor.resume(guest_id)
 
     async def power_on(
         self,
@@ -213,7 +230,9 @@ class PowerControl:
             retest_kvm=is_true((stored.main | stored.pending).get("kvm"), True)
         )
         async with self._operations.mutex(guest_id):
+            before = self._files.here(guest_id).config
             await self._rule.begin(task, guest_id, begin, record)
+            await self._delete_forced(task, guest_id, before)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
         async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
@@ -228,6 +247,21 @@ class PowerControl:
         needs_kvm = is_true(config.main.get("kvm"), True) and not memory and not adoption.is_adopted(config)
         if needs_kvm and not abilities.kvm and not abilities.expects_emulation:
             task.warn(f"KVM is not available on {self._files.node}. Run pvecm check there, then reboot the VM.")
+
+    async def _delete_forced(self, task: Task, guest_id: int, before: GuestConfig) -> None:
+        """A pending deletion has left these volumes as unused disks, which they remain after a failure."""
+        forced, now = forced_deletions(before.pending), self._files.here(guest_id).config
+        unused = removal.unused_volumes(now, now.main)
+        if volumes := [
+            each for key, each in snapshots.volumes(before, before.main) if key in forced and each in unused
+        ]:
+            try:
+                changes.check_removable(now, volumes[0])
+                async with self._operations.locked(task, guest_id, images=volumes):
+                    drop = partial(removal.drop_unused, self._disks.ownership, guest_id, volumes)
+                    await self._files.change(guest_id, drop, task.user)
+            except QuireError as error:
+                task.warn(f"Cannot delete {', '.join(volumes)}: {error.message}")
 
     async def _wake(self, task: Task, guest_id: int) -> None:
         """An interrupted resume may have restored the VM already."""
@@ -288,10 +322,16 @@ class PowerControl:
         return guest_id in self._starting or guest_id in await self._hypervisor.running()
 
     async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
-        if guest_id not in await self._hypervisor.running():
-            raise TaskFailed(Message("VM {guest_id} not running", guest_id=guest_id))
+        """A stopped VM is no error."""
+        if (run := (await self._hypervisor.running()).get(guest_id)) is None:
+            task.log(f"VM {guest_id} is not running.")
+            return
         async with self.hooks.stopping(task, guest_id):
-            await self._shut_down(task, guest_id, wait_s, force)
+            if force and run in ASLEEP:
+                task.log("The VM is paused. Stopping it.")
+                await self.power_off(guest_id)
+            else:
+                await self._shut_down(task, guest_id, wait_s, force)
             await self.devices.release_stopped(guest_id)
 
     async def _shut_down(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
@@ -319,7 +359,32 @@ class PowerControl:
     ) -> str:
         if self._files.settings(guest_id).get("lock") == "migrate":
             snapshots.check_unlocked(self._files.find(guest_id).config, despite)
-        return self._operations.tasks.start(type_, str(guest_id), user, work)
+
+        async def in_order(task: Task) -> None:
+            earlier = {key: its_type for key, (its_id, its_type) in self._actions.items() if its_id == guest_id}
+            self._actions[own := object()] = (guest_id, type_)
+            try:
+                await self._wait_for(earlier, type_, guest_id)
+                await work(task)
+            finally:
+                del self._actions[own]
+
+        return self._operations.tasks.start(type_, str(guest_id), user, in_order)
+
+    async def _wait_for(self, earlier: dict[object, str], type_: str, guest_id: int) -> None:
+        """A start waits for a stop, and any other action for a start. A stop never waits for a shutdown."""
+        awaited = {"qmstop"} if type_ == "qmstart" else {"qmstart"}
+        if type_ == "qmstart" and "qmshutdown" in earlier.values() and guest_id in await self._hypervisor.running():
+            awaited.add("qmshutdown")
+
+        def is_held() -> bool:
+            if any(key in self._actions and each in awaited for key, each in earlier.items()):
+                return True
+            lock = self._operations.brief_lock(guest_id)
+            is_starting = type_ != "qmstart" and guest_id in self._starting
+            return is_starting or (bool(lock) if type_ in ("qmstart", "qmreboot") else lock == "create")
+
+        await wait_briefly(is_held)
 
     def _simple(self, type_: str, guest_id: int, user: str, act: Callable[[int], Awaitable[None]], despite: str) -> str:
         self._files.here(guest_id)
