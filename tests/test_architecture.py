@@ -44,6 +44,7 @@ SITE_MAY_SEE = {
     "cluster.guests.schema",  # pure: guest settings
     "cluster.guests.boot_order",
     "cluster.guests.keys",
+    "cluster.guests.missing",
     "cluster.guests.pending",
     "cluster.guests.privileges",
     "cluster.guests.properties",
