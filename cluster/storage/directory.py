@@ -207,6 +207,16 @@ class DirectoryVolumes:
         self._rename(path, made)
         return f"{place.base}/{made}" if place.base else made
 
+    def rename(self, name: str, file: str) -> None:
+        old = names.place_of(name)
+        new = names.place_of(f"{old.guest}/{file}")
+        if self._path(name).exists() or not self._path(new.file).exists():
+            self._rename(self._there(name), new.file)
+        if file.startswith("base-") or not self._path(new.file).stat().st_mode & 0o200:
+            for clone in [one for one in self._images(None) if one.parent == f"../{old.file}"]:
+                images.set_parent(self._path(clone.name), f"../{new.file}", new.format)
+                durable.flush(self._path(clone.name))
+
     def become_base(self, name: str) -> str:
         """A template's image, which others may be linked to and nobody writes any more; → its new name."""
         path = self._path(name)

@@ -107,6 +107,12 @@ class Volumes(Protocol):
         """Give an image that no VM has open to another guest, as `file` or under a free name; → its new name. Raises
         Conflict rather than overwrite a file."""
 
+    def rename(self, name: str, file: str) -> None:
+        """Change the last part of the name of an image that no VM has open. Its snapshots and linked clones follow.
+
+        Repeating an interrupted call completes it, and a call with the names exchanged undoes it. Raises NotFound if
+        neither name exists, and Conflict rather than overwrite a volume."""
+
     def become_base(self, name: str) -> str:
         """The image of a template, which is never written again; → its new name. Twice is as good as once. Raises
         Conflict rather than overwrite a file."""
@@ -175,7 +181,7 @@ def check_extension(file: str, format: str) -> None:
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
     "free", "describe", "take", "measure", "is_among", "duplicate", "shares_blocks", "snapshot_names", "dump",
-    "digest", "extents", "attach", "detach", "appliance", "snapshot_sizes",
+    "digest", "extents", "attach", "detach", "appliance", "snapshot_sizes", "rename",
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",

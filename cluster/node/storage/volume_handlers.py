@@ -78,6 +78,8 @@ class VolumeHandlers:
             disks = {row["volid"]: row for row in rows if row["content"] in DISKS and row.get("guest") != TEST_ID}
             for volid in self.disks.ownership.unreferenced(disks):
                 disks[volid]["unreferenced"] = True
+        elif hidden := self.disks.ownership.only_in_trash(row["volid"] for row in rows if row["content"] in DISKS):
+            rows = [row for row in rows if row["volid"] not in hidden]
         return rows
 
     @handles(requests.VolumeShow, _may_read)
@@ -100,6 +102,9 @@ class VolumeHandlers:
         format = request.format or request.filename.rpartition(".")[2] or storage.format
         if storage.can.is_pool and not request.format:
             format = "subvol" if request.filename.startswith("subvol-") else "raw"
+        if request.filename:
+            folder = "" if storage.can.is_pool else f"{request.vmid}/"
+            self.disks.ownership.check_not_in_trash(f"{storage.name}:{folder}{request.filename}")
         name = await self.volumes.look(
             storage.name, "allocate", guest=request.vmid, size=request.size, format=format, name=request.filename
         )

@@ -126,7 +126,7 @@ async def clone(call: Call, params: ContainerClone) -> str:
 
 
 async def template(call: Call, params: OfGuest) -> None:
-    await gateway.call(requests.MakeTemplate(params.vmid, call.user))
+    await gateway.call(requests.MakeTemplate(params.vmid, call.user), timeout_s=TASK_TIMEOUT_S)
 
 
 async def destroy(call: Call, params: ContainerDestruction) -> str:

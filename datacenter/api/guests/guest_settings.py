@@ -267,7 +267,9 @@ async def deploy(call: Call, params: Any) -> str:
 
 
 async def template(call: Call, params: TemplateParameters) -> str | None:
-    started = await gateway.call(requests.MakeTemplate(params.vmid, user=call.user, disk=params.disk or ""))
+    started = await gateway.call(
+        requests.MakeTemplate(params.vmid, user=call.user, disk=params.disk or ""), timeout_s=TASK_TIMEOUT_S
+    )
     return started["upid"] if started else None
 
 
