@@ -109,7 +109,14 @@ def bound(
     from ldap3.core.exceptions import LDAPBindError, LDAPStartTLSError
 
     connection = ldap3.Connection(
-        server, who, password, receive_timeout=TIMEOUT_S, read_only=True, auto_referrals=False, raise_exceptions=True
+        server,
+        who,
+        password,
+        receive_timeout=TIMEOUT_S,
+        read_only=True,
+        auto_referrals=False,
+        raise_exceptions=True,
+        check_names=False,  # ldap3 refuses DNs that servers accept, such as those with spaces after commas
     )
     try:
         connection.open(read_server_info=False)

@@ -10,6 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import names
+from cluster.access.distinguished_names import Comparable, comparable, first_value
 from cluster.access.realm_sync import NUMBERS, TEXTS, Entries
 from cluster.errors import Unavailable
 from cluster.node.access import ldap
@@ -58,7 +59,7 @@ class Reader:
         attribute = self.settings.get("user_attr") or ("sAMAccountName" if self.kind == "ad" else "uid")
         fields = {name: name for name in (*TEXTS, *NUMBERS)} | _mapped(self.settings.get("sync_attributes", ""))
         users: dict[str, dict[str, str]] = {}
-        by_dn: dict[str, str] = {}
+        by_dn: dict[Comparable, str] = {}
         query = _filter(self.settings.get("user_classes") or USER_CLASSES, self.settings.get("filter", ""))
         for dn, values in _entries(connection, base, query, [attribute, *fields.values()], until_s):
             name = f"{_first(values, attribute)}@{self.realm}"
@@ -66,22 +67,22 @@ class Reader:
                 self.skipped.append(name)
                 continue
             users[name] = {ours: _first(values, theirs) for ours, theirs in fields.items() if theirs.lower() in values}
-            by_dn[dn.casefold()] = name
+            by_dn[comparable(dn)] = name
         return Entries(users, self._groups(connection, base, by_dn, until_s))
 
     def _groups(
-        self, connection: ldap3.Connection, base: str, by_dn: dict[str, str], until_s: float
+        self, connection: ldap3.Connection, base: str, by_dn: dict[Comparable, str], until_s: float
     ) -> dict[str, set[str]]:
         name_attribute = self.settings.get("group_name_attr", "")
         query = _filter(self.settings.get("group_classes") or GROUP_CLASSES, self.settings.get("group_filter", ""))
         attributes = [*MEMBERS, MEMBERS_BY_NAME, *([name_attribute] if name_attribute else [])]
         groups: dict[str, set[str]] = {}
         for dn, values in _entries(connection, self.settings.get("group_dn") or base, query, attributes, until_s):
-            name = f"{_first(values, name_attribute) or _first_value(dn)}-{self.realm}"
+            name = f"{_first(values, name_attribute) or first_value(dn)}-{self.realm}"
             if not names.is_name(name):
                 self.skipped.append(name)
                 continue
-            members = {by_dn.get(each.casefold(), "") for key in MEMBERS for each in values.get(key.lower(), ())}
+            members = {by_dn.get(comparable(each), "") for key in MEMBERS for each in values.get(key.lower(), ())}
             members |= {f"{each}@{self.realm}" for each in values.get(MEMBERS_BY_NAME.lower(), ())}
             groups[name] = members - {""}
         return groups
@@ -133,13 +134,6 @@ def _mapped(text: str) -> dict[str, str]:
 
 def _first(values: dict[str, list[str]], attribute: str) -> str:
     return (values.get(attribute.lower()) or [""])[0]
-
-
-def _first_value(dn: str) -> str:
-    """`staff` for `cn=staff,ou=groups`."""
-    from ldap3.utils.dn import parse_dn
-
-    return str(parse_dn(dn)[0][1])
 
 
 def _text(value: bytes) -> str:

@@ -2,163 +2,22 @@
 
 from __future__ import annotations
 
-import datetime
-import ipaddress
-import shutil
-import socket
-import subprocess
-import time
 from collections.abc import Iterator
-from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import partial
 from pathlib import Path
 
 import pytest
-from cryptography import x509
-from cryptography.hazmat.primitives import hashes, serialization
-from cryptography.hazmat.primitives.asymmetric import ec
-from cryptography.x509.oid import NameOID
 
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from cluster.control.session_requests import Login
 from cluster.errors import InvalidInput, Unauthenticated, Unavailable
 from cluster.node.access import ldap
+from tests.node.access.slapd import ADDRESS, BASE, ELSEWHERE, MARKS, ROOT, Server, running, server
 from tests.node.alone import Alone, alone
-from tests.places import own_port
 
-SLAPD, SLAPADD = shutil.which("slapd", path="/usr/sbin"), shutil.which("slapadd", path="/usr/sbin")
-pytestmark = [pytest.mark.slow, pytest.mark.skipif(SLAPD is None or SLAPADD is None, reason="slapd is not installed")]
-
-ADDRESS, BASE, ROOT = "127.0.0.1", "dc=office,dc=test", "root@pam"
-STARTS_S, STOPS_S = 10.0, 10.0
-CONFIG = """\
-include /etc/ldap/schema/core.schema
-include /etc/ldap/schema/cosine.schema
-include /etc/ldap/schema/inetorgperson.schema
-modulepath /usr/lib/ldap
-moduleload back_mdb
-TLSCertificateFile {folder}/cert.pem
-TLSCertificateKeyFile {folder}/key.pem
-pidfile {folder}/slapd.pid
-referral ldap://127.0.0.1:{referred}
-database config
-rootpw "reading"
-database mdb
-suffix "{base}"
-rootdn "cn=reader,{base}"
-rootpw "reading"
-directory {folder}/data
-access to attrs=userPassword by anonymous auth by * none
-access to * by anonymous auth by users read
-{more}"""
-GROUP = """
-dn: cn=staff,{base}
-objectClass: groupOfNames
-cn: staff
-member: UID=alice,{base}
-member: uid=gone,{base}
-"""
-ELSEWHERE = "127.0.0.3"  # of another server, at the same port
-PERSON = """
-dn: {dn},{base}
-objectClass: inetOrgPerson
-cn: {name}
-sn: {name}
-uid: {name}
-employeeType: {kind}
-userPassword: {password}
-"""
-
-
-@dataclass(frozen=True)
-class Server:
-    plain: int
-    tls: int
-    folder: Path
-    referred: socket.socket  # where it sends those who ask for what it has not
-
-    def settings(self, **more: str) -> dict[str, str]:
-        return {
-            "server1": ADDRESS, "port": str(self.plain), "mode": "ldap", "base_dn": BASE, "user_attr": "uid",
-            "bind_dn": f"cn=reader,{BASE}", **more,
-        }  # fmt: skip
-
-
-@pytest.fixture(scope="module")
-def server(tmp_path_factory: pytest.TempPathFactory) -> Iterator[Server]:
-    with socket.create_server((ADDRESS, 0)) as referred:
-        made = Server(own_port(), own_port(), tmp_path_factory.mktemp("slapd"), referred)
-        with running(made, made.folder, ADDRESS, ""):
-            yield made
-
-
-@contextmanager
-def running(server: Server, folder: Path, address: str, more: str) -> Iterator[None]:
-    """The same people in each."""
-    (folder / "data").mkdir()
-    write_certificates(folder)
-    referred = server.referred.getsockname()[1]
-    (folder / "slapd.conf").write_text(CONFIG.format(folder=folder, base=BASE, referred=referred, more=more))
-    people = [("uid=alice", "alice", "staff", "correct horse"), ("uid=bob", "bob", "guest", "battery staple")]
-    twins = [(f"cn=twin{number}", "twin", "staff", "same") for number in (1, 2)]
-    ldif = f"dn: {BASE}\nobjectClass: dcObject\nobjectClass: organization\no: Office\ndc: office\n" + "".join(
-        PERSON.format(dn=dn, base=BASE, name=name, kind=kind, password=password)
-        for dn, name, kind, password in (*people, *twins)
-    )
-    ldif += GROUP.format(base=BASE)
-    assert SLAPD and SLAPADD
-    config = ["-f", str(folder / "slapd.conf")]
-    subprocess.run([SLAPADD, *config], input=ldif, text=True, check=True, capture_output=True, timeout=30)
-    where = f"ldap://{address}:{server.plain} ldaps://{address}:{server.tls}"
-    process = subprocess.Popen([SLAPD, "-d", "0", "-h", where, *config], stderr=subprocess.DEVNULL)
-    try:
-        await_port(address, server.plain)
-        yield
-    finally:
-        process.terminate()
-        process.wait(STOPS_S)
-
-
-def write_certificates(folder: Path) -> None:
-    """The server's, for its address, by an authority of its own; and another authority, which knows nothing of it."""
-    authority, other, server = (ec.generate_private_key(ec.SECP256R1()) for _ in range(3))
-    (folder / "ca.pem").write_bytes(pem(certificate("ca", authority, "ca", authority)))
-    (folder / "other.pem").write_bytes(pem(certificate("other", other, "other", other)))
-    (folder / "cert.pem").write_bytes(pem(certificate("directory", server, "ca", authority)))
-    form = serialization.PrivateFormat.PKCS8
-    (folder / "key.pem").write_bytes(
-        server.private_bytes(serialization.Encoding.PEM, form, serialization.NoEncryption())
-    )
-
-
-def certificate(
-    name: str, key: ec.EllipticCurvePrivateKey, by: str, by_key: ec.EllipticCurvePrivateKey
-) -> x509.Certificate:
-    subject, issuer = (x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, one)]) for one in (name, by))
-    now = datetime.datetime.now(datetime.UTC)
-    names = x509.SubjectAlternativeName([x509.IPAddress(ipaddress.ip_address(ADDRESS))])
-    builder = x509.CertificateBuilder().subject_name(subject).issuer_name(issuer).public_key(key.public_key())
-    builder = builder.serial_number(x509.random_serial_number()).not_valid_before(now - datetime.timedelta(days=1))
-    builder = builder.not_valid_after(now + datetime.timedelta(days=30)).add_extension(names, False)
-    builder = builder.add_extension(x509.BasicConstraints(name == by, None), True)
-    return builder.sign(by_key, hashes.SHA256())
-
-
-def pem(made: x509.Certificate) -> bytes:
-    return made.public_bytes(serialization.Encoding.PEM)
-
-
-def await_port(address: str, port: int) -> None:
-    deadline = time.monotonic() + STARTS_S
-    while True:
-        try:
-            socket.create_connection((address, port), 1).close()
-            return
-        except OSError:
-            assert time.monotonic() < deadline, "slapd does not listen"
-            time.sleep(0.02)
+__all__ = ["server"]
+pytestmark = MARKS
 
 
 def right(settings: dict[str, str], name: str, password: str, secret: bytes = b"reading\n") -> bool:
@@ -309,7 +168,11 @@ async def test_the_directory_s_people_and_groups_are_taken_over(server: Server, 
         assert (await sync(node))[0] == "OK"
         assert (await node.ask(Login("alice@office", "correct horse", "")))["ticket"]
         shown = await node.ask(ask.UserShow(ROOT, "alice@office"))
-        assert (shown["firstname"], shown["comment"], shown["groups"]) == ("alice", "staff", ["staff-office"])
+        assert (shown["firstname"], shown["comment"], shown["groups"]) == (
+            "alice",
+            "staff",
+            ["spelled-office", "staff-office"],
+        )
         assert "remove gone@office" in (await sync(node, **{"remove-vanished": "acl;entry"}))[1]
         assert (await sync(node, **{"remove-vanished": "acl;entry"}))[1][1:] == ["No changes."]
 
@@ -346,3 +209,23 @@ async def test_a_realm_is_saved_only_if_the_connection_check_passes(server: Serv
         await node.ask(change("office", {"comment": "uses the stored bind DN and password"}))
         with pytest.raises(InvalidInput):
             await node.ask(change("pve", {"comment": "has no server"}))
+
+
+@pytest.mark.parametrize(
+    "spelling",
+    [
+        {},
+        {"base_dn": "dc=office, dc=test"},
+        {"base_dn": 'DC = "office"; dc=test', "bind_dn": "cn=reader, dc=office, dc=test"},
+        {"group_dn": "ou=R=D, dc=office, dc=test"},
+    ],
+)
+async def test_every_dn_that_the_directory_accepts_works(
+    server: Server, tmp_path: Path, spelling: dict[str, str]
+) -> None:
+    async with alone(tmp_path / "alpha") as node:
+        await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", server.settings(**spelling), "reading"))
+        assert (await sync(node))[0] == "OK"
+        assert (await node.ask(Login("alice@office", "correct horse", "")))["ticket"]
+        for user in ("alice@office", "bob@office"):
+            assert "spelled-office" in (await node.ask(ask.UserShow(ROOT, user)))["groups"]
