@@ -1,4 +1,4 @@
-"""`jobs.cfg`: backup jobs, the restore test schedule, and the guests excluded from both.
+"""`jobs.cfg`: backup jobs, the restore test schedule, the guests excluded from both, and realm sync jobs.
 
 Unknown sections and keys are preserved. `coverage.py` selects a job's guests, `job_runs.py` decides when it is due, and
 `options.py` validates vzdump's parameters.
@@ -22,7 +22,7 @@ from cluster.formats.text import read_text
 from cluster.message import Message
 
 PATH = "jobs.cfg"
-JOB, DRILL, EXCUSE = "vzdump", "drill", "excuse"
+JOB, DRILL, EXCUSE, REALM_SYNC = "vzdump", "drill", "excuse", "realm-sync"
 NIGHTLY = "nightly"
 JOBS_MAX = 256
 COMMENT_MAX = 512
@@ -39,7 +39,7 @@ _PLAIN = "".join(chr(code) for code in range(0x20, 0x7F) if chr(code) not in "%:
 
 @dataclass(frozen=True, slots=True)
 class Job:
-    """A backup job or the restore test schedule. `values` are as in the file, except that the comment is decoded."""
+    """A job or the restore test schedule. `values` are as in the file, except that the comment is decoded."""
 
     kind: str
     name: str
@@ -92,6 +92,12 @@ class JobFile:
     drill: Job = Job(DRILL, NIGHTLY, DRILL_DEFAULTS)
     excuses: Mapping[int, str] = field(default_factory=dict)
     notes: tuple[str, ...] = ()
+    realm_syncs: Mapping[str, Job] = field(default_factory=dict)
+
+    def check_unused(self, name: str) -> None:
+        """Proxmox VE reads only one of two sections with the same ID, whatever their types."""
+        if name in self.jobs or name in self.realm_syncs:
+            raise wrong_field("id", Message("is already used by another job"))
 
 
 @lru_cache(maxsize=2)
@@ -119,7 +125,8 @@ def read(data: bytes) -> JobFile:
         for each in jobs.values()
         for key in options.ignored(each.values)
     ]
-    return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never, *ignored))
+    realm_syncs = {each.name: each for each in every if each.kind == REALM_SYNC}
+    return JobFile(jobs, drill, excuses, (*map(str, parsed.notes), *never, *ignored), realm_syncs)
 
 
 def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None) -> bytes:
@@ -133,7 +140,8 @@ def written(data: bytes, kind: str, name: str, values: Mapping[str, str] | None)
         properties["comment"] = quote(values["comment"], safe=_PLAIN, errors="replace")
     if _SEVERAL in values:
         properties[_SEVERAL] = values[_SEVERAL].replace("\n", f"\n\t{_SEVERAL} ")
-    return sections.replaced(data, kind, name, Section(kind, name, properties), {JOB: ("schedule",)})
+    required = {JOB: ("schedule",), REALM_SYNC: ("realm", "schedule", "scope")}
+    return sections.replaced(data, kind, name, Section(kind, name, properties), required)
 
 
 def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collection[str] = ()) -> dict[str, str]:

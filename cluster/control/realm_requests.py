@@ -8,6 +8,7 @@ from cluster.control.access_requests import Flag
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.control.session_requests import TicketRow
+from cluster.errors import InvalidInput
 from cluster.secret import Secret
 
 
@@ -63,6 +64,46 @@ class RealmSync(Request[TaskStarted], tag="access.domain-sync"):
     realm: str
     options: dict[str, str] = {}
     trial: bool = False
+
+
+class RealmSyncJobRow(TypedDict):
+    """`node`, `upid` and `status` are those of the last run, which has no status until it ends."""
+
+    id: str
+    values: dict[str, str]  # as in jobs.cfg
+    next_s: int | None
+    last_s: int | None
+    node: str
+    upid: str
+    status: str
+
+
+class RealmSyncJobs(Request[list[RealmSyncJobRow]], tag="access.sync-jobs"):
+    user: str
+
+
+class AddRealmSyncJob(Request[None], tag="access.sync-job-add"):
+    user: str
+    id: str
+    realm: str
+    values: dict[str, str] = {}
+
+
+class ChangeRealmSyncJob(Request[None], tag="access.sync-job-change"):
+    user: str
+    id: str
+    values: dict[str, str] = {}
+    delete: list[str] = []
+
+
+class RemoveRealmSyncJob(Request[None], tag="access.sync-job-remove"):
+    user: str
+    id: str
+
+
+def no_such_job(job_id: str) -> InvalidInput:
+    """API clients match the text."""
+    return InvalidInput("Parameter verification failed.", fields={"id": f"No such job '{job_id}'"})
 
 
 class OpenIdAddress(Request[str], tag="access.openid-address"):

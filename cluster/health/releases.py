@@ -12,6 +12,7 @@ from cluster.model import ClusterState, NodeState
 DECLARES_GONE = "0.2.0"  # the first release that can continue without a node that was declared permanently lost
 CONFIRMS_LINKS_BY_VERSION = "0.5.0"  # an earlier release takes the new version of corosync.conf for a revert
 DECLARES_DEPARTING_GONE = "0.5.0"  # also while the removal of its vote is pending
+SCHEDULES_REALM_SYNCS = "0.5.0"
 REPLACES_NODES = ROTATES_KEYS = BINDS_TOKENS = ENCRYPTS_CONFIG_BACKUPS = SCHEDULES_SNAPSHOTS = ROUTES_ALERTS = "0.4.0"
 
 

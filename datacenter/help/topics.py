@@ -164,6 +164,7 @@ TOPICS: dict[str, dict[str, str]] = {
         "tokens": "users#create-an-api-token",
         "bridges": "networks#allow-users-to-use-a-network",
         "realms/(add|edit)-openid": "users#add-an-openid-connect-realm",
+        "realms/schedule|sync-jobs": "users#schedule-a-realm-sync",
         "realms": "users#add-an-ldap-or-active-directory-realm",
         "": "users",
     },

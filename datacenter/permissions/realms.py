@@ -14,6 +14,7 @@ from cluster.errors import NotFound
 from cluster.formats import sections
 from datacenter import gateway
 from datacenter.api import internal_call
+from datacenter.permissions.sync_jobs import MAY_SYNC, OPTIONS, SCHEDULE, sync_parameters
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import INLINE, Field, Values
 from datacenter.sheets.privileges import Privileges
@@ -127,31 +128,7 @@ def _changed(kind: str) -> Any:
     return given
 
 
-_SYNC = (
-    Field(
-        "scope", _("Scope"), "choice",
-        choices=(("both", _("Users and groups")), ("users", _("Users")), ("groups", _("Groups"))),
-    ),
-    Field("enable-new", _("Enable new users"), "check", value=True),
-    Field(
-        "remove-vanished", _("Remove when deleted from the directory"), "multiple",
-        choices=(
-            ("entry", _("Users and groups")), ("acl", _("Permissions")), ("properties", _("User properties")),
-        ),
-    ),
-    Field("dry-run", _("Dry run (log changes only)"), "check"),
-)  # fmt: skip
-
-
-def _wanted(values: dict[str, Any]) -> dict[str, Any]:
-    return {**values, "remove-vanished": values["remove-vanished"].replace(",", ";") or "none"}
-
-
-def _may_sync(privs: Privileges, row: Values) -> bool:
-    allocates = privs.holds("Realm.AllocateUser", f"/access/realm/{row['realm']}")
-    return allocates and privs.holds("User.Modify", "/access/groups")
-
-
+_SYNC = (*OPTIONS, Field("dry-run", _("Dry run (log changes only)"), "check"))
 _ADD = {
     "ldap": _("Add LDAP realm"),
     "ad": _("Add Active Directory realm"),
@@ -188,12 +165,13 @@ REALMS = TableView(
     actions=tuple(_add(kind) for kind in _WORDS),
     row_actions=(
         Action(
-            "sync", _("Sync"), ApiCall("POST", f"{_ONE}/sync", convert=_wanted), _SYNC,
+            "sync", _("Sync"), ApiCall("POST", f"{_ONE}/sync", convert=sync_parameters), _SYNC,
             ("realm",), title=_("Sync users and groups"), applies=lambda row: row["type"] in ("ldap", "ad"),
-            guard=Guard(_may_sync, _("Requires Realm.AllocateUser on the realm and User.Modify on /access/groups.")),
+            guard=MAY_SYNC,
             dialog=Dialog(intro=_("The realm name is appended to synced group names.")),
         ),
         *(_edit(kind) for kind in _FIELDS),
+        SCHEDULE,
         Action(
             "remove", _("Remove"), ApiCall("DELETE", _ONE), keys=("realm",), title=_("Remove realm"), dangerous=True,
             guard=GUARD,

@@ -11,7 +11,7 @@ from django.utils.translation import gettext_noop as _
 from django.views.decorators.http import require_GET
 
 from datacenter.pages import load_snapshot, show
-from datacenter.permissions import auth_methods, bridges, people, pools, realms, rights
+from datacenter.permissions import auth_methods, bridges, people, pools, realms, rights, sync_jobs
 from datacenter.sections import PERMISSION_TABS
 from datacenter.session.page import page
 from datacenter.sheets.context import etag_of
@@ -39,7 +39,7 @@ class PermissionsPage(TablePage):
         return await TablePage.show_tab(replace(self, tabs=tabs), request, name)
 
 
-PAGE = PermissionsPage("permissions", _("Permissions"), TABLES)
+PAGE = PermissionsPage("permissions", _("Permissions"), TABLES, below={"realms": (sync_jobs.SYNC_JOBS,)})
 
 
 @require_GET

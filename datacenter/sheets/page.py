@@ -31,6 +31,7 @@ class TablePage:
     tabs: tuple[TableView, ...]  # the first is the default
     reload_on: str = "@config"  # any write to the store; or "@events", "@storages", "@machines" (`live/render.py`)
     above: Mapping[str, tuple[TableView, ...]] = field(default_factory=dict)  # by tab name, tables above its own
+    below: Mapping[str, tuple[TableView, ...]] = field(default_factory=dict)
 
     def urls(self, permission: Permission | None = None, dialog: View | None = None) -> list[URLPattern]:
         """By default any signed-in user may open them. `dialog` replaces `self.dialog` and does its own checks."""
@@ -50,19 +51,21 @@ class TablePage:
         return reverse(f"{self.name}-sheet", args=[name])
 
     def table(self, name: str) -> TableView:
-        for table in chain(self.tabs, *self.above.values()):
+        for table in chain(self.tabs, *self.above.values(), *self.below.values()):
             if table.name == name:
                 return replace(table, headless=table in self.tabs and name not in self.above)
         raise NotFound(gettext("Page not found."))
 
     async def show_tab(self, request: Any, name: str) -> HttpResponse:
         main, privs = self.table(name), await Privileges.of(request)
-        declared = (*self.above.get(name, ()), main)
+        above = self.above.get(name, ())
+        declared = (*above, main, *self.below.get(name, ()))
         tables = [await bind_table(request, each, privs, self.url_of(each.name)) for each in declared]
         if request.GET.get("mark") == (etag := "".join(each.etag for each in tables)):
             return HttpResponse(status=204)
         context: dict[str, Any] = {"page": self, "subtab": name, "title": main.title, "tables": tables, "etag": etag}
-        context["has_filter"] = len(tables[-1].rows) > UNFILTERED_ROWS_MAX
+        context["main"] = tables[len(above)]
+        context["has_filter"] = len(tables[len(above)].rows) > UNFILTERED_ROWS_MAX
         return await show(request, "sheets/page.html", await load_snapshot(), **context)
 
     async def dialog(self, request: Any, name: str, action: str) -> HttpResponse:

@@ -164,6 +164,19 @@ async def test_a_realm_is_added_changed_under_its_digest_and_removed(node: Alone
     assert "office" not in text(await root.post(f"{PLACE}/realms/remove", realm="office"))
 
 
+async def test_a_sync_job_is_added_to_a_realm_edited_and_removed(node: Alone, root: Reader) -> None:
+    settings = {"server1": "127.0.0.1", "base_dn": "dc=test", "user_attr": "uid"}
+    await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", settings))
+    job = {"id": "people", "schedule": "2100-01-01", "scope": "both", "remove-vanished": ["acl", "entry"]}
+    await root.post(f"{PLACE}/realms/schedule", realm="office", enabled="1", **job)
+    assert "2100-01-01" in await root.page(f"{PLACE}/realms")
+    assert 'value="acl" checked' in await root.page(f"{PLACE}/sync-jobs/edit", id="people")
+    await root.post(f"{PLACE}/sync-jobs/edit", **{**job, "remove-vanished": []})
+    values = (await node.ask(realm_requests.RealmSyncJobs(ROOT)))[0]["values"]
+    assert (values["enabled"], values["remove-vanished"]) == ("0", "none")
+    assert "people" not in text(await root.post(f"{PLACE}/sync-jobs/remove", id="people"))
+
+
 STRAY = """\
   # an indented comment
 pve: pve

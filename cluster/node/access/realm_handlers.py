@@ -2,27 +2,23 @@
 
 from __future__ import annotations
 
-import asyncio
 from collections.abc import Callable
 from dataclasses import dataclass
 
-from cluster.access import domains, realm_sync, stored_secrets
+from cluster.access import domains, stored_secrets
 from cluster.control import realm_requests as requests
 from cluster.control.access_requests import flag
 from cluster.control.responses import TaskStarted
-from cluster.errors import Conflict, InvalidInput
+from cluster.errors import Conflict
 from cluster.formats.sections import Section
 from cluster.message import Message
 from cluster.node.access import ldap, require
 from cluster.node.access.directory import Directory, Draft
-from cluster.node.access.ldap_reader import Reader
-from cluster.node.access.realms import RealmPasswords, credentials
+from cluster.node.access.realm_syncs import RealmSyncs
+from cluster.node.access.realms import RealmPasswords
 from cluster.node.access.rights import Rights
-from cluster.node.access.sessions import SessionRegistry
 from cluster.node.access.user_checks import GROUPS
-from cluster.node.access.user_handlers import delete_user
 from cluster.node.dispatch import handles
-from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.replica.operations import digest_of
 from cluster.store_files.catalog import declaration_of
 
@@ -35,16 +31,19 @@ def _may_read(rights: Rights, request: requests.RealmShow) -> None:
     rights.demand(request.user, "/access/realm", "Realm.Allocate", "Sys.Audit", one_is_enough=True)
 
 
+def demand_sync(rights: Rights, user: str, realm: str) -> None:
+    rights.demand(user, f"/access/realm/{realm}".rstrip("/"), "Realm.AllocateUser")
+    rights.demand(user, GROUPS, "User.Modify")
+
+
 def _may_sync(rights: Rights, request: requests.RealmSync) -> None:
-    rights.demand(request.user, f"/access/realm/{request.realm}", "Realm.AllocateUser")
-    rights.demand(request.user, GROUPS, "User.Modify")
+    demand_sync(rights, request.user, request.realm)
 
 
 @dataclass(frozen=True)
 class RealmHandlers:
     directory: Directory
-    sessions: SessionRegistry
-    tasks: TaskRunner
+    syncs: RealmSyncs
     rights: Rights
     passwords: RealmPasswords
 
@@ -109,40 +108,7 @@ class RealmHandlers:
 
     @handles(requests.RealmSync, _may_sync)
     async def sync(self, request: requests.RealmSync) -> TaskStarted:
-        directory = self.directory
-        realm = directory.realms().get(request.realm)
-        if realm is None or realm.kind not in ("ldap", "ad"):
-            reason = "must be an LDAP or Active Directory realm"
-            raise InvalidInput("This realm cannot be synchronized.", fields={"realm": reason})
-        options = realm_sync.read_options(request.options, realm.properties.get("sync-defaults-options", ""))
-        reader = Reader(realm.name, realm.kind, dict(realm.properties))
-        secret, authorities = credentials(directory, realm)  # by the task's start, they may be another server's
-
-        async def work(task: TaskContext) -> None:
-            found = await asyncio.to_thread(reader.read, secret, authorities)
-            task.log(f"Found {len(found.users)} users and {len(found.groups)} groups in the directory.")
-            for name in reader.skipped:
-                task.warn(f"Skipping {name}: not a valid user or group name.")
-
-            def edit(draft: Draft) -> list[str]:
-                gone = realm_sync.vanished(draft.users, realm.name, found, options)
-                for name in gone:
-                    delete_user(draft, self.sessions, name)
-                # Revoking the tickets of every new user would fill the file in a large directory's first sync.
-                signed_in = {each["user"] for each in draft.sessions.of.values()} - draft.users.users.keys()
-                lines = realm_sync.apply(draft.users, realm.name, found, options)
-                for name in signed_in & draft.users.users.keys():
-                    self.sessions.end_in(draft, name)
-                return [f"remove {name}" for name in gone] + lines
-
-            changes = edit(directory.draft()) if request.trial else await directory.change(edit, user=request.user)
-            for line in changes or ["No changes."]:
-                task.log(line)
-            if request.trial:
-                task.log("Dry run: nothing was written.")
-
-        kind = "auth-realm-sync-test" if request.trial else "auth-realm-sync"
-        return {"upid": self.tasks.start(kind, realm.name, request.user, work)}
+        return {"upid": self.syncs.start(request)}
 
 
 def _kept_secrets(draft: Draft, realm: Section, request: requests.RealmAdd | requests.RealmChange) -> list[str]:

@@ -13,6 +13,7 @@ from collections import deque
 from collections.abc import Callable
 from functools import partial
 
+from cluster.access import credentials, edits
 from cluster.access.names import ROOT, split_token
 from cluster.access.sessions import Sessions
 from cluster.control.access_requests import flag
@@ -147,3 +148,9 @@ class SessionRegistry:
         if self._writing is not None:
             self._writing.cancel()
             await asyncio.gather(self._writing, return_exceptions=True)
+
+
+def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
+    """Also deletes the user's password, tokens, second factors and sessions. Raises NotFound, Conflict for root@pam."""
+    edits.remove_user(draft.users, userid)
+    credentials.revoke(draft, userid, sessions.issued_until_s(userid))

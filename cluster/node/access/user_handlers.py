@@ -19,7 +19,7 @@ from cluster.node.access.factor_handlers import factor_locks
 from cluster.node.access.realms import RealmPasswords, put_hash
 from cluster.node.access.rights import Rights
 from cluster.node.access.second_factor import KEYS_MOVED
-from cluster.node.access.sessions import SessionRegistry
+from cluster.node.access.sessions import SessionRegistry, delete_user
 from cluster.node.access.token_handlers import token_info, token_rows
 from cluster.node.access.user_checks import GROUPS, demand_manager, may_audit, may_manage, no_token, self_or_auditor
 from cluster.node.dispatch import handles
@@ -154,12 +154,6 @@ class UserHandlers:
         if user.keys.partition("!")[0] not in ("", KEYS_MOVED) and not may_manage(self.rights, caller, name):
             facts["keys"] = KEYS_MOVED  # legacy TOTP secrets
         return facts
-
-
-def delete_user(draft: Draft, sessions: SessionRegistry, userid: str) -> None:
-    """Also deletes the user's password, tokens, second factors and sessions. Raises NotFound, Conflict for root@pam."""
-    edits.remove_user(draft.users, userid)
-    credentials.revoke(draft, userid, sessions.issued_until_s(userid))
 
 
 def _text(request: requests.UserAdd | requests.UserChange, name: str) -> str:

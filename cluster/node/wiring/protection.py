@@ -4,6 +4,9 @@ from __future__ import annotations
 
 import time
 
+from cluster.model import NodeState
+from cluster.node.access.realm_syncs import RealmSyncs
+from cluster.node.access.sync_scheduler import SyncScheduler
 from cluster.node.availability.service import Availability
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.jobs.assembly import Jobs
@@ -60,6 +63,8 @@ class ProtectionServices(GuestServices):
             self.task_board.rows,
             host_action=systemd.host_action if has_systemd else systemd.no_action,
         )
+        self.realm_syncs = RealmSyncs(self.access.directory, self.access.sessions, tasks)
+        self.sync_scheduler = SyncScheduler(options.name, ApiStore(store), self.realm_syncs, self._members, time.time)
         self.jobs = Jobs(
             options,
             store,
@@ -70,6 +75,7 @@ class ProtectionServices(GuestServices):
             open_line,
             self.backups,
             self.shutdown.has_begun,
+            self.sync_scheduler.look,
         )
         # Each may refuse the start.
         self.guest_starting.connect(guests.check_start)
@@ -78,6 +84,10 @@ class ProtectionServices(GuestServices):
         self.guest_starting.connect(self.sdn.addresses.before_start)
         self.guest_starting.connect(self.firewall.loading.guard)
         self.guest_starting.connect(self.availability.driver.admit)
+
+    def _members(self) -> list[NodeState]:
+        state, members = self.publisher.current(), self.local_store.replica.members
+        return [each for each in state.nodes if each.local or each.node_id in members] if state else []
 
     def _build_snapshots(self) -> None:
         guests = self.guests

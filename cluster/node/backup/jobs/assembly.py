@@ -1,11 +1,11 @@
-"""The backup job service: wires up the scheduler, and runs jobs on request."""
+"""The job service: runs the rounds of the backup and realm sync schedulers, and backup jobs on request."""
 
 from __future__ import annotations
 
 import asyncio
 import logging
 import time
-from collections.abc import Callable
+from collections.abc import Awaitable, Callable
 
 from cluster.alerts.condition import Condition
 from cluster.backup.job_file import RECIPIENTS, STORE, Job
@@ -36,7 +36,7 @@ from cluster.node.store.local_store import LocalStore
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
 STORE_TASK = "storedump"
-FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK)
+FOLLOWED_TASKS = ("vzdump", "vzdrill", STORE_TASK, "auth-realm-sync")
 
 log = logging.getLogger(__name__)
 
@@ -53,9 +53,10 @@ class Jobs(NodeService):
         open_line: OpenLine,
         backups: Backups,
         is_shutting_down: Callable[[], bool],
+        sync_realms: Callable[[], Awaitable[None]],
     ) -> None:
         self._options, self._store, self._open_line = options, store, open_line
-        self._is_shutting_down = is_shutting_down
+        self._is_shutting_down, self._sync_realms = is_shutting_down, sync_realms
         config_backups = ConfigBackups(options, store, storages, backups.ages)
         self._work = BackupWork(options.name, tasks, storages, backups, config_backups)
         self.files = JobFiles(ApiStore(store), guest_files)
@@ -77,11 +78,12 @@ class Jobs(NodeService):
             while True:
                 self._news.clear()
                 time.tzset()  # the host's time zone may have changed
-                if self._is_writable() and not self._is_shutting_down():
-                    try:
-                        await self._scheduler.look()
-                    except QuireError as error:
-                        log.warning("Cannot store the results of the backup jobs yet: %s", error.message)
+                for kind, look in (("backup", self._scheduler.look), ("realm sync", self._sync_realms)):
+                    if self._is_writable() and not self._is_shutting_down():
+                        try:
+                            await look()
+                        except QuireError as error:
+                            log.warning("Cannot store the results of the %s jobs yet: %s", kind, error.message)
                 await wait_for_event(self._news, LOOK_S - time.time() % LOOK_S)
         finally:
             await self._work.config_backups.close()

@@ -27,10 +27,9 @@ class JobChanges:
         job_file.check_id(job_id)
 
         def edit(data: bytes) -> bytes:
-            jobs = job_file.read(data).jobs
-            if job_id in jobs:
-                raise wrong_field("id", Message("is already used by another job"))
-            if len(jobs) >= JOBS_MAX:
+            file = job_file.read(data)
+            file.check_unused(job_id)
+            if len(file.jobs) >= JOBS_MAX:
                 raise Conflict(Message("The limit of {limit} backup jobs is reached.", limit=JOBS_MAX))
             return job_file.written(data, JOB, job_id, self._after({}, {"enabled": "1", **given}, (), user))
 
