@@ -20,12 +20,15 @@ class ConsoleOffer(TerminalOffer):
 class OfferConsole(Request[ConsoleOffer], tag="console.offer"):
     """Open a console that waits ten seconds for `TakeConsole`: a serial port with `text`, otherwise the display.
 
+    With `vnc_password`, a VNC client can take the display on the port itself, at `address` or else the node's.
     Raises NotFound, Conflict (no such device), NotRunning, PeerError."""
 
     vmid: int
     text: bool = False
     serial: str = ""
     user: str = "root@pam"
+    vnc_password: Secret | None = None
+    address: str = ""
 
 
 class TakeConsole(Request[Line], tag="console.take"):

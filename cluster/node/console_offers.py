@@ -1,8 +1,9 @@
-"""Open consoles that wait for their API client, under a number that the API calls a port. Nothing listens on it."""
+"""Open consoles that wait for their API client, under a port number. Only a VNC client connects to the port itself."""
 
 from __future__ import annotations
 
 import asyncio
+from collections.abc import Callable
 from dataclasses import dataclass, field
 
 from cluster.control.line import Line
@@ -31,12 +32,13 @@ class Offers:
         self._offers: dict[int, Offer] = {}
         self._port = PORTS[-1]
 
-    def add(self, offer: Offer) -> tuple[int, str]:
-        """Returns the port, and the UPID of the task that waits for the client."""
-        if len(self._offers) == len(PORTS):
+    def add(self, offer: Offer, bind: Callable[[int], bool] = lambda port: True) -> tuple[int, str]:
+        """Returns a port that `bind` accepts, and the UPID of the task that waits for the client."""
+        try:
+            port = self._next_port(bind)
+        except BaseException:
             offer.line.close()
-            raise Busy("Too many console tickets are pending. Try again in a few seconds.")
-        port = self._next_port()
+            raise
         self._offers[port] = offer
 
         async def wait(_task: object) -> None:
@@ -62,11 +64,12 @@ class Offers:
         offer.taken.set()
         return offer
 
-    def _next_port(self) -> int:
-        while True:
+    def _next_port(self, bind: Callable[[int], bool]) -> int:
+        for _ in PORTS:
             self._port = PORTS[(self._port + 1 - PORTS.start) % len(PORTS)]
-            if self._port not in self._offers:
+            if self._port not in self._offers and bind(self._port):
                 return self._port
+        raise Busy("Too many console tickets are pending. Try again in a few seconds.")
 
     def _withdraw(self, port: int, offer: Offer) -> None:
         if self._offers.get(port) is offer:

@@ -5,10 +5,14 @@ from __future__ import annotations
 import contextlib
 import dataclasses
 import json
+import socket
 from collections.abc import Iterator
-from urllib.parse import quote, urlencode
+from typing import BinaryIO
+from urllib.parse import quote, urlencode, urlsplit
 
 import pytest
+from cryptography.hazmat.decrepit.ciphers.algorithms import TripleDES
+from cryptography.hazmat.primitives.ciphers import Cipher, modes
 
 from demo.visitor import Refused, Visit, Visited, eventually
 from tests.datacenter.websocket_line import WebSocketLine
@@ -79,6 +83,48 @@ def test_a_console_is_opened_once_and_only_with_its_ticket(node: Visited) -> Non
             assert second.closed_with() == REFUSED
 
 
+@contextlib.contextmanager
+def vnc_client(node: Visited, port: int, password: str, minor: int = 8) -> Iterator[BinaryIO]:
+    """Has sent its response to the challenge of RFC 6143."""
+    with socket.create_connection((urlsplit(node.url).hostname, port), 20) as line, line.makefile("rb") as received:
+        assert received.read(12) == b"RFB 003.008\n"
+        line.sendall(b"RFB 003.00%d\n" % minor)
+        assert received.read(4) == b"\0\0\0\2" if minor == 3 else received.read(2) == b"\1\2"
+        line.sendall(b"" if minor == 3 else b"\2")
+        key = bytes(int(f"{each:08b}"[::-1], 2) for each in password[:8].encode())
+        line.sendall(Cipher(TripleDES(key * 3), modes.ECB()).encryptor().update(received.read(16)) + b"\1")  # noqa: S305
+        yield received
+
+
+@pytest.mark.parametrize("minor", [3, 7, 8])
+def test_without_websocket_a_vnc_client_connects_to_the_port(node: Visited, minor: int) -> None:
+    asked = node.post(f"{MACHINE}/vncproxy")
+    with vnc_client(node, asked["port"], "mistyped", minor) as received:
+        assert received.read(4) == b"\0\0\0\1"
+    with vnc_client(node, asked["port"], asked["ticket"], minor) as received:
+        assert received.read(4) == bytes(4) and received.read(39).endswith(b"simulated guest")
+    assert node.task_end(asked["upid"]) == "OK"
+
+
+def test_the_port_listens_only_until_the_console_is_taken_or_guessed_at(cluster: Visit) -> None:
+    node = cluster["alpha"]
+
+    def is_closed(offer: dict[str, int]) -> bool:
+        with contextlib.suppress(OSError), socket.create_server((urlsplit(node.url).hostname, offer["port"])):
+            return True
+        return False
+
+    assert is_closed(node.post(f"{MACHINE}/vncproxy", websocket=1))
+    asked = node.post(f"{MACHINE}/vncproxy")
+    assert not is_closed(asked)
+    for _ in range(3):
+        with vnc_client(node, asked["port"], "guessing") as received:
+            received.read(4)
+    eventually("the port closes", lambda: is_closed(asked), DEADLINE_S)
+    with client(node, asked["port"], asked["ticket"]) as line:
+        heard(line, b"RFB")
+
+
 def test_who_is_not_signed_in_gets_no_socket(node: Visited) -> None:
     asked = node.post(f"{MACHINE}/vncproxy")
     query = urlencode({"port": asked["port"], "vncticket": asked["ticket"]})
@@ -101,14 +147,19 @@ def test_an_open_console_closes_when_its_user_loses_access(cluster: Visit, withd
     root.post("/access/users", userid=user, password="correct horse")
     root.put("/access/acl", **grant)
     viewer = dataclasses.replace(root, user=user, password="correct horse").sign_in()
-    offer = viewer.post(f"{MACHINE}/vncproxy")
-    with client(viewer, offer["port"], offer["ticket"]) as line:
+    offer, direct = viewer.post(f"{MACHINE}/vncproxy"), viewer.post(f"{MACHINE}/vncproxy")
+    with (
+        client(viewer, offer["port"], offer["ticket"]) as line,
+        vnc_client(viewer, direct["port"], direct["password"]) as received,
+    ):
         heard(line, b"RFB")
+        assert received.read(43).endswith(b"simulated guest")
         if withdrawn == "privilege":
             root.put("/access/acl", **grant, delete=1)
         else:
             root.put(f"/access/users/{user}", enable=0)
         assert line.closed_with() == NOT_ALLOWED
+        assert received.read() == b""
 
 
 def test_a_machine_that_is_off_has_no_console_and_one_that_ends_closes_it(cluster: Visit) -> None:

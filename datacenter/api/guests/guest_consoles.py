@@ -1,7 +1,7 @@
 """/nodes/{node}/qemu/{vmid}/vncproxy, termproxy, spiceproxy and vncwebsocket.
 
 A client gets a port and a ticket, and opens `vncwebsocket` on the same node with them within seconds
-(`datacenter/consoles/sockets.py`). Any node serves any guest. Nothing listens on the port itself.
+(`datacenter/consoles/sockets.py`). Any node serves any guest. Without `websocket`, a VNC client may use the port.
 """
 
 from __future__ import annotations
@@ -14,18 +14,21 @@ from msgspec import UNSET, UnsetType
 
 from cluster.control.console_requests import OfferConsole
 from cluster.errors import Conflict, InvalidInput
+from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Row
 from datacenter.api.guests.vms import GUEST, OfGuest
 from datacenter.api.permission import perm
-from datacenter.api.types import Upid
+from datacenter.api.types import Upid, is_address
 
 CONSOLE = perm("/vms/{vmid}", "VM.Console")
 PASSWORD_CHARS = 8  # all that VNC's own authentication looks at
 
 
 class ScreenParameters(OfGuest, kw_only=True):
+    """Without `websocket`, the port also accepts one VNC client for ten seconds. That connection is not encrypted."""
+
     websocket: bool = False
     generate_password: bool = msgspec.field(default=False, name="generate-password")
 
@@ -60,10 +63,13 @@ class Port(Row, kw_only=True):
 
 
 async def screen(call: Call, params: ScreenParameters) -> Screen:
-    found = await gateway.call(OfferConsole(params.vmid, user=call.user))
-    password = secrets.token_urlsafe(PASSWORD_CHARS)[:PASSWORD_CHARS] if params.generate_password else UNSET
-    if password:
-        found["ticket"] = f"{password}:{found['ticket']}"
+    password = secrets.token_urlsafe(PASSWORD_CHARS)[:PASSWORD_CHARS]
+    vnc_password = None if params.websocket else Secret(password)
+    address = call.local_address if is_address(call.local_address) else ""
+    found = await gateway.call(OfferConsole(params.vmid, user=call.user, vnc_password=vnc_password, address=address))
+    if params.websocket and not params.generate_password:
+        return Screen(user=call.user, **found)
+    found["ticket"] = f"{password}:{found['ticket']}"  # VNC clients that get the ticket use its first characters
     return Screen(user=call.user, password=password, **found)
 
 

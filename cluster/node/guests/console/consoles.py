@@ -8,7 +8,7 @@ from functools import partial
 from pathlib import Path
 
 from cluster.control.line import Line
-from cluster.errors import Conflict, NotRunning
+from cluster.errors import Busy, Conflict, NotRunning
 from cluster.guests.console import screen_of, serial_of
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Hypervisor
@@ -18,12 +18,14 @@ from cluster.node.console_offers import Offer, Offers
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.console.shared_line import Pacing, SharedLine
 from cluster.node.guests.console.terminal_line import TerminalLine
+from cluster.node.guests.console.vnc_port import VncPort
 from cluster.node.peer_lines import ConsoleWanted, OpenLine
 from cluster.node.tasks.task_runner import TaskRunner
 
 # LXC kills a container if the client of its console disconnects while input is in transit: the monitor frees the
 # terminal, then fails to read from it and leaves its main loop. A backlog of input deadlocks it with the echo.
 LXC_PACING = Pacing(bytes_per_s=8192, linger_s=1.0)
+VNC_PORTS_MAX = 256
 
 
 class Consoles:
@@ -42,12 +44,28 @@ class Consoles:
         self._containers, self._open_line = containers, open_line
         self._offers = Offers(tasks, "vncproxy")
         self._shared: dict[Path, SharedLine] = {}
+        self._serving: set[asyncio.Task[None]] = set()
         self._opening = asyncio.Lock()
 
     async def offer(self, guest_id: int, user: str, *, text: bool, device: str = "") -> tuple[int, str]:
         """Returns the port, and the UPID of the task that waits for the client."""
         line = await self.open(guest_id, user, text=text, device=device)
         return self._offers.add(Offer(str(guest_id), user, line, text))
+
+    async def offer_on_port(self, guest_id: int, user: str, vnc: VncPort) -> tuple[int, str]:
+        """Like `offer` for the display, which a VNC client can then also take."""
+        if len(self._serving) >= VNC_PORTS_MAX:
+            raise Busy("Too many VNC clients are connected. Close one, or use websocket=1.")
+        offer = Offer(str(guest_id), user, await self.open(guest_id, user, text=False), text=False)
+        try:
+            port, upid = self._offers.add(offer, vnc.bind)
+        except BaseException:
+            vnc.close()
+            raise
+        serving = asyncio.create_task(vnc.serve(lambda: self.take(port, guest_id, user, ""), offer.taken))
+        self._serving.add(serving)
+        serving.add_done_callback(self._serving.discard)
+        return port, upid
 
     def take(self, port: int, guest_id: int, user: str, ticket: str) -> Line:
         """An offer can be taken once. `ticket` is already verified; a terminal client sends it again."""
@@ -88,6 +106,9 @@ class Consoles:
             return self._shared[socket].open()
 
     async def close(self) -> None:
+        for serving in self._serving:
+            serving.cancel()
+        await asyncio.gather(*self._serving, return_exceptions=True)
         await asyncio.gather(*(shared.shut_down() for shared in self._shared.values()))
 
     def _forget(self, socket: Path) -> None:

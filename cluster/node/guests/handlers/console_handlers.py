@@ -4,14 +4,17 @@ from __future__ import annotations
 
 import time
 from dataclasses import dataclass
+from functools import partial
 
 from cluster.control import console_requests as requests
 from cluster.control.line import Line
 from cluster.node.access import require
 from cluster.node.access.keys import Keys
+from cluster.node.access.rights import Rights
 from cluster.node.certificates.served import ServedCertificate
 from cluster.node.dispatch import handles
 from cluster.node.guests.console.consoles import Consoles
+from cluster.node.guests.console.vnc_port import VncPort
 
 
 @dataclass(frozen=True)
@@ -19,10 +22,17 @@ class ConsoleHandlers:
     consoles: Consoles
     keys: Keys
     served: ServedCertificate
+    rights: Rights
+    address: str
 
     @handles(requests.OfferConsole, require.on_guest("VM.Console"))
     async def offer(self, request: requests.OfferConsole) -> requests.ConsoleOffer:
-        port, upid = await self.consoles.offer(request.vmid, request.user, text=request.text, device=request.serial)
+        if request.vnc_password is None:
+            port, upid = await self.consoles.offer(request.vmid, request.user, text=request.text, device=request.serial)
+        else:
+            is_allowed = partial(self.rights.may, request.user, f"/vms/{request.vmid}", "VM.Console")
+            vnc = VncPort(request.address or self.address, request.vnc_password, is_allowed)
+            port, upid = await self.consoles.offer_on_port(request.vmid, request.user, vnc)
         ticket = self.keys.tickets().issue_console(request.user, f"/vms/{request.vmid}:{port}", time.time())
         return {"port": port, "ticket": ticket, "upid": upid, "cert": self.served.certificate.read_text()}
 

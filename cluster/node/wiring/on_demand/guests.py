@@ -80,7 +80,7 @@ def build_handlers(node: Services) -> list[object]:
         catalog,
         AgentHandlers(guests.agent),
         InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),
-        ConsoleHandlers(guests.consoles, node.keys, node.served),
+        ConsoleHandlers(guests.consoles, node.keys, node.served, rights, node.options.address),
         MigrationHandlers(
             files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
         ),
