@@ -7,7 +7,7 @@ docs/decisions/guests.md.
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping, MutableMapping
+from collections.abc import Iterable, Mapping, MutableMapping
 from dataclasses import dataclass
 
 from cluster.guests.properties import parse_properties, render_properties
@@ -67,6 +67,12 @@ def pin(values: MutableMapping[str, str], qemu: str) -> None:
     given = parse_properties(values.get("machine", ""), "type")
     if given.get("type", "pc") in _PREFIXES and (name := _requested(values, qemu)) not in _PREFIXES:
         values["machine"] = render_properties(given | {"type": name}, "type")
+
+
+def newest_first(names: Iterable[str]) -> list[str]:
+    """The versioned PC types among QEMU's machine types."""
+    versions = {name: _version(match[2]) for name in sorted(names) if (match := _VERSIONED.fullmatch(name))}
+    return sorted(versions, key=versions.__getitem__, reverse=True)
 
 
 def _requested(values: Mapping[str, str], qemu: str) -> str:

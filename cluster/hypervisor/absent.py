@@ -21,7 +21,7 @@ class _Refusing:
 
     dirty_rate = mark = listening = send = progress = allow_pause = has_stayed = unmark = _refuse
     expect = connect = reclaim = released = divide_limit = software = qemu_group = _refuse
-    of_running = refusal = restore_refusal = _refuse
+    catalog = of_running = refusal = restore_refusal = _refuse
     begin = end = forget = frozen = thaw = pull = screen = _refuse
 
 

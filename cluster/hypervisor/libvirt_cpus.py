@@ -19,6 +19,7 @@ from cluster.guests.required_cpu import HOST, RequiredCpu
 from cluster.hypervisor import library as c
 from cluster.hypervisor import saved_image
 from cluster.hypervisor.base import Abilities
+from cluster.hypervisor.cpus import Catalog
 from cluster.hypervisor.libvirt_connection import Connection, checked, description, taken
 from cluster.hypervisor.topology_flags import FLAGS, VERIFIED_CPU, TopologyFlags, is_multicore
 from cluster.message import Message
@@ -26,6 +27,7 @@ from cluster.message import Message
 FEATURES = Path("/usr/share/libvirt/cpu_map/x86_features.xml")
 NO_KVM = Message("KVM is not available.")
 _SMALLEST_MODEL = "486"
+_VENDOR_IDS = {"Intel": "GenuineIntel", "AMD": "AuthenticAMD", "Hygon": "HygonGenuine"}
 # QEMU provides these on request, but may omit them from the host's model. No CPU has pcommit, which it once emulated.
 _UNLISTED = (*FLAGS, "topoext", "invtsc", "pcommit")
 _OF_SVM = (
@@ -39,6 +41,9 @@ log = logging.getLogger(__name__)
 class LibvirtCpus:
     def __init__(self, libvirt: Connection, abilities: Callable[..., Awaitable[Abilities]]) -> None:
         self._libvirt, self._abilities = libvirt, abilities
+
+    async def catalog(self) -> Catalog:
+        return await self._libvirt.call(partial(_catalog, (await self._abilities()).kvm))
 
     async def of_running(self, guest_id: int) -> RequiredCpu:
         found: RequiredCpu = await self._libvirt.on(guest_id, _of_running)
@@ -69,6 +74,23 @@ def adapt_saved(path: str, lib: c.Libvirt, connection: Any) -> None:
         log.warning("Cannot adapt the CPU in %s: %s", path, error)
 
 
+def _domain_capabilities(lib: c.Libvirt, connection: Any, kvm: bool) -> ET.Element:
+    null, kind = lib.ffi.NULL, _domain_type(kvm).encode()
+    offered = checked(lib, lib.main.virConnectGetDomainCapabilities(connection, null, b"x86_64", null, kind, 0))
+    return ET.fromstring(taken(lib, offered))
+
+
+def _catalog(kvm: bool, lib: c.Libvirt, connection: Any) -> Catalog:
+    domain = _domain_capabilities(lib, connection, kvm)
+    host = ET.fromstring(taken(lib, checked(lib, lib.main.virConnectGetCapabilities(connection))))
+    models = domain.iterfind("cpu/mode[@name='custom']/model")
+    return Catalog(
+        {each.text or "": _VENDOR_IDS.get(each.get("vendor", ""), "default") for each in models},
+        frozenset(each.text or "" for each in domain.iterfind("features/hyperv/enum[@name='features']/value")),
+        frozenset(each.text or "" for each in host.iterfind("guest/arch[@name='x86_64']/machine")),
+    )
+
+
 def _of_running(lib: c.Libvirt, domain: Any) -> RequiredCpu:
     machine, connection = description(lib, domain), lib.main.virDomainGetConnect(domain)
     cpu = _parsed(machine.find("cpu"), machine.get("type") == "kvm")
@@ -97,8 +119,7 @@ def _parsed(cpu: ET.Element | None, kvm: bool) -> RequiredCpu:
 def _host_model(lib: c.Libvirt, connection: Any, kvm: bool) -> RequiredCpu:
     """With every feature listed, because another libvirt may not have the model that this one chooses."""
     null, kind, cpu = lib.ffi.NULL, _domain_type(kvm).encode(), ET.Element("cpu")
-    offered = checked(lib, lib.main.virConnectGetDomainCapabilities(connection, null, b"x86_64", null, kind, 0))
-    cpu.extend(ET.fromstring(taken(lib, offered)).findall("cpu/mode[@name='host-model']/*"))
+    cpu.extend(_domain_capabilities(lib, connection, kvm).findall("cpu/mode[@name='host-model']/*"))
     text, flags = lib.ffi.new("char[]", ET.tostring(cpu)), c.BASELINE_EXPANDED | c.BASELINE_MIGRATABLE
     expanded = lib.main.virConnectBaselineHypervisorCPU(connection, null, b"x86_64", null, kind, [text], 1, flags)
     if error := _error_of(lib, connection, expanded):

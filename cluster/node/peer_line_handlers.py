@@ -16,6 +16,7 @@ from cluster.node.access.keys import Keys
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import demand_read
 from cluster.node.backup.jobs.assembly import Jobs
+from cluster.node.bulk.steps import GuestSteps
 from cluster.node.ceph.loader import CephLoader
 from cluster.node.ceph.operations.messages import CephCall
 from cluster.node.dispatch import handles
@@ -55,6 +56,7 @@ class PeerLineHandlers:
     evacuation: LocalEvacuation
     copies: CopyTarget
     ceph: CephLoader
+    guest_steps: GuestSteps
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -72,6 +74,8 @@ class PeerLineHandlers:
             return await self.updates.release.send(wanted)
         if isinstance(wanted, peer_lines.ShellWanted):
             return await self.shells.open(wanted.user)
+        if isinstance(wanted, peer_lines.GuestStep):
+            return Answer(self.guest_steps.run(wanted))
         if not isinstance(wanted, peer_lines.ConsoleWanted):
             return self._answer(wanted)
         self.rights.demand(wanted.user, f"/vms/{wanted.guest_id}", "VM.Console")

@@ -10,6 +10,7 @@ from collections.abc import Awaitable, Callable
 import msgspec
 
 from cluster import codec
+from cluster.control.bulk_requests import GuestOperation
 from cluster.control.line import Line
 from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
@@ -54,8 +55,17 @@ class JobWanted(msgspec.Struct, frozen=True, tag="backup-job"):
     user: str
 
 
+class GuestStep(msgspec.Struct, frozen=True, tag="guest-step"):
+    """One guest's part of a bulk action. The answer is why the guest was skipped, or empty."""
+
+    vmid: int
+    operation: GuestOperation
+    user: str
+    cause: str = ""
+
+
 Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | UpdateCall | EvacuationCall | ReceiveVolume | CephCall
-Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | Call
+Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | GuestStep | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 
 

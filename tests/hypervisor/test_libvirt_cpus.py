@@ -1,12 +1,16 @@
 """CPU checks and saved RAM on real libvirt, in emulation. tests/hosts/test_cpu.py covers KVM and two QEMU versions."""
 
+import contextlib
 from dataclasses import replace
 
 import pytest
 
+from cluster.control.capability_requests import CpuFlags, CpuModels, MachineTypes
+from cluster.errors import QuireError
 from cluster.guests.required_cpu import RequiredCpu
 from cluster.hypervisor import saved_image
 from cluster.hypervisor.topology_flags import TopologyFlags
+from cluster.node.guests.handlers.capability_handlers import CapabilityHandlers
 from tests.node.guests.real_host import daemon, host
 
 __all__ = ["daemon", "host"]
@@ -56,3 +60,33 @@ async def test_ram_from_another_qemu_is_restored_unless_the_cpu_really_differs(h
     assert await hypervisor.cpus.restore_refusal(path) == ""
     await hypervisor.restore(100, path)
     assert await host.cpu("aes")
+
+
+async def offered(host):
+    handlers = CapabilityHandlers(host.office.files, host.hypervisor, None)
+    models = {each["name"]: each["vendor"] for each in await handlers.cpu_models(CpuModels())}
+    flags = [each["name"] for each in await handlers.cpu_flags(CpuFlags("tcg"))]
+    return models, flags, [each["id"] for each in await handlers.machine_types(MachineTypes())]
+
+
+async def test_a_vm_gets_the_flags_and_the_machine_type_that_the_node_lists(host):
+    models, flags, machines = await offered(host)
+    assert models["x86-64-v2-AES"] == "default" and models["Nehalem"] == "GenuineIntel" and "cortex-a57" not in models
+    assert "aes" in flags and "md-clear" not in flags
+    assert await host.start(f"{SMALL}machine: {machines[0]}\ncpu: qemu64,flags=+{';+'.join(flags)}\n") == ""
+    assert all([await host.cpu("svm" if each == "nested-virt" else each) for each in flags])
+
+
+@pytest.mark.exhaustive
+@pytest.mark.timeout(1200)
+async def test_a_vm_starts_with_every_listed_model_and_machine_type(host):
+    models, _, machines = await offered(host)
+    failed = []
+    for setting in (*(f"cpu: {each}" for each in models), *(f"machine: {each}" for each in machines)):
+        with contextlib.suppress(QuireError):
+            await host.start(f"{SMALL}{setting}\n")
+        if 100 not in await host.hypervisor.running():
+            failed.append((setting, host.office.tasks.lines[-1:]))
+        await host.hypervisor.stop(100)
+        await host.office.files.remove(100, "root@pam")
+    assert not failed

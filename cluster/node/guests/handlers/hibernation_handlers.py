@@ -10,14 +10,12 @@ from cluster.availability.settings import MAX_WORKERS
 from cluster.control.hibernation_requests import HibernateGuests
 from cluster.control.responses import TaskStarted
 from cluster.errors import QuireError, TaskFailed
-from cluster.formats.key_values import before_comment, read_key_values
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
-from cluster.node.guests.config.files import OPTIONS, GuestFiles
-from cluster.node.guests.runtime.bulk_actions import run_groups, start_order
+from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.runtime.bulk_actions import configured_workers, run_groups, start_order
 from cluster.node.guests.runtime.power import PowerControl
-from cluster.node.guests.status.listing import whole
 from cluster.node.guests.tasks import Task
 from cluster.node.tasks.task_runner import TaskRunner
 
@@ -37,8 +35,7 @@ class BulkHibernation:
         return {"upid": self.tasks.start("suspendall", "", request.user, partial(self._run, request))}
 
     async def _run(self, request: HibernateGuests, task: Task) -> None:
-        option = read_key_values(self.files.read(OPTIONS) or b"").values.get("max_workers", "")
-        workers = request.workers or whole(before_comment(option), 0) or MAX_WORKERS
+        workers = request.workers or configured_workers(self.files) or MAX_WORKERS
         failed: list[int] = []
 
         async def attempt(guest_id: int) -> None:

@@ -9,10 +9,11 @@ from typing import Protocol
 
 from cluster.errors import QuireError
 from cluster.formats.bounds import is_whole
+from cluster.formats.key_values import before_comment, read_key_values
 from cluster.guests.config import GuestConfig
 from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
-from cluster.node.guests.config.files import GuestFiles
+from cluster.node.guests.config.files import OPTIONS, GuestFiles
 from cluster.node.guests.tasks import Task, Tasks
 
 PAUSE_S_MAX = 600
@@ -113,6 +114,12 @@ async def run_groups(groups: Iterable[Iterable[int]], work: Callable[[int], Awai
                     running.create_task(drain(queue))
         except ExceptionGroup as errors:
             raise errors.exceptions[0] from None
+
+
+def configured_workers(files: GuestFiles) -> int:
+    """The datacenter's `max_workers`; 0 if it is not set."""
+    text = before_comment(read_key_values(files.read(OPTIONS) or b"").values.get("max_workers", ""))
+    return int(text) if is_whole(text) else 0
 
 
 def start_order(config: GuestConfig) -> int:

@@ -20,14 +20,14 @@ def this_node(files: GuestFiles, abilities: Abilities, source_of: Callable[[str]
         source_of,
         has_kvm=abilities.kvm,
         qemu=abilities.version,
-        cpu=_host_cpu(),
+        cpu=host_cpu(),
         cpu_models=custom_models(files.cpu_models()),
         bridge_mtu=bridge_mtu,
     )
 
 
 @cache
-def _host_cpu() -> HostCpu:
+def host_cpu() -> HostCpu:
     cpuinfo = Path("/proc/cpuinfo").read_text()
     vendor, bits = re.search(r"vendor_id\s*: (\S+)", cpuinfo), re.search(r"([0-9]+) bits physical", cpuinfo)
     return HostCpu(vendor[1] if vendor else "", int(bits[1]) if bits else 0)

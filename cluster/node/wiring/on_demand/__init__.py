@@ -2,7 +2,7 @@
 
 # The `cluster/control/*_requests.py` that each module serves. Any other request loads them in turn.
 SUBSYSTEMS = {
-    "guests": ("guest", "container", "migration", "device", "agent", "hibernation", "snapshot"),
+    "guests": ("guest", "container", "migration", "device", "agent", "hibernation", "snapshot", "bulk", "capability"),
     "storage": ("storage", "scan", "disk", "backup", "job", "replication", "availability"),
     "network": ("network", "network_test", "rollout", "sdn", "vnet", "firewall"),
     "peer_lines": (),

@@ -4,10 +4,14 @@ from __future__ import annotations
 
 import time
 
+from cluster.node import dispatch
+from cluster.node.bulk.handlers import BulkHandlers
+from cluster.node.bulk.steps import GuestSteps
 from cluster.node.containers.file_system_handlers import FileSystemHandlers
 from cluster.node.containers.handlers import ContainerHandlers
 from cluster.node.devices.handlers import DeviceHandlers
 from cluster.node.guests.handlers.agent_handlers import AgentHandlers
+from cluster.node.guests.handlers.capability_handlers import CapabilityHandlers
 from cluster.node.guests.handlers.config_handlers import ConfigHandlers
 from cluster.node.guests.handlers.console_handlers import ConsoleHandlers
 from cluster.node.guests.handlers.disk_handlers import DiskHandlers, SnapshotHandlers
@@ -29,7 +33,7 @@ from cluster.node.wiring.services import Services
 
 def build_handlers(node: Services) -> list[object]:
     guests, rights, ha = node.guests, node.access.rights, node.availability.report
-    files, containers, migration = guests.files, guests.containers, guests.migration
+    files, containers = guests.files, guests.containers
     catalog = TemplateCatalog(
         node.options.state_dir / "templates.json", files.read, node.downloads, node.storages, node.tasks
     )
@@ -55,17 +59,7 @@ def build_handlers(node: Services) -> list[object]:
         DeviceHandlers(guests.power.devices, files, ApiStore(node.local_store), rights),
         TrashHandlers(guests.deleted, node.cluster_log),
         AdoptionHandlers(files, guests.adoption, containers.adoption, node.storages),
-        PowerHandlers(
-            files,
-            guests.power,
-            containers.power,
-            guests.together,
-            guests.boot,
-            guests.agent,
-            guests.strays,
-            node.tasks,
-            rights,
-        ),
+        *_action_handlers(node),
         BulkHibernation(files, guests.power, node.ha_files.manages, node.tasks, rights),
         DiskHandlers(files, guests.settings, guests.disk_moves, containers.volumes, guests.disks.ownership),
         SnapshotHandlers(files, guests.snapshots, containers.snapshots, guests.hypervisor, containers.power),
@@ -81,6 +75,34 @@ def build_handlers(node: Services) -> list[object]:
         AgentHandlers(guests.agent),
         InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),
         ConsoleHandlers(guests.consoles, node.keys, node.served, rights, node.options.address),
+        BulkHandlers(
+            files, guest_steps(node), node.ha_files.manages, node.tasks, node.forwarding, node.peer_lines.open, rights
+        ),
+        CapabilityHandlers(files, guests.hypervisor, rights),
+    ]
+
+
+def guest_steps(node: Services) -> GuestSteps:
+    guests = node.guests
+    handlers = dispatch.table(_action_handlers(node), node.access.rights, node.availability.interceptor.wrap)
+    return GuestSteps(guests.files, guests.hypervisor, guests.containers.host, node.tasks, handlers)
+
+
+def _action_handlers(node: Services) -> list[object]:
+    guests, rights = node.guests, node.access.rights
+    files, containers, migration = guests.files, guests.containers, guests.migration
+    return [
+        PowerHandlers(
+            files,
+            guests.power,
+            containers.power,
+            guests.together,
+            guests.boot,
+            guests.agent,
+            guests.strays,
+            node.tasks,
+            rights,
+        ),
         MigrationHandlers(
             files, migration.planning, migration.departure, migration.maintenance, migration.balance, node.forwarding
         ),

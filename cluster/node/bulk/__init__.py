@@ -1,0 +1,1 @@
+"""Bulk actions on the guests of the whole cluster."""
