@@ -151,6 +151,7 @@ CEPH_FILES = (
     _generated("ceph/downtime.json"),  # kept by a rescue, so that its noout flags are cleared
 )
 _JOBS = (
+    _record("realm-sync-runs.json"),
     _shared(schedules.PATH, without_guest=schedules.without_guest),
     _shared(
         "jobs.cfg",

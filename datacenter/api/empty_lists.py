@@ -12,14 +12,12 @@ import msgspec
 
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters
-from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, Permission
+from datacenter.api.permission import NODE_AUDIT, SIGNED_IN, Permission
 from datacenter.api.types import Filter, NodeName
 
 # path: (who may, what a row is called, the fields it always has)
 CLUSTER: dict[str, tuple[Permission, str, dict[str, type]]] = {
-    "/cluster/bulk-action": (SIGNED_IN, "BulkAction", {"name": str}),
     "/cluster/qemu": (SIGNED_IN, "GuestSetting", {"name": str}),
-    "/cluster/jobs/realm-sync": (AUDIT, "RealmSyncJob", {"id": str, "realm": str}),
     "/cluster/sdn/controllers": (SIGNED_IN, "SdnController", {"controller": str}),
     "/cluster/sdn/dns": (SIGNED_IN, "SdnDns", {"dns": str}),
 }

@@ -19,7 +19,6 @@ SUBSCRIPTION = "Quire does not require a subscription"
 REASONS: dict[str, str] = {
     "/nodes/*/qemu": GUESTS,
     "/nodes/*/lxc": GUESTS,
-    "/nodes/*/capabilities": GUESTS,
     "/nodes/*/query-oci-repo-tags": STORAGE,
     "/nodes/*/storage": STORAGE,
     "/nodes/*/scan": STORAGE,
@@ -33,8 +32,6 @@ REASONS: dict[str, str] = {
     "/nodes/*/vncshell": CONSOLE,
     "/nodes/*/spiceshell": CONSOLE,
     "/nodes/*/rrd": "Quire does not render graph images: use rrddata to read the metrics",
-    "/cluster/bulk-action": GUESTS,
-    "/cluster/jobs": "Quire does not support scheduled realm synchronization",
     "/cluster/qemu": GUESTS,
     "/cluster/sdn": SDN,
     "/access/vncticket": CONSOLE,

@@ -13,7 +13,17 @@ from typing import Any
 import msgspec
 
 from datacenter.api import empty_lists
-from datacenter.api.access import openid, realms, rights, second_factors, sessions, tickets, user_tokens, users
+from datacenter.api.access import (
+    openid,
+    realm_sync_jobs,
+    realms,
+    rights,
+    second_factors,
+    sessions,
+    tickets,
+    user_tokens,
+    users,
+)
 from datacenter.api.availability import ha, ha_status, what_if
 from datacenter.api.backup import backup_jobs, missing_disks, replication, vzdump
 from datacenter.api.call import Call
@@ -24,6 +34,8 @@ from datacenter.api.guests import (
     adoption,
     agent_control,
     appliances,
+    bulk_actions,
+    capabilities,
     containers,
     deleted_guests,
     guest_agent,
@@ -105,6 +117,8 @@ _ANSWERING = (
     *containers.ENDPOINTS,
     *node_guests.ENDPOINTS,
     *suspend_all.ENDPOINTS,
+    *bulk_actions.ENDPOINTS,
+    *capabilities.ENDPOINTS,
     *adoption.ENDPOINTS,
     *migration.ENDPOINTS,
     *deleted_guests.ENDPOINTS,
@@ -125,6 +139,7 @@ _ANSWERING = (
     *second_factors.ENDPOINTS,
     *sessions.ENDPOINTS,
     *realms.ENDPOINTS,
+    *realm_sync_jobs.ENDPOINTS,
     *openid.ENDPOINTS,
     *membership.ENDPOINTS,
     *checks.ENDPOINTS,

@@ -81,7 +81,11 @@ TEXT = """
 /cluster/backup-info GET
 /cluster/backup-info/not-backed-up GET
 /cluster/bulk-action GET
-/cluster/bulk-action/guest -POST
+/cluster/bulk-action/guest GET
+/cluster/bulk-action/guest/migrate POST vms max-workers maxworkers target online with-local-disks
+/cluster/bulk-action/guest/shutdown POST vms max-workers maxworkers timeout force-stop
+/cluster/bulk-action/guest/start POST vms max-workers maxworkers timeout
+/cluster/bulk-action/guest/suspend POST vms max-workers maxworkers to-disk statestorage
 /cluster/ceph GET
 /cluster/ceph/flags GET
 /cluster/ceph/status GET
@@ -129,6 +133,10 @@ TEXT = """
 /cluster/ha/status/manager_status GET
 /cluster/jobs GET
 /cluster/jobs/realm-sync GET
+/cluster/jobs/realm-sync/{id} GET
+/cluster/jobs/realm-sync/{id} POST realm schedule scope enabled enable-new remove-vanished comment
+/cluster/jobs/realm-sync/{id} PUT schedule scope enabled enable-new remove-vanished comment delete
+/cluster/jobs/realm-sync/{id} DELETE
 /cluster/jobs/schedule-analyze GET schedule starttime iterations
 /cluster/log GET max
 /cluster/mapping GET
@@ -197,7 +205,7 @@ TEXT = """
 /nodes/{node}/apt/update GET
 /nodes/{node}/apt/update POST notify quiet
 /nodes/{node}/apt/versions GET
-/nodes/{node}/capabilities -GET
+/nodes/{node}/capabilities GET
 /nodes/{node}/ceph GET
 /nodes/{node}/certificates GET
 /nodes/{node}/certificates/info GET

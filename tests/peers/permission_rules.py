@@ -73,7 +73,7 @@ def from_check(check: list[Any], values: dict[str, str]) -> Rule:
 
 
 def _filled(path: str, values: dict[str, str]) -> str:
-    return path.format_map({"node": ""} | values).rstrip("/") or "/"
+    return path.format_map({"node": "", "realm": "pve"} | values).rstrip("/") or "/"
 
 
 @dataclass(frozen=True)
@@ -142,6 +142,18 @@ GUESTS = (
             ("migrateall", "VM.Migrate"),
         )
     ),
+    *(
+        Case(f"POST /cluster/bulk-action/guest/{action}", on(path, name), values)
+        for action in ("start", "shutdown", "suspend", "migrate")
+        for name in ["VM.Migrate" if action == "migrate" else "VM.PowerMgmt"]
+        for path, values in (("/", {}), ("/vms/100", {"vms": "100"}))
+    ),
+    Case(
+        "POST /cluster/bulk-action/guest/suspend",
+        on("/vms/100", "VM.PowerMgmt") & VM_DISK & SPACE,
+        {"vms": "100", "to-disk": "1", "statestorage": "local"},
+    ),
+    Case(f"GET {NODE}/capabilities/qemu/cpu"),
 )
 ACCESS = (
     Case("GET /access/users", over_user("User.Modify", "Sys.Audit"), shows=OWNER),

@@ -23,6 +23,7 @@ REFUSED = {
     r".*/tfa/\S+ type=(u2f|yubico)": "WebAuthn replaces both",
     r"POST /access/domains type=p(am|ve)": "Proxmox VE 9 refuses these too",
     r".*/metrics/server/\S+ (otel-\S+|type=opentelemetry)": "no OpenTelemetry",
+    r"POST .*/realm-sync/\S+ (realm|scope)": "Proxmox VE refuses a job without them too",
     r".* bwlimit=1\.5": "whole KiB/s only",
 }
 FIELDS = {

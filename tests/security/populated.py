@@ -35,6 +35,7 @@ FILES = {
     "nodes/alpha/lxc/101.conf": "rootfs: local:101/vm-101-disk-0.raw,size=2M\nunprivileged: 1\n\n"
     "[first]\nsnaptime: 1\nunprivileged: 1\n",
     "nodes/alpha/lxc/103.conf": "rootfs: local:103/vm-103-disk-0.raw,size=2M\nunprivileged: 1\n",
+    "jobs.cfg": "realm-sync: people\n\trealm pve\n\tschedule daily\n\tscope both\n\tenabled 0\n",
     "replication.cfg": "local: 100-0\n\ttarget beta\n\tdisable 1\n",
     "status.cfg": "influxdb: item\n\tserver 127.0.0.1\n\tport 1\n\tdisable 1\n",
 }
@@ -93,6 +94,7 @@ VALUES_BY_ENDPOINT = {
     "POST .*/subnets": {"subnet": "198.51.100.0/24"},
     "/cloudinit": {"type": "user"},
     "/tfa": {"type": "recovery"},
+    "/realm-sync": {"id": "people", "scope": "both"},
     "/domains": {"type": "ldap"},
     "/acme": {"type": "dns"},
     "/metrics/server": {"type": "influxdb"},
