@@ -9,7 +9,7 @@ from functools import cache
 
 from cluster.cli import api_schema
 from cluster.cli.arguments import Parameter, Values, argument, flag
-from cluster.cli.endpoints import NODE, Invocation
+from cluster.cli.endpoints import NODE
 from cluster.cli.input_files import read_file
 from cluster.cli.task import follow
 from cluster.control.blocking import BlockingClient
@@ -38,16 +38,6 @@ def read_ssh_keys(settings: Values) -> None:
     keys = settings.get("sshkeys", "")
     if keys and (os.path.exists(keys) or not re.search(r"\s|%20", keys)):
         settings["sshkeys"] = read_file("sshkeys", keys)
-
-
-def create_guest(call: Invocation) -> int:
-    """Enables HA afterwards, because the endpoint cannot do so for a restore."""
-    given = call.parameters
-    is_managed = given.pop("ha-managed", False)
-    if (status := call.run()) == 0 and is_managed:
-        state = "started" if given.get("start") or given.get("live-restore") else "stopped"
-        call.api.request("POST /cluster/ha/resources", {"sid": str(given["vmid"]), "state": state})
-    return status
 
 
 def guest_task(values: Values, daemon: BlockingClient, method: str, /, **fields: object) -> int:

@@ -11,7 +11,7 @@ from cluster.cli.arguments import FORMAT, Values, flag, flags, option, pick
 from cluster.cli.dispatch import dispatch
 from cluster.cli.endpoints import ApiCommands, Invocation
 from cluster.cli.guest_commands import add_rescan, add_shared, local_guests, restricted
-from cluster.cli.guest_options import CONTAINER, CONTAINERS, VMID, create_guest, guest_task, volume_or_path
+from cluster.cli.guest_options import CONTAINER, CONTAINERS, VMID, guest_task, volume_or_path
 from cluster.cli.guest_output import container_lines
 from cluster.cli.input_files import read_file
 from cluster.cli.local_api import LocalApi
@@ -36,7 +36,7 @@ def create(call: Invocation) -> int:
         given["ssh-public-keys"] = read_file("ssh-public-keys", given["ssh-public-keys"])
     if given.get("password") == "-":
         given["password"] = prompt_password("Root password: ")
-    return create_guest(call)
+    return call.run()
 
 
 COMMANDS.derive("list", f"GET {CONTAINERS}", list_containers, without="full type", text="List this node's containers.")

@@ -13,7 +13,7 @@ from cluster.cli.arguments import FORMAT, Values, flag, flags, number, option, p
 from cluster.cli.dispatch import dispatch
 from cluster.cli.endpoints import ApiCommands, Invocation, as_lines
 from cluster.cli.guest_commands import add_shared, local_guests, restricted, status_of
-from cluster.cli.guest_options import VM, VMID, VMS, create_guest, read_ssh_keys, volume_or_path
+from cluster.cli.guest_options import VM, VMID, VMS, read_ssh_keys, volume_or_path
 from cluster.cli.guest_output import pending_lines, vm_lines
 from cluster.cli.local_api import LocalApi
 from cluster.cli.output import present
@@ -33,7 +33,7 @@ def create(call: Invocation) -> int:
     read_ssh_keys(call.parameters)
     if call.parameters.get("archive"):
         call.parameters["archive"] = volume_or_path(call.parameters["archive"])
-    return create_guest(call)
+    return call.run()
 
 
 def change(call: Invocation) -> int:

@@ -7,7 +7,7 @@ import sys
 from cluster.cli.arguments import FORMAT
 from cluster.cli.dispatch import run_single
 from cluster.cli.endpoints import ApiCommands, Invocation
-from cluster.cli.guest_options import VMS, create_guest, vm_settings, volume_or_path
+from cluster.cli.guest_options import VMS, vm_settings, volume_or_path
 from cluster.cli.local_api import LocalApi
 
 COMMANDS = ApiCommands("", LocalApi, common=(FORMAT,))
@@ -15,7 +15,7 @@ COMMANDS = ApiCommands("", LocalApi, common=(FORMAT,))
 
 def restore(call: Invocation) -> int:
     call.parameters["archive"] = volume_or_path(call.parameters["archive"])
-    return create_guest(call)
+    return call.run()
 
 
 COMMANDS.derive(

@@ -109,7 +109,7 @@ class RestoreStarted(TaskStarted):
 
 class RestoreBackup(Request[RestoreStarted], tag="backup.restore"):
     """`type` is qemu or lxc, and `values` override settings. `force` overwrites an existing guest; `live` starts a VM
-    while its disks are still being restored."""
+    while its disks are still being restored. `ha` enables HA for the guest."""
 
     volume: str
     type: str
@@ -124,6 +124,7 @@ class RestoreBackup(Request[RestoreStarted], tag="backup.restore"):
     ignore_errors: bool = False
     user: str = "root@pam"
     pool: str = ""
+    ha: bool = False
 
 
 class RestoreDisk(Request[TaskStarted], tag="backup.restore-disk"):

@@ -33,8 +33,9 @@ POST ~/qemu => CreateGuest | vmid=101 start pool=lab bwlimit=9>limit_kib_s cores
 POST ~/qemu scsi0=nas:0,import-from=x => CreateGuest values.scsi0=nas:0,import-from=x | live-restore>start
 POST ~/qemu ha-managed=1 => DeployVm ha=1 | vmid=101 start pool=lab bwlimit=9>limit_kib_s cores=2>values.cores
 POST ~/qemu archive=nas:a => RestoreBackup volume=nas:a type=qemu | vmid=101 storage=ssd force unique start pool=lab
-    live-restore>live bwlimit=9>limit_kib_s cores=2>values.cores
+    live-restore>live ha-managed>ha bwlimit=9>limit_kib_s cores=2>values.cores
 POST ~/lxc ostemplate=nas:a restore=1 => RestoreBackup volume=nas:a type=lxc | ignore-unpack-errors>ignore_errors
+    ha-managed>ha
 POST ~/lxc ostemplate=nas:t => CreateContainer template=nas:t storage=local | vmid=101 storage=ssd password=secret
     ssh-public-keys=k>ssh_keys start bwlimit=9>limit_kib_s pool=lab ha-managed>ha hostname=web>values.hostname
 PUT ~vm/config cores=2 => ChangeGuest vmid=100 set.cores=2 | delete=net0,net1 revert=memory digest=abc force
@@ -231,7 +232,6 @@ async def test_contradictory_or_empty_selections_never_reach_the_daemon(monkeypa
         "POST ~/startall vms=web": "vms",
         "POST ~vm/move_disk disk=scsi0": "storage",
         "POST ~vm/move_disk disk=scsi0 storage=ssd target-vmid=101": "storage",
-        "POST ~/qemu archive=nas:a ha-managed=1": "ha-managed",
         "POST ~/delsnapshots snapshots=100": "snapshots",
         "DELETE ~/storage/nas/content/ssd:a": "volume",
         "POST /cluster/ha/nodes/beta/is-off confirm=gamma": "confirm",

@@ -24,10 +24,10 @@ qm move-disk 100 scsi0 nas -> POST ~/qemu/100/move_disk disk=scsi0 storage=nas
 qm set 100 --scsi1 a:0,import-from=/x -> POST ~/qemu/100/config scsi1=a:0,import-from=/x
 qm importdisk 100 /a,b nas --target-disk scsi1 ->
 qm importdisk 100 /a nas --target-disk ide0 --format raw -> POST ~/qemu/100/config ide0=nas:0,import-from=/a,format=raw
-qm create 100 --ha-managed --start -> POST /cluster/ha/resources sid=100 state=started
+qm create 100 --ha-managed --start -> POST ~/qemu ha-managed=True start=True vmid=100
 qm guest passwd 100 ann --crypted -> agent.set-password crypted=True password=typed username=ann vmid=100
 qm start 99 ->
-qmrestore nas:backup/a 100 --live-restore --ha-managed -> POST /cluster/ha/resources sid=100 state=started
+qmrestore nas:backup/a 100 --ha-managed -> POST ~/qemu archive=nas:backup/a ha-managed=True vmid=100
 pct restore 100 nas:backup/a -> POST ~/lxc ostemplate=nas:backup/a restore=True vmid=100
 pct create 100 nas:a --password - -> POST ~/lxc ostemplate=nas:a password=typed vmid=100
 pct stop 100 -> POST ~/lxc/100/status/stop

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
@@ -16,6 +17,7 @@ from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
 from cluster.node.access.volumes import may_read
+from cluster.node.availability.editor import Editor
 from cluster.node.backup import pruning
 from cluster.node.backup.assembly import Backups
 from cluster.node.backup.permissions import demand_backup, may_see_backups
@@ -49,6 +51,12 @@ def _may_read(rights: Rights, request: _ForBackup) -> None:
     demand_backup(rights, request.user, request.volume)
 
 
+def _may_restore(rights: Rights, request: requests.RestoreBackup) -> None:
+    _may_read(rights, request)
+    if request.ha:
+        rights.demand(request.user, "/", "Sys.Console")
+
+
 def _may_prune(rights: Rights, request: requests.Prune) -> None:
     if request.vmid is None:
         rights.demand(request.user, f"/storage/{request.storage}", "Datastore.Allocate")
@@ -70,6 +78,7 @@ class BackupHandlers:
     directory: Directory
     tasks: TaskRunner
     rights: Rights
+    ha: Editor
 
     @handles(requests.BackUp, _may_back_up)
     async def back_up(self, request: requests.BackUp) -> OptionalTask:
@@ -127,11 +136,12 @@ class BackupHandlers:
         subject = f"{request.vmid}@{storage}" if request.vmid else storage
         return {"upid": self.tasks.start("prunebackups", subject, request.user, work)}
 
-    @handles(requests.RestoreBackup, _may_read)
+    @handles(requests.RestoreBackup, _may_restore)
     async def restore(self, request: requests.RestoreBackup) -> requests.RestoreStarted:
         if request.type not in ("qemu", "lxc"):
             raise wrong_field("type", Message("must be qemu or lxc"))
-        upid, guest_id = await self.backups.restores.guest(request)
+        enable_ha = self._enable_ha if request.ha else None
+        upid, guest_id = await self.backups.restores.guest(request, enable_ha=enable_ha)
         return {"upid": upid, "vmid": guest_id}
 
     @handles(requests.RestoreDisk, _may_restore_disk)
@@ -153,6 +163,12 @@ class BackupHandlers:
     @handles(requests.RestoreTestScreenshot, require.on_guest("VM.Backup", "VM.Console"))
     async def screenshot(self, request: requests.RestoreTestScreenshot) -> requests.Screenshot:
         return self.backups.restore_tests.picture(request.vmid)
+
+    async def _enable_ha(self, sid: str, values: Mapping[str, str], user: str) -> None:
+        try:
+            await self.ha.change_resource(sid, values, user)  # of the guest that was overwritten
+        except NotFound:
+            await self.ha.add_resource(sid, values, user)
 
     def _check_options(self, request: requests.BackUp) -> None:
         """Pruning and stopping affect other users' backups."""

@@ -37,6 +37,7 @@ from cluster.node.guests import permissions
 from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.config.files import Found, Store, firewall_path, written
+from cluster.node.guests.lifecycle.activation import AddHaResource, enable
 from cluster.node.guests.lifecycle.provisioning import Claim
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.foreign_data import log_deletion
@@ -74,7 +75,9 @@ class Restores:
             )
         return backup
 
-    async def guest(self, request: RestoreBackup, lost: Collection[str] = ()) -> tuple[str, int]:
+    async def guest(
+        self, request: RestoreBackup, lost: Collection[str] = (), enable_ha: AddHaResource | None = None
+    ) -> tuple[str, int]:
         """Returns the task's UPID and the guest's ID. A guest that has `lost` volumes keeps all its other disks."""
         kind, user = Kind(request.type), request.user
         is_there = request.vmid in self._files.ids()
@@ -88,6 +91,8 @@ class Restores:
             key: value for key, value in (old.config.main if old else {}).items() if volume_in(key, value) not in lost
         }
         plan = self._restore_volumes.plan(backup, request.storage, request.values, before, unique=request.unique)
+        if enable_ha and plan.config.main.get("template") == "1":
+            raise Conflict(Message("A template cannot be managed by HA."))
         proposal = await self._admitted(request, plan, old)
         self._keep_uuid_apart(plan, request.vmid)
         target: Found | Claim
@@ -117,6 +122,9 @@ class Restores:
             elif request.start or request.live:
                 power = self._guests.power if kind is Kind.MACHINE else self._guests.containers.power
                 await power.power_on(task, guest_id)
+            if enable_ha:
+                sid = f"{'vm' if kind is Kind.MACHINE else 'ct'}:{guest_id}"
+                await enable(task, sid, enable_ha, is_started=request.start or request.live)
 
         type_ = "qmrestore" if kind is Kind.MACHINE else "vzrestore"
         return self._guests.operations.start(type_, guest_id, user, work), guest_id

@@ -110,7 +110,6 @@ async def current(call: Call, params: OfGuest) -> dict[str, Any]:
 
 async def create(call: Call, params: Any) -> str:
     if params.restore:
-        guest_settings.check_supported(params)
         return await guest_settings.restore(
             call, params, params.ostemplate, "lxc", ignore_errors=params.ignore_unpack_errors
         )

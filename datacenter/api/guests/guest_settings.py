@@ -164,14 +164,8 @@ class PendingRow(Row, kw_only=True):
     delete: int | UnsetType = UNSET
 
 
-def check_supported(params: Creation) -> None:
-    if params.ha_managed:
-        raise InvalidInput(HEADLINE, fields={"ha-managed": "is not supported: add the HA resource after the creation"})
-
-
 async def create(call: Call, params: Any) -> str:
     if params.archive:
-        check_supported(params)
         return await restore(call, params, params.archive, "qemu", live=params.live_restore)
     values = given(params)
     start = params.start or (params.live_restore and any("import-from=" in each for each in values.values()))
@@ -184,7 +178,7 @@ async def create(call: Call, params: Any) -> str:
 async def restore(call: Call, params: Any, archive: str, type_: str, **more: Any) -> str:
     request = RestoreBackup(
         archive, type_, params.vmid, given(params), params.storage or "", params.force, params.unique, params.start,
-        limit_kib_s=params.bwlimit, user=call.user, pool=params.pool or "", **more,
+        limit_kib_s=params.bwlimit, user=call.user, pool=params.pool or "", ha=params.ha_managed, **more,
     )  # fmt: skip
     return await begun(request)
 

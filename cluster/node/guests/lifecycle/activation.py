@@ -25,10 +25,13 @@ async def activate(
                 Message("The guest was created, but did not start, so HA is not enabled. {reason}", reason=reason)
             ) from None
         raise TaskFailed(Message("The guest was created, but did not start. {reason}", reason=reason)) from None
-    if add_ha_resource is None:
-        return
+    if add_ha_resource:
+        await enable(task, sid, add_ha_resource, is_started=start is not None)
+
+
+async def enable(task: Task, sid: str, add_ha_resource: AddHaResource, *, is_started: bool) -> None:
     try:
-        await add_ha_resource(sid, {"state": "started" if start else "stopped"}, task.user)
+        await add_ha_resource(sid, {"state": "started" if is_started else "stopped"}, task.user)
     except QuireError as error:
         reason = error.message
         raise TaskFailed(Message("The guest was created, but HA is not enabled. {reason}", reason=reason)) from None

@@ -34,7 +34,7 @@ def build_handlers(node: Services) -> list[object]:
         VolumeCopyHandlers(node.guests, node.forwarding.others),
         UploadHandlers(node.uploads, storages, volumes, node.forwarding, tasks),
         DownloadHandlers(node.options.name, node.downloads, registries, storages, tasks, rights),
-        BackupHandlers(backups, storages, guest_files, directory, tasks, rights),
+        BackupHandlers(backups, storages, guest_files, directory, tasks, rights, node.availability.editor),
         RepositoryHandlers(backups.repositories),
         JobHandlers(node.jobs, guest_files, rights, node.publisher.current),
         ReplicationHandlers(node.replication, node.local_store, guest_files, rights),
