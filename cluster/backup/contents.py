@@ -14,6 +14,7 @@ from cluster.guests.keys import Kind, is_drive, is_mount, series_of
 from cluster.guests.properties import is_true, parse_properties, render_properties, size_bytes
 from cluster.guests.restrictions import HARMLESS_LINES
 from cluster.guests.tags import DEFAULT_STYLE, TagStyle
+from cluster.guests.vm_disks import backed_up_disks, disks_of
 from cluster.guests.volume_ids import is_new
 from cluster.message import Message
 
@@ -40,7 +41,7 @@ def saved_disks(config: GuestConfig) -> dict[str, str]:
             if not volume.startswith("/")
             and (key == "rootfs" or is_true(parse_properties(config.main[key], "volume").get("backup")))
         }
-    return {key: given["file"] for key, given in _disks(config.main).items() if is_true(given.get("backup"), True)}
+    return backed_up_disks(config.main)
 
 
 def unrecovered(current: GuestConfig, saved: GuestConfig, lost: Collection[str]) -> Iterator[str]:
@@ -56,7 +57,7 @@ def unrecovered(current: GuestConfig, saved: GuestConfig, lost: Collection[str])
 
 
 def skipped_disks(config: GuestConfig) -> list[str]:
-    every = container.mounted(config.main) if config.kind is Kind.CONTAINER else _disks(config.main)
+    every = container.mounted(config.main) if config.kind is Kind.CONTAINER else disks_of(config.main)
     return sorted(every.keys() - saved_disks(config).keys())
 
 
@@ -101,7 +102,7 @@ def _unrestored(
     stored = saved_disks(saved).keys() if is_container else sizes.keys()
     for key in sorted(stored - created):
         yield Message("{key} is in the backup, but is not restored to a disk of its own.", key=key)
-    named = {*(container.mounted(saved.main) if is_container else _disks(saved.main))}
+    named = {*(container.mounted(saved.main) if is_container else disks_of(saved.main))}
     for key in sorted(named.union(each for each in saved.main if each.startswith("unused")) - stored):
         if key in created:
             yield Message("{key} is not in the backup and is created empty.", key=key)
@@ -170,9 +171,9 @@ def _of_machine(
         elif cloud_init.is_disc(volume):
             del values[key]
             wishes.append(read_wish(key, f"{storage_for(volume.partition(':')[0])}:cloudinit"))
-        elif key in _disks(values) and key in before:
+        elif key in disks_of(values) and key in before:
             values[key] = before[key]
-        elif key in _disks(values):
+        elif key in disks_of(values):
             del values[key]
     config.main = values
     return wishes
@@ -237,13 +238,4 @@ def _plain(values: Values) -> Values:
         key: value
         for key, value in values.items()
         if key not in _OF_ITS_STATE and not key.startswith(("unused", "unfinished", "vmstate-"))
-    }
-
-
-def _disks(values: Values) -> dict[str, dict[str, str]]:
-    drives = {key: parse_properties(value, "file") for key, value in sorted(values.items()) if is_drive(key)}
-    return {
-        key: given
-        for key, given in drives.items()
-        if "file" in given and given.get("media") != "cdrom" and not cloud_init.is_disc(given["file"])
     }

@@ -47,6 +47,7 @@ class Dated:
     ctime: int
     protected: bool = False
     shift_s: int = 0
+    damaged: bool = False
 
 
 def read_retention(text: str) -> Retention:
@@ -86,12 +87,18 @@ def marks(
 
 def survivors(backups: list[Dated], retention: Retention, zone: tzinfo | None, now_s: float) -> set[str]:
     """The names that the retention keeps by their written dates or by their corrected dates: either may be the wrong
-    ones. A date in the future is neither counted nor removed."""
+    ones. A date in the future is neither counted nor removed.
+
+    A damaged backup displaces no whole one. It stays as long as it would if it were whole, because it may have the
+    only recent copy of some data, or still be arriving."""
     latest_s, kept = now_s + CLOCK_SKEW_S, set[str]()
     corrected = [replace(each, ctime=max(each.ctime + each.shift_s, 0)) for each in backups]
     for dated in (backups, corrected):
         kept |= {each.name for each in dated if each.ctime > latest_s}
-        kept |= kept_by([each for each in dated if each.ctime <= latest_s], retention, zone).keys()
+        past = [each for each in dated if each.ctime <= latest_s]
+        kept |= kept_by([each for each in past if not each.damaged], retention, zone).keys()
+        if damaged := {each.name for each in past if each.damaged}:
+            kept |= damaged & kept_by(past, retention, zone).keys()
     return kept
 
 

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import os
 import sys
+from collections.abc import Callable, Iterable
 from functools import partial
 
 from cluster.cli import volume_streams
@@ -13,7 +14,7 @@ from cluster.cli.endpoints import NODE, ApiCommands, Invocation, as_lines, as_ta
 from cluster.cli.input_files import read_file
 from cluster.cli.output import OUTPUT, present, print_result
 from cluster.cli.storage_output import prune_lines, status_lines, volume_lines
-from cluster.cli.terminal import printable
+from cluster.cli.terminal import print_error, printable
 from cluster.cli.web_api import WebApi
 from cluster.control.blocking import BlockingClient
 from cluster.errors import InvalidInput, NotFound
@@ -51,6 +52,14 @@ def show_status(call: Invocation) -> None:
     present(rows, call.values, status_lines(rows))
 
 
+def list_volumes(lines: Callable[[list[Values]], Iterable[str]], call: Invocation) -> None:
+    """Damaged backups are reported on standard error, because scripts parse the columns."""
+    present(rows := call.request(), call.values, lines(rows))
+    for row in rows:
+        if "damaged" in row:
+            print_error(f"{row['volid']}: {row['damaged']}")
+
+
 def free(call: Invocation) -> int:
     call.parameters["storage"] = call.parameters.get("storage") or _split(call.parameters["volume"])[0]
     return call.run()
@@ -60,7 +69,8 @@ def prune(call: Invocation) -> int | None:
     if keep := ",".join(f"{name}={value:d}" for name, value in call.values.items() if name.startswith("keep-")):
         call.parameters["prune-backups"] = keep
     if call.values.get("dry-run"):
-        return as_lines(prune_lines)(call._replace(endpoint=f"GET {STORAGE}/prunebackups"))
+        list_volumes(prune_lines, call._replace(endpoint=f"GET {STORAGE}/prunebackups"))
+        return None
     return call.run()
 
 
@@ -78,7 +88,7 @@ COMMANDS.derive("add <type> <storage>", "POST /storage", configure, *OUTPUT, bar
 COMMANDS.derive("set <storage>", "PUT /storage/{storage}", configure, *OUTPUT, bare_flags=True)
 COMMANDS.derive("remove <storage>", "DELETE /storage/{storage}", as_table(), *OUTPUT, bare_flags=True)
 COMMANDS.derive("status", f"GET {NODE}/storage", show_status, FORMAT)
-COMMANDS.derive("list <storage>", f"GET {CONTENT}", as_lines(volume_lines), FORMAT, without="references")
+COMMANDS.derive("list <storage>", f"GET {CONTENT}", partial(list_volumes, volume_lines), FORMAT, without="references")
 COMMANDS.derive(
     "alloc <storage> <vmid> <filename> <size>",
     f"POST {CONTENT}",

@@ -83,6 +83,7 @@ class PruneMark(TypedDict):
     type: str
     mark: Literal["keep", "remove", "protected", "renamed"]
     vmid: NotRequired[int]
+    damaged: NotRequired[str]
 
 
 class PlanPruning(Request[list[PruneMark]], tag="backup.plan-pruning"):

@@ -157,6 +157,7 @@ class VolumeRow(TypedDict):
     notes: NotRequired[str]
     protected: NotRequired[bool]
     kind: NotRequired[str]
+    damaged: NotRequired[str]
     unreferenced: NotRequired[bool]
 
 

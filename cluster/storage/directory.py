@@ -16,6 +16,7 @@ import shutil
 import tempfile
 import time
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -35,6 +36,7 @@ from cluster.storage import (
     small_qcow2,
     untrusted,
 )
+from cluster.storage.backups.damage import damage_of, log_path
 from cluster.storage.definition import Storage
 from cluster.storage.file_systems import run
 from cluster.storage.headers import HEAD_BYTES, read_head
@@ -45,6 +47,7 @@ IMAGE_MODE, BASE_MODE = 0o640, 0o440
 NO_SNAPSHOTS = Message("This disk cannot have snapshots: its format is not qcow2.")
 NOTES_BYTES_MAX = 64 << 10
 SNIPPET_BYTES_MAX = 1 << 20
+THOROUGH_S = 2.0  # of a listing; older backups are then checked only by the names and sizes of their files
 FICLONE = 0x40049409  # linux/fs.h
 _BESIDE_A_BACKUP = (".notes", ".protected")
 
@@ -64,7 +67,15 @@ class DirectoryVolumes:
         for kind in wanted:
             if kind not in ("images", "rootdir"):
                 found += (one for one in self._files(kind) if guest is None or one.guest == guest)
-        return sorted(found, key=lambda one: one.name)
+        until_s = time.monotonic() + THOROUGH_S
+        newest_first = sorted(found, key=lambda one: -one.made_s)
+        checked = (self._checked(one, thorough=time.monotonic() < until_s) for one in newest_first)
+        return sorted(checked, key=lambda one: one.name)
+
+    def _checked(self, volume: Volume, *, thorough: bool) -> Volume:
+        if volume.content != "backup" or not (damage := damage_of(self._path(volume.name), thorough=thorough)):
+            return volume
+        return replace(volume, damaged=damage)
 
     def look(self, name: str) -> tuple[Volume, str]:
         place, path = names.place_of(name), self._path(name)
@@ -76,7 +87,7 @@ class DirectoryVolumes:
             found = _image(name, path, status, place.format, place.guest)
         else:
             found = _file(name, path, status, place, notes=_notes)
-        return found, str(path)
+        return self._checked(found, thorough=True), str(path)
 
     def attach(self, name: str, snapshot: str = "", device: bool = False) -> Source:
         volume, path = self.look(name)
@@ -327,7 +338,7 @@ class DirectoryVolumes:
                 path.parent.rmdir()
         elif place.content == "backup":
             beside = [path.with_name(path.name + end) for end in _BESIDE_A_BACKUP]
-            for each in (*beside, path.with_name(path.name.removesuffix(f".{place.format}") + ".log")):
+            for each in (*beside, log_path(path)):
                 each.unlink(missing_ok=True)
 
     def _clone_of(self, place: Place) -> str:

@@ -22,7 +22,8 @@ UNKNOWN = -1  # the `used` of a listed volume, if it would take long to find out
 @dataclass(frozen=True, slots=True)
 class Volume:
     """`size` is what a guest sees, `used` what it takes, both in bytes; `parent` is the file that a linked clone is
-    made over, as written in it. The rest is of backups: `kind` of the guest, the first line of the notes."""
+    made over, as written in it. The rest is of backups: `kind` of the guest, the first line of the notes, and
+    in `damaged` why it cannot be restored."""
 
     name: str
     content: str
@@ -35,6 +36,7 @@ class Volume:
     notes: str = ""
     protected: bool = False
     kind: str = ""
+    damaged: str = ""
 
 
 class Volumes(Protocol):

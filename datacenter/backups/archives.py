@@ -36,6 +36,7 @@ _OWNER = re.compile(r"vzdump-[a-z]+-([0-9]+)-")
 _DISK = re.compile(r"(?m)^((?:ide|sata|scsi|virtio|efidisk|tpmstate)[0-9]+): (?!.*(?:media=cdrom|backup=0))(.*)$")
 _NEW = ("new", _("New guest, with new MAC addresses"))
 _OVER = ("over", _("Overwrite the existing guest (its current data is lost)"))
+_DAMAGED = _("A damaged backup cannot be restored. Its intact disks and files still can.")
 _FORMER = ("former", _("Original guest ID"))
 
 
@@ -88,6 +89,8 @@ def _row(told: Values, guest: Values | None, privs: Privileges) -> dict[str, Any
         "place": told["storage"] if len(told["nodes"]) > 1 else f"{told['storage']} ({node})",
     }  # fmt: skip
     restore, *menu = (_button(action, privs, row) for action in ACTIONS if action.applies(row))
+    if damaged := told.get("damaged", ""):
+        restore |= {"allowed": False, "action": restore["action"] | {"guard": {"reason": _DAMAGED}}}
     return row | {
         "guest": guest_cell(row["vmid"], guest["name"], "backup", row["type"])
         if guest
@@ -96,7 +99,8 @@ def _row(told: Values, guest: Values | None, privs: Privileges) -> dict[str, Any
             "template": "backups/_marks.html",
             "notes": row["notes"],
             "protected": row["protected"],
-            "proven": bool(proof and proof["volid"] == row["volume"]),
+            "proven": bool(proof and proof["volid"] == row["volume"] and not damaged),
+            "damaged": damaged,
         },
         "actions": {
             "template": "backups/_actions.html",

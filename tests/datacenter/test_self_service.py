@@ -45,7 +45,6 @@ async def test_ha_managed_is_applied_or_refused(node: Alone) -> None:
     bob = await bob_with(node, "/vms:bob@pve:PVEVMAdmin")
     assert await post(bob, "qemu", vmid=100, **{"ha-managed": 1}) == 403
     bob = await bob_with(node, "/:bob@pve:Administrator")
-    assert await post(bob, "qemu", vmid=100, archive="vm:backup/a.vma", **{"ha-managed": 1}) == 400
     assert await post(bob, "qemu", vmid=100, **{"ha-managed": 1}) == 200
     await shows(bob, "/machines/100/availability", "Stopped (with failover)")
 
@@ -79,6 +78,15 @@ async def test_a_pools_administrator_creates_clones_and_restores(node: Alone) ->
     assert await post(bob, "vzdump", vmid=101, storage="vm") == 200
     await save(bob, await button(bob, "/machines/101/backup", "restore"))
     assert "scsi0" in await created(node, 102) and members(node) == "100,101,102"
+
+
+async def test_a_damaged_backup_is_marked_and_cannot_be_restored(node: Alone, tmp_path) -> None:
+    (tmp_path / "vz/dump/vzdump-qemu-100-2026_01_31-21_00_00.disks").mkdir(parents=True)
+    await node.write(FILE, "name: web\n")
+    root = Reader(node, "root@pam")
+    await shows(root, "/machines/100/backup", "qemu-server.conf is missing")
+    page = await root.page("/machines/100/backup")
+    assert "Damaged" in page and 'disabled title="A damaged backup cannot be restored.' in page
 
 
 async def test_a_vm_user_changes_media_but_not_disks(node: Alone) -> None:

@@ -9,6 +9,7 @@ import contextlib
 import hashlib
 import os
 import shutil
+import time
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
@@ -17,13 +18,15 @@ from cluster.backup.archives import layers, tars, vma_files
 from cluster.errors import Conflict, NotFound, TaskFailed
 from cluster.message import Message
 from cluster.storage import durable, names
+from cluster.storage.backups import chains, damage, manifest
 from cluster.storage.definition import Storage
 from cluster.storage.drivers import volumes_of
 from cluster.storage.durable import flush
 from cluster.storage.progress import Listener
 
-SETTINGS = {"config": "qemu-server.conf", "firewall": "qemu-server.fw"}
+SETTINGS = {"config": damage.CONFIG, "firewall": damage.FIREWALL}
 FOLDER_MODE = 0o711  # QEMU's account passes through while a machine runs from its backup
+EMPTY_S = 86400  # a newer empty backup may be a copy that is arriving
 Rows = list[dict[str, Any]]
 Texts = list[str]
 
@@ -37,6 +40,12 @@ class DirectoryArchives:
     def list(self, guest: int | None = None) -> Rows:
         return [asdict(each) for each in self._volumes.list("backup", guest)]
 
+    def verified(self, guest: int | None = None) -> Rows:
+        """As `list`, which checks thoroughly only as long as a client would wait."""
+        return [
+            each | {"damaged": damage.damage_of(self._path(each["name"]), thorough=True)} for each in self.list(guest)
+        ]
+
     def free(self, name: str) -> None:
         self._volumes.free(name)
 
@@ -44,8 +53,7 @@ class DirectoryArchives:
         self._volumes.describe(name, notes, protected)
 
     def keep_log(self, name: str, lines: Texts) -> None:
-        place = names.place_of(name)
-        (self._folder / f"{place.file.removesuffix(place.format)}log").write_text("".join(f"{one}\n" for one in lines))
+        damage.log_path(self._path(name)).write_text("".join(f"{one}\n" for one in lines))
 
     def prepare(self, guest: int) -> str:
         """Returns the directory."""
@@ -55,7 +63,15 @@ class DirectoryArchives:
             durable.make_directory(self._folder)
             self._folder.chmod(0o755)
         self.tidy(guest)
+        self._remove_emptied(guest)
         return str(self._folder)
+
+    def _remove_emptied(self, guest: int) -> None:
+        """A clean-up that deletes only files leaves the directory of each backup."""
+        for backup in self._folder.glob(f"vzdump-qemu-{guest}-*.disks"):
+            with contextlib.suppress(OSError):  # it is not empty
+                if backup.stat().st_mtime < time.time() - EMPTY_S and not os.path.exists(f"{backup}.protected"):
+                    backup.rmdir()
 
     def tidy(self, guest: int) -> None:
         for left in self._folder.glob(f".vzdump-*-{guest}-*.partial"):
@@ -76,9 +92,12 @@ class DirectoryArchives:
                 self._progress((number + share) / len(disks))
 
             made[disk["key"]] = layers.save(folder, disk, compress, limit_kib_s, progress, workers)
-        for path in (*made.values(), *folder.glob("qemu-server.*")):
+        for key, top in made.items():  # a clean-up may have deleted a layer meanwhile
+            chains.checked(folder, key, chains.heights([top.name])[key], None, thorough=False)
+        for path in (*made.values(), *folder.glob("qemu-server.*"), manifest.write(folder)):
             path.chmod(0o400)
             flush(path)
+        _renew(folder)
         size, written = (sum(one.stat().st_size for one in each) for each in (folder.iterdir(), made.values()))
         folder.chmod(FOLDER_MODE)
         self._publish(name)
@@ -97,12 +116,14 @@ class DirectoryArchives:
         self._publish(name)
         return {"size": size, "written": size}
 
-    def settings(self, name: str) -> dict[str, Any]:
-        """Returns `type`, `config`, `firewall`, the `sizes` of a VM's disks by key, and the backup's `size`."""
-        return settings_of(self._there(name)) | {"size": self._volumes.look(name)[0].size}
+    def settings(self, name: str, disks: Texts | None = None) -> dict[str, Any]:
+        """Returns `type`, `config`, `firewall`, the `sizes` of a VM's disks by key, and the backup's `size`.
+
+        Raises TaskFailed for a damaged backup; with `disks`, only if the config or one of these is damaged."""
+        return settings_of(self._there(name), disks) | {"size": self._volumes.look(name)[0].size}
 
     def restore_disk(self, name: str, key: str, target: str, format: str, limit_kib_s: int) -> None:
-        layers.restore(layers.layers_of(self._there(name), key), target, format, limit_kib_s, self._progress)
+        layers.restore(chains.layers_of(self._there(name), key), target, format, limit_kib_s, self._progress)
 
     def restore_vma(self, name: str, targets: dict[str, Texts], limit_kib_s: int) -> None:
         vma_files.restore(self._there(name), targets, limit_kib_s, self._progress)
@@ -132,14 +153,13 @@ class DirectoryArchives:
             lent.mkdir()
             lent.chmod(FOLDER_MODE)
             for key in targets:
-                for layer in layers.layers_of(path, key):
-                    os.link(layer, lent / layer.name)
+                layers.link(chains.layers_of(path, key), lent)
         except OSError:
             self.end_loan(guest)
             return False
         flush(lent, self._folder)
         for key, target in targets.items():
-            layers.lay_under(layers.layers_of(lent, key), target)
+            layers.lay_under(chains.layers_of(lent, key), target)
         return True
 
     def take_in(self, guest: int, key: str, target: str) -> None:
@@ -149,8 +169,8 @@ class DirectoryArchives:
         incomplete image can look standalone. Attaching the chain again does not change a complete one."""
         if not (lent := self._lent(guest)).is_dir():
             raise TaskFailed(Message("The restore needs {path}. Check that its storage is mounted.", path=str(lent)))
-        if key in layers.keys_in(lent):
-            layers.lay_under(layers.layers_of(lent, key), target)
+        if key in chains.keys_in(lent):
+            layers.lay_under(chains.layers_of(lent, key), target)
         layers.take_in(target)
 
     def check_taken_in(self, targets: dict[str, str]) -> None:
@@ -173,15 +193,15 @@ class DirectoryArchives:
         except NotFound:
             return None
         if top and archive.is_dir():
-            if top not in layers.keys_in(archive):
+            if top not in chains.keys_in(archive):
                 raise NotFound(Message("The backup has no file or folder {path}.", path=f"/{top}"))
-            layers.layers_of(archive, top)
+            chains.layers_of(archive, top)
         return {"version": version_of(archive), "folder": str(archive) if archive.is_dir() else ""}
 
     def files(self, name: str, path: str, cache: str) -> Rows:
         """Lists a directory of a container, or the disks of a VM. `cache` is a directory on the node."""
         if (archive := self._browsable(name)).is_dir():
-            return [{"name": key, "type": "v"} for key in layers.keys_in(archive)]
+            return [{"name": key, "type": "v"} for key in chains.keys_in(archive)]
         return tars.listing(archive, Path(cache, version_of(archive)), path)
 
     def extract(self, name: str, path: str, cache: str, target: str) -> bool:
@@ -189,6 +209,9 @@ class DirectoryArchives:
         archive = self._browsable(name)
         with open(target, "wb") as file:
             return tars.extract(archive, Path(cache, version_of(archive)), path, file)
+
+    def _path(self, name: str) -> Path:
+        return self._folder / names.place_of(name).file
 
     def _partial(self, name: str) -> Path:
         return self._folder / f".{names.place_of(name).file}.partial"
@@ -199,7 +222,7 @@ class DirectoryArchives:
     def _publish(self, name: str) -> None:
         flush(self._partial(name))
         try:
-            durable.rename(self._partial(name), self._folder / names.place_of(name).file)
+            durable.rename(self._partial(name), self._path(name))
         except FileExistsError:
             raise Conflict(f"The backup {self._storage.name}:{name} already exists. Try again.") from None
 
@@ -209,31 +232,39 @@ class DirectoryArchives:
         return self._there(name)
 
     def _there(self, name: str) -> Path:
-        return Path(self._volumes.look(name)[1])
+        if not (path := self._path(name)).exists():
+            raise NotFound(f"volume '{self._storage.name}:{name}' does not exist")
+        return path
 
 
-def settings_of(path: Path) -> dict[str, Any]:
+def settings_of(path: Path, disks: Texts | None = None) -> dict[str, Any]:
+    found = damage.check(path, disks)
     if names.is_vma(path.name):
         return vma_files.settings(path)
     if not path.is_dir():
         return {"type": "lxc", "sizes": {}, **tars.settings(path)}
-    sizes = {key: layers.size_of(layers.layers_of(path, key)) for key in layers.keys_in(path)}
-    return {"type": "qemu", "sizes": sizes, **{part: _text(path / file) for part, file in SETTINGS.items()}}
+    texts = {part: manifest.read_text(path / file) or "" for part, file in SETTINGS.items()}
+    return {"type": "qemu", "sizes": {key: layers.size_of(chain) for key, chain in found.items()}, **texts}
 
 
 def version_of(archive: Path) -> str:
-    """Changes when the backup is replaced."""
-    files = sorted(archive.glob("*.qcow2")) if archive.is_dir() else [archive]
-    facts = [(each, (status := each.stat()).st_size, status.st_mtime_ns) for each in files]
+    """Changes when the backup is replaced. A layer's time does not count, because later backups renew it."""
+    files = sorted(archive.iterdir()) if archive.is_dir() else [archive]
+    facts = [
+        (each, (status := each.lstat()).st_size, status.st_ino if each.suffix == ".qcow2" else status.st_mtime_ns)
+        for each in files
+    ]
     return hashlib.sha256(repr(facts).encode()).hexdigest()
 
 
-def _text(path: Path) -> str:
-    if path.is_symlink():
-        raise TaskFailed(f"The backup is damaged: {path.name} is a symbolic link.")
-    with contextlib.suppress(FileNotFoundError), path.open(errors="replace") as file:
-        return file.read(tars.SETTINGS_BYTES_MAX)
-    return ""
+def _renew(folder: Path) -> None:
+    """Gives all files the time of the backup's end, as a single archive has, so that none expires before the others."""
+    os.utime(folder)
+    now_ns = folder.stat().st_mtime_ns  # by the file server's clock
+    for file in folder.iterdir():
+        with contextlib.suppress(PermissionError):  # some shares only allow setting the current time
+            os.utime(file)
+            os.utime(file, ns=(now_ns, now_ns))
 
 
 def _remove(path: Path) -> None:

@@ -9,87 +9,31 @@ from __future__ import annotations
 import json
 import os
 import re
-import struct
 import subprocess
 import time
 from collections.abc import Iterator, Mapping
-from itertools import count, takewhile
 from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives.request_sizes import LOCAL_WORKERS, WORKERS, WORKERS_MAX, is_local, split
 from cluster.errors import TaskFailed
-from cluster.message import Message
 from cluster.process.blocking import output
 from cluster.process.streaming import running
-from cluster.storage import images, truncation, untrusted
+from cluster.storage import images, untrusted
+from cluster.storage.backups import manifest
+from cluster.storage.backups.chains import head_of, layers_of
 from cluster.storage.durable import flush
-from cluster.storage.headers import HEAD_BYTES, Head, read_head
 from cluster.storage.images import INTO_NEW_VOLUME, limited
 from cluster.storage.progress import Listener
 
 LAYERS_MAX = 32
 READ_BYTES, BATCH_BYTES, BATCH_READS = 8 << 20, 256 << 20, 2000
-_FIRST = re.compile(r"([a-z]+[0-9]+)\.0\.qcow2")
-_REFCOUNTS = struct.Struct(">4xI12xI24xQI36xI")  # version, cluster bits, table offset, table clusters, refcount order
-_REFCOUNT_TABLE_BYTES_MAX = 8 << 20  # QEMU's limit
 _PERCENT = re.compile(rb"\(([0-9.]+)/100%\)")
 
 
-def keys_in(folder: Path) -> list[str]:
-    return sorted(found[1] for name in os.listdir(folder) if (found := _FIRST.fullmatch(name)))
-
-
-def layers_of(folder: Path, key: str) -> list[Path]:
-    """The lowest first. Raises TaskFailed if one is missing or truncated, or needs a file that is not the one below."""
-    found = list(takewhile(Path.is_file, (folder / f"{key}.{number}.qcow2" for number in count())))
-    if not found or len(found) != sum(name.startswith(f"{key}.") for name in os.listdir(folder)):
-        raise TaskFailed(Message("The backup is damaged: a file of {key} is missing.", key=key))
-    for below, layer in zip(["", *(each.name for each in found)], found, strict=False):
-        head = None if layer.is_symlink() else _head(layer)
-        if head is None or (head.parent, head.leans) != (below, bool(below)) or head.has_data_file:
-            raise TaskFailed(Message("The backup is damaged: {name} failed verification.", name=layer.name))
-        if _is_truncated(layer):
-            raise TaskFailed(Message("The backup is damaged: {name} is truncated. Copy it again.", name=layer.name))
-    return found
-
-
-def _is_truncated(layer: Path) -> bool:
-    """QEMU reads clusters beyond the end of the file as zeros. `qemu-img check` would read all metadata, while the last
-    refcount block is enough to find the last cluster in use."""
-    with layer.open("rb") as file:
-        length, start = os.fstat(file.fileno()).st_size, file.read(_REFCOUNTS.size).ljust(_REFCOUNTS.size, b"\0")
-        version, bits, table_at, clusters, order = _REFCOUNTS.unpack(start)
-        order = order if version >= 3 else 4
-        if not 9 <= bits <= 21 or order > 6:  # QEMU refuses the image
-            return False
-        # Each concurrent write of a backup may have been in another table.
-        if length % (1 << bits) and truncation.qcow2_lacks_data(
-            truncation.Region(file.fileno(), 0, length), WORKERS_MAX
-        ):
-            return True
-
-        def used_part(offset: int, size: int) -> bytes | None:
-            return os.pread(file.fileno(), size, offset).rstrip(b"\0") if offset + size <= length else None
-
-        table = used_part(table_at, min(clusters << bits, _REFCOUNT_TABLE_BYTES_MAX))
-        if not table:
-            return table is None
-        index = (len(table) - 1) // 8
-        if (block := used_part(int.from_bytes(table[index * 8 :].ljust(8, b"\0")), 1 << bits)) is None:
-            return True
-    last_cluster = (((index << bits) + len(block) - 1) * 8) >> order
-    return bool(last_cluster << bits >= length)
-
-
 def size_of(layers: list[Path]) -> int:
-    head = _head(layers[-1])
+    head = head_of(layers[-1])
     return head.size if head else 0
-
-
-def _head(image: Path) -> Head | None:
-    with image.open("rb") as file:
-        return read_head("qcow2", file.read(HEAD_BYTES))
 
 
 def described(layers: list[Path]) -> dict[str, Any]:
@@ -155,6 +99,13 @@ def restore(layers: list[Path], target: str, format: str, limit_kib_s: int, prog
     flush(Path(target))
 
 
+def link(layers: list[Path], folder: Path) -> None:
+    """Links share one modification time. It must be that of the latest use, or a clean-up by age would delete them."""
+    for layer in layers:
+        os.utime(layer)
+        os.link(layer, folder / layer.name)
+
+
 def has_clusters(target: str) -> bool:
     """For a new qcow2 image. A preallocated cluster would hide the data of a backing chain."""
     extents = json.loads(output("qemu-img", "map", "-f", "qcow2", "--output=json", "--", target))
@@ -162,7 +113,7 @@ def has_clusters(target: str) -> bool:
 
 
 def has_parent(target: str) -> bool:
-    head = _head(Path(target))
+    head = head_of(Path(target))
     return head is not None and bool(head.parent)
 
 
@@ -174,7 +125,7 @@ def lay_under(layers: list[Path], target: str) -> None:
 
 def take_in(target: str) -> None:
     """Copies the backing chain into such an image, which is then standalone."""
-    head = _head(Path(target))
+    head = head_of(Path(target))
     if head is not None and head.parent:
         top = Path(head.parent)
         layers = layers_of(top.parent, top.name.partition(".")[0])
@@ -227,15 +178,16 @@ def _changed(disk: Mapping[str, Any]) -> tuple[int, list[tuple[int, int]]]:
 def _linked(folder: Path, base: str, key: str, size: int) -> list[Path]:
     """Links the layers of the backup `base` into `folder`. Returns none if a full backup is due."""
     try:
+        if manifest.read(folder.with_name(base)) is None:  # its last layer may be lost, and with it those changes
+            return []
         layers = layers_of(folder.with_name(base), key)
         first, *later = (each.stat().st_size for each in layers)
         if size_of(layers) != size or len(layers) >= LAYERS_MAX or sum(later) > first:
             return []
-        for layer in layers:
-            os.link(layer, folder / layer.name)
+        link(layers, folder)
     except (OSError, TaskFailed):  # it was removed a moment ago, is damaged, or the storage has no links
-        for link in folder.glob(f"{key}.*"):
-            link.unlink()
+        for linked in folder.glob(f"{key}.*"):
+            linked.unlink()
         return []
     return layers
 

@@ -9,7 +9,7 @@ import time
 from pathlib import Path
 from typing import Any
 
-from cluster.backup.archives.directory import DirectoryArchives, Texts, settings_of
+from cluster.backup.archives.directory import DirectoryArchives, Rows, Texts, settings_of
 from cluster.storage import names
 from cluster.storage.definition import Storage
 from cluster.storage.progress import Listener
@@ -30,10 +30,14 @@ class ResticArchives(DirectoryArchives):
         self._restic.check_identity()
         return folder
 
-    def settings(self, name: str) -> dict[str, Any]:
+    def settings(self, name: str, disks: Texts | None = None) -> dict[str, Any]:
         return dict(
             json.loads(self._restic.run("dump", "--no-lock", self._restic.snapshot(name)["id"], f"/{SETTINGS}"))
         )
+
+    def verified(self, guest: int | None = None) -> Rows:
+        """A backup is checked before its upload, and restic has its own checksums."""
+        return self.list(guest)
 
     def lend(self, name: str, guest: int, targets: dict[str, str]) -> bool:
         return False

@@ -31,6 +31,8 @@ class SimulatedArchives:
     def list(self, guest: int | None = None) -> Rows:
         return [asdict(each) for each in self._volumes.list("backup", guest)]
 
+    verified = list
+
     def prepare(self, guest: int) -> str:
         return names.folder_of(self._volumes.storage, "backup")
 
@@ -42,7 +44,7 @@ class SimulatedArchives:
     def write_container(self, name: str, texts: dict[str, str], **_how: Any) -> Any:
         return self._keep(name, texts, {}, disk_size(parse(texts["config"].encode(), Kind.CONTAINER).main["rootfs"]))
 
-    def settings(self, name: str) -> Any:
+    def settings(self, name: str, **_how: Any) -> Any:
         self._volumes.look(name)
         return json.loads(self._volumes.texts[name])
 

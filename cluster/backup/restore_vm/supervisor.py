@@ -26,6 +26,7 @@ from cluster.hypervisor.kvm import runs_guests
 from cluster.message import Message
 from cluster.process.blocking import output
 from cluster.storage import os_errors
+from cluster.storage.backups import chains
 from cluster.storage.confinement import confined
 
 AGENT = "cluster.backup.restore_vm.guest.agent"
@@ -38,11 +39,11 @@ def start(channel: int, backup: Path, version: str, scratch: str) -> subprocess.
         raise Unavailable(Message("File restore from a VM's backup needs an x86-64 node."))
     program = initramfs.program("qemu-system-x86_64", "qemu-system-x86")
     kernel = kernels.find(kernels.ROOTS, os.uname().release)
-    chains = {}
-    for key in layers.keys_in(backup):
+    disks = {}
+    for key in chains.keys_in(backup):
         with contextlib.suppress(TaskFailed):  # reported when that disk is browsed
-            chains[key] = layers.layers_of(backup, key)
-    descriptors = {key: _open_with_overlay(chain, scratch) for key, chain in chains.items()}
+            disks[key] = chains.layers_of(backup, key)
+    descriptors = {key: _open_with_overlay(chain, scratch) for key, chain in disks.items()}
     if version_of(backup) != version:
         raise Changed(Message("The backup changed while it was being read."))
     with open(root := _temporary(scratch), "wb", closefd=False) as file:

@@ -107,7 +107,7 @@ class BackupHandlers:
     @handles(requests.BackupSettings, _may_read)
     async def config(self, request: requests.BackupSettings) -> str:
         storage, name = self.backups.archives.locate(request.volume)
-        return str((await self.backups.archives.look(storage, "settings", name=name))["config"])
+        return str((await self.backups.archives.look(storage, "settings", name=name, disks=[]))["config"])
 
     @handles(requests.PlanPruning, may_view)
     async def plan_pruning(self, request: requests.PlanPruning) -> list[requests.PruneMark]:
@@ -119,6 +119,8 @@ class BackupHandlers:
                 row = requests.PruneMark(
                     volid=f"{storage}:{name}", ctime=backup["made_s"], type=kind or "unknown", mark=backup["mark"]
                 )
+                if backup["damaged"]:
+                    row["damaged"] = backup["damaged"]
                 rows.append(row | {"vmid": backup["guest"]} if backup["guest"] else row)
         return rows
 
@@ -129,7 +131,7 @@ class BackupHandlers:
 
         async def work(task: Task) -> None:
             with self.backups.archives.open(storage) as archive:
-                backups = await archive.do("list", guest=request.vmid)
+                backups = await archive.do("verified", guest=request.vmid)
                 selected = [each for each in backups if request.type in ("", each["kind"])]
                 await pruning.prune(task, archive, self.backups.records, self.backups.ages, selected, keep)
 

@@ -124,7 +124,8 @@ class MissingDiskHandlers:
         absent = {guest_id: rest for guest_id, each in needed.items() if (rest := local.lacking(each))}
         with_backups = [each.name for each in self.storages.enabled() if absent and "backup" in each.content]
         backups = (await self._contents(with_backups, "backup")).volumes
-        by_age = sorted(backups.items(), key=lambda each: each[1]["made_s"])
+        whole = (each for each in backups.items() if not each[1]["damaged"])
+        by_age = sorted(whole, key=lambda each: each[1]["made_s"])
         newest = {(each["guest"], each["kind"]): (volume, each["made_s"]) for volume, each in by_age}
         files, rows = self.guests.files, list[GuestWithoutDisks]()
         for guest_id, volumes in absent.items():

@@ -30,7 +30,14 @@ def marked(ages: Ages, storage: str, backups: Rows, keep: str) -> Rows:
     for guest_id in {each["guest"] for each in backups}:
         shifts_s |= ages.shifts_s(_scope(storage, guest_id))
     dated = (
-        retention.Dated(each["name"], _group(each), each["made_s"], each["protected"], shifts_s.get(each["name"], 0))
+        retention.Dated(
+            each["name"],
+            _group(each),
+            each["made_s"],
+            each["protected"],
+            shifts_s.get(each["name"], 0),
+            bool(each["damaged"]),
+        )
         for each in backups
     )
     marks = retention.marks(dated, retention.read_retention(keep), None, time.time())
@@ -43,6 +50,9 @@ async def prune(
     """`spared` are the backups just created, which are kept even if another node's clock has dated a later one."""
     rows = marked(ages, archive.storage.name, backups, keep)
     names = [each["name"] for each in rows if each["mark"] == "remove" and each["name"] not in spared]
+    for each in rows:
+        if each["damaged"]:
+            task.log(f"{place_of(each['name']).file} does not count for the retention. {each['damaged']}")
     if archive.is_restic and names:
         names = await archive.do("remove", lambda _: task.log(WAITING), volumes=names)
     for name in names:
@@ -57,18 +67,19 @@ async def prune_after(
 ) -> None:
     """Prune the backups of the guests that have these new ones."""
     guests = {backed_up(place_of(each).file)[:2] for each in created}
-    listed = await archive.do("list", guest=next(iter(guests))[0] if len(guests) == 1 else None)
+    listed = await archive.do("verified", guest=next(iter(guests))[0] if len(guests) == 1 else None)
     selected = [each for each in listed if (each["guest"], each["kind"]) in guests]
     await prune(task, archive, records, ages, selected, keep, created)
 
 
 async def forget(task: Task, archive: Archive, records: Records, name: str) -> None:
-    """If the guest's record names the removed backup, points it to the newest remaining one on that storage."""
+    """If the guest's record names the removed backup, points it to the newest whole one on that storage."""
     guest_id = place_of(name).guest
     good = records.of(guest_id).good if guest_id else None
     if guest_id is None or good is None or good.volid != archive.volid(name):
         return
-    left = max(await archive.do("list", guest=guest_id), key=lambda each: each["made_s"], default=None)
+    whole = (each for each in await archive.do("list", guest=guest_id) if not each["damaged"])
+    left = max(whole, key=lambda each: each["made_s"], default=None)
     now = left and replace(good, time=left["made_s"], volid=archive.volid(left["name"]), size=left["size"])
     await records.note(task, guest_id, good=now)
 

@@ -64,9 +64,10 @@ class Restores:
         self._archives, self._locks, self._restore_volumes = archives, locks, restore_volumes
         self._resumed_s: dict[int, float] = {}
 
-    async def open(self, volume: str, kind: Kind) -> Backup:
+    async def open(self, volume: str, kind: Kind, disks: list[str] | None = None) -> Backup:
+        """Raises TaskFailed for a damaged backup; with `disks`, only if its config or one of these is damaged."""
         storage, name = self._archives.locate(volume)
-        backup = backup_of(storage, name, await self._archives.look(storage, "settings", name=name))
+        backup = backup_of(storage, name, await self._archives.look(storage, "settings", name=name, disks=disks))
         if backup.config.kind is not kind:
             raise Conflict(
                 "This is a container backup. Use pct restore."
@@ -85,7 +86,7 @@ class Restores:
             self._rights.demand(user, f"/vms/{request.vmid}", "VM.Allocate", "VM.Backup", one_is_enough=True)
         else:
             permissions.create(self._rights, request)
-        backup = await self.open(request.volume, kind)
+        backup = await self.open(request.volume, kind, [] if request.ignore_errors and kind is Kind.CONTAINER else None)
         old = await self._replaced(request.vmid, kind, request.force, lost) if request.vmid and is_there else None
         before = {
             key: value for key, value in (old.config.main if old else {}).items() if volume_in(key, value) not in lost
@@ -325,11 +326,11 @@ class Restores:
 
     async def disk(self, request: RestoreDisk) -> str:
         guest_id, key = request.vmid, request.disk
-        backup, found = await self.open(request.volume, Kind.MACHINE), self._files.here(guest_id)
+        backup, found = await self.open(request.volume, Kind.MACHINE, [key]), self._files.here(guest_id)
         if key not in backup.sizes or key not in backup.config.main or not is_drive(key):
             raise InvalidInput(
                 Message("The backup has no disk {key}.", key=key),
-                fields={"disk": f"must be one of {', '.join(backup.sizes)}"},
+                fields={"disk": f"must be one of {', '.join(contents.saved_disks(backup.config))}"},
             )
         if found.kind is not Kind.MACHINE:
             raise Conflict("Single disks can only be restored to a VM.")

@@ -30,7 +30,7 @@ from cluster.storage.kinds import DISKS
 from cluster.storage.names import parse
 from cluster.storage.volumes import UNKNOWN
 
-OPTIONAL = ("guest", "parent", "notes", "protected", "kind")
+OPTIONAL = ("guest", "parent", "notes", "protected", "kind", "damaged")
 
 
 def _may_read(rights: Rights, request: requests.VolumeShow | requests.VolumeChange | requests.ImportMetadata) -> None:

@@ -60,7 +60,8 @@ class RemovedVolume(OneVolume, kw_only=True):
 class VolumeRow(Row, kw_only=True):
     """A volume. `size` is the virtual size visible to the guest; `used` is the space used on the storage. For RBD
     and inactive LVM volumes that would take long to find out, so it is `size`, and `used_unknown` is set. With
-    `references=1`, a disk that no guest refers to is `unreferenced`."""
+    `references=1`, a disk that no guest refers to is `unreferenced`. A backup that cannot be restored has the reason in
+    `damaged`."""
 
     volid: str
     content: str
@@ -75,6 +76,7 @@ class VolumeRow(Row, kw_only=True):
     protected: Flag | UnsetType = UNSET
     subtype: str | UnsetType = UNSET
     unreferenced: Flag | UnsetType = UNSET
+    damaged: str | UnsetType = UNSET
 
 
 class VolumeFacts(Row, kw_only=True):
@@ -84,6 +86,7 @@ class VolumeFacts(Row, kw_only=True):
     format: str
     notes: str | UnsetType = UNSET
     protected: Flag | UnsetType = UNSET
+    damaged: str | UnsetType = UNSET
 
 
 async def content(call: Call, asked: ContentParameters) -> list[VolumeRow]:
@@ -97,7 +100,7 @@ async def content(call: Call, asked: ContentParameters) -> list[VolumeRow]:
             ctime=each["made_s"], vmid=each.get("guest") or UNSET,
             parent=each.get("parent", UNSET), notes=each.get("notes", UNSET),
             protected=1 if "protected" in each else UNSET,
-            subtype=each.get("kind", UNSET),
+            subtype=each.get("kind", UNSET), damaged=each.get("damaged", UNSET),
         )
         for each in found
     ]  # fmt: skip
@@ -118,6 +121,7 @@ async def show(call: Call, asked: OneVolume) -> VolumeFacts:
         format=found["format"] if found["content"] in ("images", "rootdir", "import") else "raw",
         notes=found["notes"] if is_backup else UNSET,
         protected=UNSET if not is_backup else 1 if found["protected"] else 0,
+        damaged=found.get("damaged") or UNSET,
     )  # fmt: skip
 
 
