@@ -38,8 +38,10 @@ from cluster.hypervisor.libvirt_connection import (
 from cluster.hypervisor.libvirt_cpus import LibvirtCpus, adapt_saved
 from cluster.hypervisor.libvirt_migration import LibvirtMigrator, qemu_uid
 from cluster.hypervisor.libvirt_statistics import qemu_pid, run_of, usage
+from cluster.hypervisor.migrating_qemu import STATE_FOLDER
 from cluster.hypervisor.migrator import Migrator
 from cluster.hypervisor.nfs_disks import regain_ownership, take_ownership
+from cluster.hypervisor.pid_links import PidLinks
 from cluster.hypervisor.terminal import open_terminal
 from cluster.message import Message
 
@@ -60,7 +62,8 @@ class LibvirtHypervisor:
 
     opens_disks = True
 
-    def __init__(self, uri: str = URI, *, expects_emulation: bool = False) -> None:
+    def __init__(self, uri: str = URI, *, expects_emulation: bool = False, pid_dir: Path | None = None) -> None:
+        self._pid_links = PidLinks(pid_dir, STATE_FOLDER)
         self._uri, self._expects_emulation = uri, expects_emulation
         self._libvirt = Connection(uri, self._tell, self._forget_abilities)
         self.cpus: Cpus = LibvirtCpus(self._libvirt, self.abilities)
@@ -108,6 +111,7 @@ class LibvirtHypervisor:
             flags = c.START_PAUSED if paused else 0
             owned = take_ownership(xml, partial(qemu_uid, lib, connection))
             domain = checked(lib, lib.main.virDomainCreateXML(connection, owned.encode(), flags))
+            self._pid_links.update({guest_id: _name(lib, domain)})  # the event may come after the hook script
             lib.main.virDomainFree(domain)
 
         # The call cannot be canceled, so a short limit would report a failure for a VM that then runs.
@@ -158,6 +162,7 @@ class LibvirtHypervisor:
             adapt_saved(path, lib, connection)
             regain_ownership(saved, partial(qemu_uid, lib, connection))
             checked(lib, lib.main.virDomainRestoreFlags(connection, path.encode(), lib.ffi.NULL, c.RESTORE_PAUSED))
+            self._pid_links.update({guest_id: ET.fromstring(saved).findtext("name", "")})
 
         await self._libvirt.call(read, LONG_TIMEOUT_S)
 
@@ -313,6 +318,7 @@ class LibvirtHypervisor:
     def _tell(self, guest_id: int, event: int, detail: int, name: str) -> None:
         if (happening := _happening(guest_id, event, detail)) is not None:
             happening = replace(happening, pid=qemu_pid(name))
+            self._pid_links.update({guest_id: name})
             for callback in list(self._callbacks):
                 callback(happening)
 
@@ -328,7 +334,14 @@ class LibvirtHypervisor:
             if known is None or (has_changed and not device_ns if known.kvm else has_changed or is_due):
                 self._known = known = replace(_probed(lib, connection), expects_emulation=self._expects_emulation)
                 self._probed_s, self._probed_device_ns = time.monotonic(), device_ns
+                self._link_running(lib, connection)
         return known
+
+    def _link_running(self, lib: c.Libvirt, connection: Any) -> None:
+        """For the VMs that started while there was no connection."""
+        with listed_domains(lib, connection, c.LIST_ACTIVE) as domains:
+            names = {guest_id: _name(lib, one) for one in domains if (guest_id := self._libvirt.guest_of(lib, one))}
+        self._pid_links.update(names)
 
     def _running(self, lib: c.Libvirt, connection: Any) -> dict[int, Run]:
         with listed_domains(lib, connection, c.LIST_ACTIVE) as domains:
@@ -337,6 +350,10 @@ class LibvirtHypervisor:
     def _foreign(self, lib: c.Libvirt, connection: Any) -> list[Foreign]:
         with listed_domains(lib, connection, 0) as domains:
             return [_described(lib, one) for one in domains if self._libvirt.guest_of(lib, one) is None]
+
+
+def _name(lib: c.Libvirt, domain: Any) -> str:
+    return str(lib.ffi.string(lib.main.virDomainGetName(domain)).decode())
 
 
 def _described(lib: c.Libvirt, domain: Any) -> Foreign:

@@ -63,6 +63,15 @@ class Options:
         return Path("/run/quire") if self.engine == "corosync" else self.state_dir
 
     @property
+    def log_dir(self) -> Path:
+        return Path("/var/log") if self.engine == "corosync" else self.state_dir / "log"
+
+    @property
+    def pid_dir(self) -> Path:
+        """Where hook scripts for Proxmox VE look for a VM's process ID."""
+        return (Path("/run") if self.engine == "corosync" else self.state_dir) / "qemu-server"
+
+    @property
     def storage_runtime(self) -> Path:
         """For the storages' credentials and device links."""
         return self.runtime_dir / "storage"

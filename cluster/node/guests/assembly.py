@@ -70,9 +70,9 @@ from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.bandwidth import BandwidthLimits
 
 
-def make_hypervisor(kind: str, host_memory: int, *, expects_emulation: bool) -> Hypervisor:
+def make_hypervisor(kind: str, host_memory: int, *, expects_emulation: bool, pid_dir: Path) -> Hypervisor:
     if kind == "libvirt":
-        return LibvirtHypervisor(expects_emulation=expects_emulation)
+        return LibvirtHypervisor(expects_emulation=expects_emulation, pid_dir=pid_dir)
     return SimulatedHypervisor(time.time, host_memory=host_memory) if kind == "simulated" else NoHypervisor()
 
 

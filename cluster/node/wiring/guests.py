@@ -86,7 +86,10 @@ class GuestServices(CoreServices):
     def _build_guests(self) -> None:
         options, store = self.options, self.local_store
         self.hypervisor = make_hypervisor(
-            options.machines_by, self.environment.simulated_memory, expects_emulation=options.expects_emulation
+            options.machines_by,
+            self.environment.simulated_memory,
+            expects_emulation=options.expects_emulation,
+            pid_dir=options.pid_dir,
         )
         self.ha_files = Files(lambda: store.tree)
         self.guest_starting: AsyncSignal[[int]] = AsyncSignal()
