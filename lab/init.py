@@ -65,6 +65,8 @@ def make_view(lab: Lab, node: str) -> None:
         mount(f"{lab.disk(node)}{path}", path, None, MS_BIND)  # plain files, not through the overlay
     mount("tmpfs", "/run", "tmpfs", MS_NOSUID, "mode=755")
     os.makedirs("/run/lock")
+    os.makedirs("/var/log/vzdump", exist_ok=True)
+    mount("tmpfs", "/var/log/vzdump", "tmpfs", MS_NOSUID, "mode=755")
     mount("tmpfs", "/dev/shm", "tmpfs", MS_NOSUID, "mode=1777")
     mount("proc", "/proc", "proc", MS_NOSUID)
     mount("sysfs", "/sys", "sysfs", MS_NOSUID)

@@ -57,6 +57,11 @@ def run(node: Visited, *words: str) -> str:
     return ran.stdout
 
 
+def failure_of(node: Visited, upid: str) -> str:
+    assert node.task_end(upid) == "job errors"
+    return next(line for line in node.task_log(upid) if line.startswith("ERROR: "))
+
+
 def machine(node: Visited, **more: object) -> Machine:
     made = Machine(node, next(IDS)).create(scsi1="local:0.0625,format=raw", **more)
     made.ask("one")
@@ -157,7 +162,8 @@ def test_a_backup_that_fails_in_the_middle_harms_nothing_and_is_told(alpha: Visi
         told = {"full": "nas is full|No space", "vanished": "No such file", "silent": "not responded"}.get(
             fault, "daemon stopped"
         )
-        assert any(each in alpha.task_end(upid) for each in told.split("|")), alpha.task_log(upid)
+        reason = alpha.task_end(upid) if fault == "killed daemon" else failure_of(alpha, upid)
+        assert any(each in reason for each in told.split("|")), alpha.task_log(upid)
         assert record_of(web)["failure"]["upid"] == upid and record_of(web)["good"]["volid"] == older
         assert web.ask("two")[0] == "two" and "lock" not in web.config()
         if fault in ("vanished", "silent"):
@@ -176,7 +182,7 @@ def test_a_buffer_that_runs_out_of_room_ends_the_backup_and_not_the_guest(alpha:
         await_writing(alpha, upid, "/scsi*", LOCAL)
         write(web, "scsi1", "write -q -P 2 8M 8M")
         alpha.command("dd", "if=/dev/zero", f"of={NAS}/others", "bs=1M")
-        assert "The buffer in /run/nas is full" in alpha.task_end(upid)
+        assert "The buffer in /run/nas is full" in failure_of(alpha, upid)
     assert web.state() == "running" and restored_digests(alpha, back_up(web)["volid"]) == digests(web)
 
 
@@ -303,5 +309,18 @@ def test_a_stopped_container_starts_again_while_its_backup_s_target_still_hangs(
         upid = begin(box, storage="nas", bwlimit=64, **{"stall-timeout": STALL_S})
         await_writing(alpha, upid, "")
         run(alpha, "fsfreeze", "--freeze", NAS)
-        assert "not responded" in alpha.task_end(upid)
+        assert "not responded" in failure_of(alpha, upid)
         box.do("status/start")
+
+
+def test_scripts_find_the_pid_file_and_the_log_of_the_last_backup(alpha: Visited) -> None:
+    seen, snippet = "/run/seen", f"{LOCAL}/hooks/snippets/pin"
+    alpha.post("/storage", storage="hooks", type="dir", path=f"{LOCAL}/hooks", content="snippets")
+    script = f"#!/bin/sh\n[ $2 != post-start ] || cat /proc/$(cat /run/qemu-server/$1.pid)/cmdline >{seen}\n"
+    run(alpha, "sh", "-c", 'mkdir -p "${0%/*}" && printf %s "$1" >"$0" && chmod +x "$0"', snippet, script)
+    web = machine(alpha, hookscript="hooks:snippets/pin")
+    assert f"guest=quire-{web.vmid}," in run(alpha, "cat", seen)
+    back_up(web)
+    assert f"Finished Backup of VM {web.vmid}" in run(alpha, "cat", f"/var/log/vzdump/qemu-{web.vmid}.log")
+    web.do("status/stop")
+    eventually("the PID file is gone", lambda: f"{web.vmid}.pid" not in run(alpha, "ls", "/run/qemu-server"), SOON_S)

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Awaitable, Callable
+from collections.abc import AsyncIterator, Awaitable, Callable
 from dataclasses import asdict, dataclass
 from typing import Any
 
@@ -13,15 +13,18 @@ from cluster.errors import NotFound, QuireError, TaskFailed
 from cluster.guests import adoption, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.firmware import STATE_DISKS
+from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.backups import Export
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
+from cluster.node.backup.hook_script import HookScript
 from cluster.node.backup.locks import RUNNING, BackupLocks
 from cluster.node.containers.volumes import TEMPORARY
 from cluster.node.guests.assembly import Guests
+from cluster.node.guests.config.files import Found
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Volumes
 from cluster.node.guests.volumes.quiescing import quiesced
@@ -30,7 +33,7 @@ from cluster.node.guests.volumes.quiescing import quiesced
 @dataclass(frozen=True, slots=True)
 class GuestBackup:
     """The guest is locked. `bases` are the backups that this one may be incremental to, best first. `filled` has the
-    error for each directory that may run out of space. `hook` takes the name of a phase."""
+    error for each directory that may run out of space."""
 
     guests: Guests
     volumes: Volumes
@@ -46,7 +49,7 @@ class GuestBackup:
     bases: list[str]
     filled: dict[str, str]
     progress: Callable[[float], None]
-    hook: Callable[[str], Awaitable[None]]
+    hook: HookScript
 
     async def machine(self) -> Any:
         disks: dict[str, dict[str, Any]] = {}
@@ -73,8 +76,8 @@ class GuestBackup:
         hypervisor, guest_id, mode = self.guests.hypervisor, self.guest_id, self.options.mode
         runs = (await hypervisor.running()).get(guest_id) is Run.RUNNING
         pauses = runs and mode != "snapshot"
+        await self.hook.before_stop()
         if pauses:
-            await self.hook("pre-stop")
             await self._note({unfinished.PAUSE: "1", unfinished.RUN: RUNNING if mode == "stop" else ""})
             if mode == "stop":
                 await self.guests.power.soft_off(self.task, guest_id, self.options.stop_wait_s, force=False)
@@ -84,10 +87,9 @@ class GuestBackup:
         async with quiesced(hypervisor, guest_id, self.config.main, self.task.warn):
             bitmaps = [self._bitmap(each) for each in (self.name, *self.bases)]
             exports = await hypervisor.backups.begin(guest_id, paths, self.buffer, bitmaps[0], bitmaps[1:])
-        if pauses:
-            await self.hook("pre-restart")
-            await hypervisor.resume(guest_id)
-            await self._resumed()
+        async with self._restarting(is_required=mode == "snapshot"):
+            if pauses:
+                await hypervisor.resume(guest_id)
         return exports
 
     async def _write_disks(self, disks: dict[str, dict[str, Any]], exports: dict[str, Export]) -> Any:
@@ -131,15 +133,14 @@ class GuestBackup:
         if not await own.power.is_up(guest_id):
             return await self._write_tree(paths)
         if self.options.mode == "stop":
-            await self.hook("pre-stop")
+            await self.hook.before_stop()
             await self._note({unfinished.RUN: RUNNING})
             await own.power.soft_off(self.task, guest_id, self.options.stop_wait_s, force=False)
             written = await self._write_tree(paths)
-            await self.hook("pre-restart")
-            await self.locks.start(self.task, guest_id)
-            await self._resumed()
+            async with self._restarting(is_required=False):
+                await self.locks.start(self.task, guest_id)
             return written
-        if self.options.mode == "snapshot" and await self._have_snapshots(volumes, paths):
+        if self.options.mode == "snapshot" and await _have_snapshots(self.volumes, volumes, paths):
             return await self._write_snapshot(volumes, paths)
 
         async def stage() -> None:
@@ -170,28 +171,18 @@ class GuestBackup:
                 captured[key] = (await afterwards.enter_async_context(reading))[0].path
             return await self._write_tree(captured)
 
-    async def _have_snapshots(self, volumes: dict[str, str], paths: dict[str, str]) -> bool:
-        for key, volume in volumes.items():
-            storage = volume.partition(":")[0]
-            if on_pool(volume):
-                continue
-            if not volume.endswith(".raw") or not await self.volumes.look(storage, "shares_blocks", source=paths[key]):
-                return False
-        return True
-
     async def _paused(self, paths: dict[str, str], work: Callable[[], Awaitable[None]]) -> None:
         host, guest_id = self.guests.containers.host, self.guest_id
+        await self.hook.before_stop()
         if runs := (await host.running()).get(guest_id) is Run.RUNNING:
-            await self.hook("pre-stop")
             await host.flush(guest_id, paths)  # most of it, while it still runs
             await self._note({unfinished.PAUSE: "1"})
             await host.pause(guest_id)
         await host.flush(guest_id, paths)
         await work()
-        if runs:
-            await self.hook("pre-restart")
-            await host.resume(guest_id)
-            await self._resumed()
+        async with self._restarting(is_required=True):
+            if runs:
+                await host.resume(guest_id)
 
     async def _write_tree(self, paths: dict[str, str], buffer: str = "") -> Any:
         options = self.options
@@ -217,6 +208,31 @@ class GuestBackup:
     async def _note(self, values: dict[str, str]) -> None:
         await self.locks.note(self.task, self.guest_id, values)
 
-    async def _resumed(self) -> None:
-        await self._note({unfinished.PAUSE: "", unfinished.RUN: ""})
-        await self.hook("post-restart")
+    @contextlib.asynccontextmanager
+    async def _restarting(self, *, is_required: bool) -> AsyncIterator[None]:
+        """As in Proxmox VE, a failing hook fails the backup only in a mode in which it precedes the archive there."""
+        await self.hook.restart_phase("pre-restart", is_required=is_required)
+        yield
+        config = self.guests.files.here(self.guest_id).config
+        if unfinished.get(config, unfinished.PAUSE) or unfinished.get(config, unfinished.RUN):
+            await self._note({unfinished.PAUSE: "", unfinished.RUN: ""})
+        await self.hook.restart_phase("post-restart", is_required=is_required)
+
+
+async def mode_of(guests: Guests, storage: Volumes, found: Found, wanted: str) -> str:
+    """The mode that the backup of a running guest will use."""
+    if found.kind is Kind.MACHINE or wanted != "snapshot":
+        return wanted
+    adoption.check_native(found.config)
+    volumes = contents.saved_disks(found.config)
+    return wanted if await _have_snapshots(storage, volumes, await guests.disks.paths(volumes)) else "suspend"
+
+
+async def _have_snapshots(storage: Volumes, volumes: dict[str, str], paths: dict[str, str]) -> bool:
+    for key, volume in volumes.items():
+        if on_pool(volume):
+            continue
+        name = volume.partition(":")[0]
+        if not volume.endswith(".raw") or not await storage.look(name, "shares_blocks", source=paths[key]):
+            return False
+    return True

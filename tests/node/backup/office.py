@@ -27,6 +27,11 @@ class Office:
         self.upid = (await self.ask(request))["upid"]
         return str((await self.daemon.tasks.wait(self.upid, 100)).status)
 
+    async def failure(self, request: ask.BackUp) -> str:
+        """The errors in the log of a backup in which a guest fails."""
+        assert await self.outcome(request) == "job errors", self.log()
+        return "\n".join(line for line in self.log().splitlines() if line.startswith("ERROR: "))
+
     async def done(self, request: Any) -> None:
         assert await self.outcome(request) == "OK", self.log()
 

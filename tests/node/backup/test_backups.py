@@ -42,7 +42,7 @@ async def test_pruning_follows_each_backup_and_spares_what_is_protected(office: 
     older, newer = await office.back_up(), await office.back_up()
     planned = await office.ask(ask.PlanPruning("local", "keep-last=1"))
     assert {each["volid"]: each["mark"] for each in planned} == {kept: "protected", older: "remove", newer: "keep"}
-    assert "limit of 2" in await office.outcome(ask.BackUp({"vmid": "100", "remove": "0", "maxfiles": "2"}))
+    assert "limit of 2" in await office.failure(ask.BackUp({"vmid": "100", "remove": "0", "maxfiles": "2"}))
     newest = await office.back_up(prune_backups="keep-last=1")
     assert [(each["volid"], each.get("notes")) for each in await office.backups()] == [
         (kept, "web on alpha"),
@@ -59,14 +59,14 @@ async def test_a_backup_that_cannot_be_protected_fails_and_prunes_nothing(office
     hook.write_text('#!/bin/sh\n[ "$1" != backup-start ] || ln -s missing/file "$TARGET.protected"\n')
     hook.chmod(0o755)
     values = {"vmid": "100", "protected": "1", "prune-backups": "keep-last=1", "script": str(hook)}
-    assert "could not be protected" in await office.outcome(ask.BackUp(values))
+    assert "could not be protected" in await office.failure(ask.BackUp(values))
     assert older in [each["volid"] for each in await office.backups()]
 
 
 async def test_a_guest_that_fails_is_told_and_costs_no_other_its_backup(office: Office) -> None:
     await office.machine(101)
     office.image(100).unlink()
-    told = await office.outcome(ask.BackUp({"vmid": "100,101,102"}))
+    told = await office.failure(ask.BackUp({"vmid": "100,101,102"}))
     assert "VM 100 failed" in told and "VM 102 failed" in told and "101" not in told
     failed, good = await office.ask(ask.BackupRecords())
     assert "does not exist" in failed["failure"]["reason"] and "good" in good and "lock" not in office.values(100)
@@ -120,6 +120,7 @@ async def test_a_restored_machine_is_as_it_was_under_a_new_id_or_in_its_own_plac
 async def test_a_restore_that_fails_leaves_what_was_there(office: Office) -> None:
     volume, before = await office.back_up(), dict(office.values(100))
     layer = office.local / "dump" / volume.rpartition("/")[2] / "scsi0.0.qcow2"
+    layer.with_name("manifest.json").unlink()  # it would reveal the damage before the restore
     layer.chmod(0o600)
     with layer.open("r+b") as file:
         file.seek(40)  # where its first table lies

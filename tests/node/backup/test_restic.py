@@ -86,7 +86,7 @@ def prunes(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
 
 async def becomes_inactive(office: Office, reason: str) -> None:
     await until(lambda: (state := office.daemon.storages.state("vault")) and reason in state.reason)
-    assert reason in await office.outcome(BACK_UP)
+    assert reason in await office.failure(BACK_UP)
 
 
 async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(
@@ -109,7 +109,7 @@ async def test_another_backup_delays_only_the_pruning_at_the_end_of_a_run(
 
 async def test_a_missing_or_different_repository_is_refused_until_accepted(office: Office, repository: Path) -> None:
     shutil.move(repository, repository.with_name("unmounted"))
-    assert "is missing" in await office.outcome(BACK_UP)
+    assert "is missing" in await office.failure(BACK_UP)
     await becomes_inactive(office, "is missing")
     assert "repository" not in os.listdir(repository.parent)
 
@@ -143,7 +143,7 @@ async def test_a_repository_of_an_earlier_release_is_adopted_and_not_replaced(of
     before = recorded(office)
     await office.node.write("nodes/alpha/restic.json", "{}")
     shutil.move(repository, repository.with_name("unmounted"))
-    assert "is missing" in await office.outcome(BACK_UP)
+    assert "is missing" in await office.failure(BACK_UP)
     shutil.move(repository.with_name("unmounted"), repository)
     await office.done(BACK_UP)
     assert recorded(office) == before
@@ -156,7 +156,7 @@ async def test_a_repository_from_0_3_0_is_not_recreated_after_a_backup_to_anothe
     await office.node.change(Write(f"nodes/{office.daemon.options.name}/restic.json", b"{}"))
     await until(lambda: office.daemon.storages.room("vault"))
     shutil.rmtree(repository)
-    assert "is missing" in await office.outcome(BACK_UP)
+    assert "is missing" in await office.failure(BACK_UP)
     assert repository.name not in os.listdir(repository.parent)
 
 
@@ -164,7 +164,7 @@ async def test_a_second_storage_keeps_the_record_of_the_repository(office: Offic
     settings = {"path": f"{repository}-staging", "restic-repository": f"{repository}/", "password": "open sesame"}
     await office.ask(storages.StorageAdd(ROOT, "second", "dir", settings | {"content": "backup"}))
     shutil.move(repository, repository.with_name("unmounted"))
-    assert "is missing" in await office.outcome(BACK_UP)
+    assert "is missing" in await office.failure(BACK_UP)
 
 
 async def test_a_job_warns_that_the_cluster_configuration_is_not_in_the_repository(office: Office) -> None:

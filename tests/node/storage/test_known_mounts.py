@@ -51,7 +51,7 @@ async def test_a_backup_right_after_an_unmount_fails(tmp_path: Path) -> None:
             await until(lambda: node.daemon.storages.room("usb"))
         finally:
             run("umount", "--lazy", disk)
-        assert "no longer mounted" in await office.outcome(BackUp({"vmid": "100", "storage": "usb"}))
+        assert "no longer mounted" in await office.failure(BackUp({"vmid": "100", "storage": "usb"}))
         assert not os.listdir(disk)
 
 
