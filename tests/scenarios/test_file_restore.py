@@ -29,7 +29,8 @@ class Backup:
         machine.done(node.post("/nodes/alpha/qemu", vmid=100, scsi0="local:0.001"))
         self.node, self.volume = node, backups.back_up(machine)["volid"]
         self.folder = Path(backups.path_of(node, self.volume))
-        (self.folder / "scsi0.0.qcow2").unlink()
+        for replaced in ("scsi0.0.qcow2", "manifest.json"):
+            (self.folder / replaced).unlink()
 
     def list(self, path):
         return {row["text"]: row for row in backups.list_files(self.node, "alpha", self.volume, path)}

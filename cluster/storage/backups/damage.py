@@ -28,9 +28,9 @@ def damage_of(backup: Path, *, thorough: bool) -> str:
     try:
         check(backup, thorough=thorough)
     except TaskFailed as error:
-        return error.message
+        return str.__str__(error.message)  # listings carry plain text
     except OSError as error:
-        return Message("The backup cannot be read: {reason}.", reason=error.strerror or "")
+        return f"The backup cannot be read: {error.strerror}."
     return ""
 
 
