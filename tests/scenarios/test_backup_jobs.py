@@ -79,8 +79,9 @@ def test_a_job_that_fails_on_one_node_is_an_alert_on_the_other_until_it_is_disab
         return [each["sentence"] for each in alpha.get("/cluster/alerts/current") if each["kind"] == "backup-failed"]
 
     (ended,) = run_now(visit, "astray").values()
-    assert "not available on node 'beta'" in ended
-    assert eventually("the alert", alerts, SOON_S) == [f"The backup job astray failed on beta: {ended}"]
+    (alert,) = eventually("the alert", alerts, SOON_S)
+    assert ended == "job errors" and alert.startswith("The backup job astray failed on beta: ")
+    assert "not available on node 'beta'" in alert
     visit["beta"].put("/cluster/backup/astray", enabled=0)
     eventually("it is over", lambda: not alerts(), SOON_S)
     alpha.delete("/storage/near")

@@ -253,7 +253,7 @@ class Runs:
         )
         await self._records.note(task, guest_id, good=good, failure=None)
         task.log(f"{written['written'] / (1 << 20):.1f} MiB written")
-        if options.storage:
+        if options.storage and not name.endswith(".tar.zst"):  # community-scripts expect one line with this ending
             task.log(f"volume ID: {archive.volid(name)}")
         if options.remove and retention.read_retention(options.keep):
             if archive.is_restic:

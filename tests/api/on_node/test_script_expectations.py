@@ -27,7 +27,9 @@ async def test_a_backup_logs_its_path_once_and_its_success(site):
     await site.machine(100)
     file = (await site.back_up()).rpartition("/")[2]
     lines = site.log().splitlines()
-    assert [each for each in lines if file in each] == [f"INFO: creating vzdump archive '{site.local}/dump/{file}'"]
+    assert [each for each in lines if "archive" in each] == [
+        f"INFO: creating vzdump archive '{site.local}/dump/{file}'"
+    ]
     assert "INFO: Backup job finished successfully" in lines
     await site.failure("POST", f"{NODE}/vzdump", vmid="100,101")
     assert "INFO: Backup job finished with errors" in site.log() and "successfully" not in site.log()

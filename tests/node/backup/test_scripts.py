@@ -170,6 +170,8 @@ async def test_the_log_names_the_volume_and_the_archive_on_one_line_each(simulat
     lines = simulated.log().splitlines()
     assert [found for line in lines for found in re.findall("local:backup/[^:]*", line)] == [volume]
     assert [line.endswith(".disks'") for line in lines if "archive" in line] == [True]
+    await simulated.back_up(901, compress="zstd")
+    assert simulated.log().count("tar.zst") == 1
 
 
 async def test_a_backup_that_lost_a_disk_is_marked_refused_and_displaces_no_whole_one(office: Office, capsys) -> None:
