@@ -6,6 +6,7 @@ import asyncio
 import logging
 import time
 from collections.abc import Awaitable, Callable
+from dataclasses import replace
 
 from cluster.alerts.condition import Condition
 from cluster.backup.job_file import RECIPIENTS, STORE, Job
@@ -157,7 +158,8 @@ class BackupWork:
         return self._backups.start_restore_test(RunRestoreTest(guest_id))
 
     def status(self, upid: str) -> TaskState:
-        return self._tasks.status(upid)
+        state = self._tasks.status(upid)
+        return replace(state, status=reasons) if (reasons := self._backups.reasons(upid)) else state
 
     def _save_guests(self, values: dict[str, str], user: str) -> str | None:
         """A scheduled run has no caller, so an error at its start becomes a failed task."""
