@@ -28,6 +28,7 @@ from cluster.message import Message
 from cluster.storage import (
     detection,
     durable,
+    foreign_images,
     images,
     library,
     names,
@@ -91,6 +92,9 @@ class DirectoryVolumes:
 
     def attach(self, name: str, snapshot: str = "", device: bool = False) -> Source:
         volume, path = self.look(name)
+        if volume.content == "images" and not device:
+            for guest in volume.name.split("/")[::2]:  # a linked clone's name starts with its base's
+                foreign_images.let_qemu_enter(Path(path).parent.with_name(guest))
         return Source(path, volume.format if volume.content in ("images", "import") else "raw")
 
     def detach(self, name: str, snapshot: str = "") -> None:
@@ -239,6 +243,8 @@ class DirectoryVolumes:
         return base
 
     def _rename(self, path: Path, name: str) -> None:
+        if path.name.startswith("base-"):
+            foreign_images.make_mutable(path)
         try:
             durable.rename(path, self._path(name))
         except FileExistsError:
@@ -330,6 +336,8 @@ class DirectoryVolumes:
             elif place.format == "disks":  # no half of it is ever listed
                 shutil.rmtree(path.rename(path.with_name(f".{path.name}.partial")))
             else:
+                if path.name.startswith("base-"):
+                    foreign_images.make_mutable(path)
                 path.unlink()
         except FileNotFoundError:
             raise self._missing(name) from None
