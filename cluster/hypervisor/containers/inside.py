@@ -18,16 +18,19 @@ SYSTEMS = ("alpine", "archlinux", "centos", "debian", "devuan", "fedora", "gento
 
 def set_up(values: Values, host_resolver: str) -> bool:
     """Before each start; → whether the system sets its addresses itself."""
-    network = "" if "entrypoint" in values else _network()
+    is_nixos = "nixos" in (values.get("ostype"), system())  # its /etc has links into the read-only Nix store
+    network = "" if "entrypoint" in values else "networkd" if is_nixos else _network()
     before = {path: _read(path) for path in (HOSTS, INTERFACES)}
     has_busybox_ifup = os.path.realpath("/sbin/ifup").endswith("/busybox")
     files = container_files.files(values, before, network, host_resolver, has_busybox_ifup=has_busybox_ifup)
-    if boots_systemd() and os.access("/etc", os.W_OK):
+    if not is_nixos and boots_systemd() and os.access("/etc", os.W_OK):
         files |= SYSTEMD_DROP_INS
     for path, text in files.items():
         _write(path, text, 0o600 if path.endswith(".nmconnection") else 0o644)
-    if any(path.endswith(".network") for path in files):
-        _link(next(iter(NETWORK_SIGNS)), "/lib/systemd/system/systemd-networkd.service")
+    if is_nixos:
+        return bool(network)
+    if any(path.endswith(".network") for path in files) and not os.path.lexists(wants := next(iter(NETWORK_SIGNS))):
+        _link(wants, "/lib/systemd/system/systemd-networkd.service")
     if os.path.isfile(zone := f"/usr/share/zoneinfo/{values.get('timezone', '')}"):
         _link("/etc/localtime", zone)
     return bool(network)
@@ -55,6 +58,8 @@ def renew_identity(host_keys: dict[str, str]) -> None:
 def system() -> str:
     """As `ostype` names it; empty for another."""
     said = re.findall(r"[a-z]+", " ".join(re.findall(r"(?m)^ID(?:_LIKE)?=(.*)", _read("/etc/os-release"))))
+    if not said and os.path.isdir("/nix/store"):  # NixOS has no os-release before its first boot
+        return "nixos"
     return next((each for word in said for each in (word, f"{word}linux") if each in SYSTEMS), "")
 
 
