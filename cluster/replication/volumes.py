@@ -6,7 +6,7 @@ from collections.abc import Callable, Collection, Sequence
 from dataclasses import dataclass
 
 from cluster.errors import Conflict
-from cluster.guests import adoption, snapshots
+from cluster.guests import adoption, container, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import rename_volumes, volumes_of
 from cluster.guests.drives import owner_of
@@ -59,6 +59,21 @@ def copied_disks(config: GuestConfig, guest_id: int, shared: Collection[str]) ->
                 Message("{volume} is not owned by this guest. Move the disk or set replicate=0.", volume=disk.volume)
             )
     return wanted
+
+
+def skipped_mounts(config: GuestConfig) -> list[str]:
+    """A sentence for each bind mount or device whose data a replica lacks, unless its options say so."""
+    found: list[str] = []
+    for key, volume in container.mounted(config.main).items():
+        options = parse_properties(config.main[key], "volume")
+        if volume.startswith("/") and is_true(options.get("replicate"), True) and not is_true(options.get("shared")):
+            reason = Message(
+                "{key} mounts {path} from the node, which cannot be replicated. Set replicate=0 to exclude it.",
+                key=key,
+                path=volume,
+            )
+            found.append(reason)
+    return found
 
 
 def check_replicates(storage: Storage) -> None:

@@ -70,6 +70,8 @@ class Edits:
             raise wrong_field("target", Message("is not a node of this cluster"))
         self._files.check_role(target)
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
+        if skipped := volumes.skipped_mounts(found.config):
+            raise Conflict(skipped[0])
         disks = volumes.copied_disks(found.config, found.guest_id, shared(tree))
         for disk in disks:
             name = storage_of(disk.volume)

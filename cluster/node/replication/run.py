@@ -87,6 +87,8 @@ class Run:
                 )
             )
         wanted = volumes.copied_disks(self._found.config, job.guest_id, shared(source.store.tree))
+        for reason in volumes.skipped_mounts(self._found.config):  # added after the job was created
+            self._log(f"WARN: {reason}")
         pool = volumes.zfs_storage(wanted, source.disks.storage)
         try:
             await self._copy(wanted, outcome, is_zfs=bool(pool))
