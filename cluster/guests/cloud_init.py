@@ -1,28 +1,29 @@
-"""What a new system reads at its first start by cloud-init: its name, who signs in, its addresses. Pure.
+"""A VM's cloud-init settings and drive, and the record of what the drive was generated from. Pure.
 
-Four documents make the disc: user-data, network-config, meta-data and vendor-data. Each may be somebody's own instead,
-by `cicustom`. The values are a guest's settings, as its file holds them.
+`cloud_init_documents.py` generates the drive's content.
 """
 
 from __future__ import annotations
 
-import hashlib
 import re
 from collections.abc import Mapping
-from typing import Any
 
 from cluster.errors import InvalidInput
-from cluster.guests import ssh_keys
+from cluster.guests import cloud_init_origin
+from cluster.guests.cloud_init_origin import Dns, Origin, is_settled, origin_of, pinned_dns
 from cluster.guests.config import GuestConfig
-from cluster.guests.keys import is_drive, series_name, series_of
-from cluster.guests.properties import is_true, parse_properties, render_properties
+from cluster.guests.keys import is_drive, series_name
+from cluster.guests.machine_type import WINDOWS
+from cluster.guests.properties import Properties, parse_properties, render_properties
 from cluster.guests.schema.vm import CLOUD_INIT
 
-FILES = {"user": "user-data", "network": "network-config", "meta": "meta-data", "vendor": "vendor-data"}
+NOCLOUD, CONFIG_DRIVE, OPENNEBULA = "nocloud", "configdrive2", "opennebula"
 PLAIN_KEYS = ("cicustom", "cipassword", "citype", "ciupgrade", "ciuser", "name", "nameserver", "searchdomain",
               "sshkeys")  # fmt: skip
 # cloud-init recognizes only some hashes under `password`, and would take these for the password itself.
-_NEWER_HASH = re.compile(r"\$(?:y|gy|7|2b)(?:\$[^:]+){2}")
+NEWER_HASH = re.compile(r"\$(?:y|gy|7|2b)(?:\$[^:]+){2}")
+# MD5, bcrypt, SHA-256, SHA-512, scrypt and yescrypt
+_HASH = re.compile(r"\$(?:1|2a|2b|2y|5|6|7|y|gy)(?:\$[^:]+){2}")
 _DISC = re.compile(r"-cloudinit(\.[a-z0-9]+)?$")
 _MAC = re.compile(r"(?:[0-9a-f]{2}:){5}[0-9a-f]{2}", re.IGNORECASE)
 
@@ -45,94 +46,56 @@ def drive_of(values: Mapping[str, str]) -> str:
 
 def own_documents(values: Mapping[str, str]) -> dict[str, str]:
     """Which snippet is which document. Raises InvalidInput."""
-    return parse_properties(_usable("cicustom", values.get("cicustom", "")))
+    return options("cicustom", values.get("cicustom", ""))
 
 
-# --- the documents ----------------------------------------------------------------------------------------------------
-
-
-def documents(values: Mapping[str, str], guest_id: int, own: Mapping[str, str] | None = None) -> dict[str, str]:
-    """By part. `own` are the texts of those that are somebody's own. Raises InvalidInput."""
-    own = own or {}
-    made = {
-        "user": own.get("user") or "#cloud-config\n" + _yaml(_user(values, guest_id)),
-        "network": own.get("network") or _yaml(_network(values)),
-        "vendor": own.get("vendor", ""),
-    }
-    # Another id makes it another machine's first start: what was changed is read.
-    instance = hashlib.sha1((made["user"] + made["network"]).encode(), usedforsecurity=False).hexdigest()
-    made["meta"] = own.get("meta") or _yaml({"instance-id": instance})
-    return {part: made[part] for part in FILES}
-
-
-def _yaml(document: Mapping[str, Any]) -> str:
-    import yaml  # many nodes never need it
-
-    return str(yaml.safe_dump(document, sort_keys=False, allow_unicode=True, width=1000))
-
-
-def _user(values: Mapping[str, str], guest_id: int) -> dict[str, Any]:
-    name = values.get("name", f"VM{guest_id}")
-    host, _, domain = name.partition(".")
-    domain = domain or next(iter(_words(values.get("searchdomain", ""))), "")
-    told: dict[str, Any] = {"hostname": host, "manage_etc_hosts": True}
-    if domain:
-        told["fqdn"] = f"{host}.{domain}"
-    if user := values.get("ciuser"):
-        told["user"] = user
-        if user == "root":
-            told["disable_root"] = False
-    if _NEWER_HASH.fullmatch(password := values.get("cipassword", "")):
-        told["user"] = ({"name": user} if user else {}) | {"hashed_passwd": password, "lock_passwd": False}
-    elif password:
-        told["password"] = password
-    if keys := ssh_keys.keys_of(values.get("sshkeys", "")):
-        told["ssh_authorized_keys"] = keys
-    return told | {
-        "chpasswd": {"expire": False}, "users": ["default"], "package_upgrade": is_true(values.get("ciupgrade"), True),
-    }  # fmt: skip
-
-
-def _network(values: Mapping[str, str]) -> dict[str, Any]:
-    """Cards are known by their addresses. The first one asks by DHCP where nothing is said of any."""
-    cards = sorted(series[1] for key in values if (series := series_of(key)) and series[0] == "net")
-    is_said = any(series_name(key) == "ipconfig" for key in values)
-    told: list[dict[str, Any]] = []
-    for number in cards:
-        said = values.get(f"ipconfig{number}", "" if is_said or number != cards[0] else "ip=dhcp")
-        if said and (mac := _MAC.search(values[f"net{number}"])):
-            card = {"type": "physical", "name": f"eth{number}", "mac_address": mac[0].lower()}
-            told.append(card | {"subnets": _subnets(f"ipconfig{number}", said)})
-    servers, domains = _words(values.get("nameserver", "")), _words(values.get("searchdomain", ""))
-    if servers or domains:
-        told.append({"type": "nameserver", "address": servers, "search": domains})
-    return {"version": 1, "config": told}
-
-
-def _subnets(key: str, value: str) -> list[dict[str, str]]:
-    given = parse_properties(_usable(key, value))
-    found = []
-    for address, gateway, static, automatic in (
-        ("ip", "gw", "static", {"dhcp": "dhcp4"}),
-        ("ip6", "gw6", "static6", {"dhcp": "dhcp6", "auto": "ipv6_slaac"}),
-    ):
-        if (text := given.get(address, "")) in automatic:
-            found.append({"type": automatic[text]})
-        elif text:
-            found.append({"type": static, "address": text} | ({"gateway": given[gateway]} if gateway in given else {}))
-    return found
-
-
-def _usable(key: str, value: str) -> str:
+def options(key: str, value: str) -> Properties:
     """Raises InvalidInput for a stored value with invalid options. Release 0.2.0 accepted and skipped bare words."""
     usable, problems = CLOUD_INIT[key.rstrip("0123456789")].read(render_properties(parse_properties(value)))
     if problems:
         raise InvalidInput(f"Invalid {key}: {problems[0].reason}.", fields={key: problems[0].reason})
-    return usable
+    return parse_properties(usable)
 
 
-def _words(text: str) -> list[str]:
+def words(text: str) -> list[str]:
     return [word for word in re.split(r"[\s,;]+", text) if word]
+
+
+def mac_of(nic: str) -> str:
+    """In lower case; empty if the NIC has none."""
+    return found[0].lower() if (found := _MAC.search(nic)) else ""
+
+
+def format_of(values: Mapping[str, str]) -> str:
+    if origin_of(values) is Origin.LEGACY:
+        return NOCLOUD
+    if values.get("citype") in (NOCLOUD, CONFIG_DRIVE, OPENNEBULA):
+        return values["citype"]
+    return CONFIG_DRIVE if values.get("ostype") in WINDOWS else NOCLOUD
+
+
+def is_for_cloudbase(values: Mapping[str, str]) -> bool:
+    """Whether Cloudbase-Init reads the drive. It needs the password in plain text."""
+    return values.get("ostype") in WINDOWS and format_of(values) == CONFIG_DRIVE
+
+
+def is_hash(password: str) -> bool:
+    return _HASH.fullmatch(password) is not None
+
+
+def warnings(values: Mapping[str, str]) -> list[str]:
+    """The settings that the drive does not apply."""
+    found = []
+    if (citype := values.get("citype", NOCLOUD)) != NOCLOUD and origin_of(values) is Origin.LEGACY:
+        found.append(
+            f"citype: the VM keeps the nocloud drive that it had in Quire 0.4.0. To change to {citype}, delete citype "
+            "and set it again. cloud-init then treats the VM as a new machine."
+        )
+    if is_for_cloudbase(values) and is_hash(values.get("cipassword", "")):
+        found.append("cipassword is stored as a hash, which Windows cannot use. Set the password again.")
+    if format_of(values) == OPENNEBULA and "cicustom" in values:
+        found.append("cicustom has no effect with citype opennebula.")
+    return found
 
 
 # --- what the disc was made of ----------------------------------------------------------------------------------------
@@ -155,8 +118,19 @@ def changes(config: GuestConfig, wanted: Mapping[str, str]) -> list[dict[str, st
     return rows
 
 
-def note_disc(config: GuestConfig) -> None:
-    """Which settings the disc is made of is kept beside them, to tell later what has changed since."""
-    config.special.pop("cloudinit", None)
-    if drive_of(config.main):
-        config.special["cloudinit"] = {key: value for key, value in config.main.items() if is_for_it(key)}
+def note_disc(config: GuestConfig, dns: Dns) -> None:
+    """Record the settings of the drive, to show later changes, and make the instance ID independent of the node."""
+    had_drive = config.special.pop("cloudinit", None) is not None
+    if origin_of(config.main) is Origin.PROXMOX:  # a start records the layout, which alone would mean LEGACY
+        cloud_init_origin.record(config.main, Origin.PROXMOX, pinned_dns(config.main))
+    if not drive_of(config.main):
+        return
+    config.special["cloudinit"] = {key: value for key, value in config.main.items() if is_for_it(key)}
+    dns = pinned_dns(config.main) or dns
+    for values in (config.main, *config.snapshots.values()):  # a rollback must find the same DNS settings
+        if is_settled(values):
+            continue
+        if had_drive and origin_of(values) is Origin.QUIRE:  # its first start was on a node that still ran 0.4.0
+            cloud_init_origin.record(values, Origin.LEGACY)
+        else:
+            cloud_init_origin.record(values, origin_of(values), dns)

@@ -10,7 +10,7 @@ from cluster.errors import InvalidInput
 from cluster.formats import sections
 from cluster.formats.bounds import ERRORS_MAX
 from cluster.formats.key_values import before_comment, read_key_values
-from cluster.guests import schema, ssh_keys
+from cluster.guests import cloud_init_origin, schema, ssh_keys
 from cluster.guests.config import Values
 from cluster.guests.keys import Kind, is_drive, series_name, series_of
 from cluster.guests.layout import Layout
@@ -127,7 +127,7 @@ def completed(values: Values, random: Random, now_s: int, mac_prefix: str = MAC_
         whole["smbios1"] = ",".join(filter(None, [f"uuid={new_uuid(random)}", whole.get("smbios1", "")]))
     if whole.get("vmgenid", "1") == "1":
         whole["vmgenid"] = new_uuid(random)
-    whole.setdefault("meta", f"ctime={now_s},layout={Layout.STANDARD.value}")
+    whole.setdefault("meta", f"{cloud_init_origin.NEW},ctime={now_s},layout={Layout.STANDARD.value}")
     if "boot" not in whole and "bootdisk" not in whole:
         whole["boot"] = f"order={';'.join(_first_to_boot(whole))}"
     return whole

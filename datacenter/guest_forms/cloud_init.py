@@ -56,7 +56,7 @@ FORMS = (
         ),
         headline=_keys_summary,
     ),
-    *common.dns_forms(_("None")),
+    *common.dns_forms(_("Host settings")),
     single("ciupgrade", _("Upgrade packages")),
     IP_CONFIG,
     Form(
@@ -70,5 +70,5 @@ FORMS = (
         ),
         headline=no_headline,
     ),
-    single("citype", _("Format"), legacy=True),
+    single("citype", _("Format")),
 )

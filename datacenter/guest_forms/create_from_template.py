@@ -24,7 +24,7 @@ from datacenter.sheets.privileges import Privileges
 PREFIX = "template/"  # followed by its ID
 DEFAULT_MEMORY_MIB = "512"
 OFFERED_MAX, CONCURRENCY = 200, 8
-_FIELDS_BY_SNIPPET = {"user": ("sshkeys", "ciuser", "cipassword"), "network": ("address", "gateway")}
+_FIELDS_BY_SNIPPET = {"user": ("sshkeys", "ciuser", "cipassword"), "network": ("address", "gateway", "nameserver")}
 
 
 def offered(resources: Sequence[Values], privs: Privileges) -> list[Values]:
@@ -107,7 +107,7 @@ def _nic(stored: str, attachment: dict[str, str]) -> str:
 def _login(values: dict[str, Any], stored: Values) -> dict[str, str]:
     """The template's SSH keys are kept. Its static address is not, because every VM would have it."""
     if not CLOUD_INIT_DRIVE.keys_in(Kind.MACHINE, stored):
-        for name in ("sshkeys", "ciuser", "cipassword", "address", "gateway"):
+        for name in ("sshkeys", "ciuser", "cipassword", "address", "gateway", "nameserver"):
             if values.get(name):
                 raise wrong_field(name, gettext("The template has no Cloud-Init drive."))
         return {}
@@ -115,7 +115,7 @@ def _login(values: dict[str, Any], stored: Values) -> dict[str, str]:
     for name in (name for part in snippets for name in _FIELDS_BY_SNIPPET.get(part, ())):
         if values.get(name):
             raise wrong_field(name, gettext("The template's custom Cloud-Init snippet overrides this setting."))
-    found = {name: values[name] for name in ("ciuser", "cipassword") if values.get(name)}
+    found = {name: values[name] for name in ("ciuser", "cipassword", "nameserver") if values.get(name)}
     if "user" not in snippets and (added := create_vm.all_keys(values)):
         found["sshkeys"] = "\n".join(
             dict.fromkeys([*added.splitlines(), *unquote(stored.get("sshkeys", "")).splitlines()])

@@ -263,6 +263,7 @@ CREATE = Action(
             )
         ),
         _login(Field("gateway", _("Gateway"), layout=INLINE, parameter="ipconfig0.gw ipconfig0.gw6")),
+        _login(Field("nameserver", _("DNS servers"), placeholder=_("Host settings"), layout=INLINE)),
         Field("firmware", _("Firmware"), "choice", choices=_FIRMWARE, layout=ADVANCED_INLINE),
         Field("cpu", _("CPU type"), "choice", CPU_HINT, choices=CPU_TYPES, optional=True, layout=ADVANCED_INLINE),
         replace(GUEST_ID, parameter="newid"),

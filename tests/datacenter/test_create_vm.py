@@ -7,7 +7,8 @@ from urllib.parse import quote, unquote
 
 import pytest
 
-from cluster.errors import InvalidInput
+from cluster.control.guest_requests import CloudInitDocument
+from cluster.errors import Forbidden, InvalidInput
 from cluster.guests.ssh_keys import describe
 from cluster.message import Message
 from datacenter.guest_forms.create_series import expand
@@ -80,6 +81,29 @@ async def test_options_are_applied_or_refused_at_their_field(node: Alone, admin:
     ):
         assert list(errors(await submit(admin, CREATE, **plain | wrong))) == [field]
     assert set(node.daemon.local_store.tree.guests) == {101}
+
+
+async def test_a_static_address_comes_with_the_entered_or_the_nodes_dns_servers(node: Alone, admin: Reader) -> None:
+    node.daemon.system.set_dns({"search": "example.org", "dns1": "192.0.2.53"})
+    await make_template(node, admin, scsi1="vm:cloudinit", net0="virtio,bridge=vmbr0")
+    typed = {"net0": "vmbr0", "storage": "vm", "size": "0.25", "address": "192.0.2.10/24", "start": []}
+    template, image = {"system": "template/900"}, {"system": URL, "url": "vm:900/base-900-disk-0.qcow2"}
+    for vmid, source, entered in ((101, template, ""), (102, template, "192.0.2.1"), (103, image, "192.0.2.2")):
+        await save(admin, CREATE, **typed, **source, vmid=str(vmid), nameserver=entered)
+        await created(node, vmid)
+        assert f"'{entered or '192.0.2.53'}'" in await node.ask(CloudInitDocument(vmid, "network"))
+    assert list(errors(await submit(admin, CREATE, **typed, **template, nameserver="a/b"))) == ["nameserver"]
+
+
+async def test_an_auditor_gets_no_hash_of_a_windows_password(node: Alone, admin: Reader) -> None:
+    for vmid, ostype in ((100, "l26"), (101, "win11")):
+        assert await post(admin, "qemu", vmid=vmid, ostype=ostype, cipassword="secret") == 200
+        await created(node, vmid)
+    await bob_with(node, "/vms:bob@pve:PVEAuditor")
+    assert "instance-id" in await node.ask(CloudInitDocument(100, "meta", "bob@pve"))
+    assert "secret" not in await node.ask(CloudInitDocument(101, "user", "bob@pve"))
+    with pytest.raises(Forbidden, match="Cloudinit"):
+        await node.ask(CloudInitDocument(101, "meta", "bob@pve"))
 
 
 async def test_vms_from_a_template_get_their_own_settings(node: Alone, admin: Reader) -> None:

@@ -11,6 +11,8 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from cluster.errors import InvalidInput
 from cluster.guests import cloud_init
 from cluster.guests.changes import apply_pending
+from cluster.guests.cloud_init_documents import Documents
+from cluster.guests.cloud_init_origin import NEW, Dns
 from cluster.guests.config import parse
 from cluster.guests.creation import checked
 from cluster.guests.keys import Kind
@@ -22,8 +24,15 @@ from tests.guests.examples import KEY, public_key
 CARD = "virtio=BC:24:11:00:00:0A,bridge=vmbr0"
 
 
+FILES = {"user": "user-data", "network": "network-config", "meta": "meta-data"}
+
+
+def text(part: str, values: dict[str, str], **snippets: bytes) -> str:
+    return Documents({"meta": NEW} | values, 100, Dns(), snippets).drive().files[FILES[part]]
+
+
 def read(part: str, values: dict[str, str]) -> dict[str, object]:
-    found = yaml.safe_load(cloud_init.documents(values, 100)[part])
+    found = yaml.safe_load(text(part, values))
     assert isinstance(found, dict)
     return found
 
@@ -32,12 +41,12 @@ def test_a_system_gets_its_name_and_who_signs_in() -> None:
     values = {"name": "web.example.org", "ciuser": "alice", "sshkeys": quote(KEY), "ciupgrade": "0"}
     user = read("user", values)
     assert (user["hostname"], user["fqdn"], user["user"]) == ("web", "web.example.org", "alice")
-    assert user["ssh_authorized_keys"] == [KEY] and user["package_upgrade"] is False
-    assert cloud_init.documents(values, 100)["user"].startswith("#cloud-config\n")
+    assert user["ssh_authorized_keys"] == [KEY] and "package_upgrade" not in user
+    assert text("user", values).startswith("#cloud-config\n")
 
 
 def test_the_first_card_asks_for_an_address_where_nobody_says_one() -> None:
-    (card,) = read("network", {"net0": CARD})["config"]  # type: ignore[misc]
+    card, _ = read("network", {"net0": CARD})["config"]  # type: ignore[misc]
     assert card["mac_address"] == "bc:24:11:00:00:0a" and card["subnets"] == [{"type": "dhcp4"}]
 
 
@@ -45,9 +54,10 @@ def test_an_address_of_its_own_comes_with_its_gateway_and_name_servers() -> None
     said = {"net0": CARD, "ipconfig0": "ip=192.0.2.10/24,gw=192.0.2.1,ip6=auto", "nameserver": "192.0.2.53"}
     card, names = read("network", said)["config"]  # type: ignore[misc]
     assert card["subnets"] == [
-        {"type": "static", "address": "192.0.2.10/24", "gateway": "192.0.2.1"}, {"type": "ipv6_slaac"},
+        {"type": "static", "address": "192.0.2.10", "netmask": "255.255.255.0", "gateway": "192.0.2.1"},
+        {"type": "ipv6_slaac"},
     ]  # fmt: skip
-    assert names == {"type": "nameserver", "address": ["192.0.2.53"], "search": []}
+    assert names == {"type": "nameserver", "address": ["192.0.2.53"]}
 
 
 @pytest.mark.parametrize(
@@ -66,7 +76,7 @@ def test_what_a_system_could_make_nothing_of_is_refused_by_its_key(key: str, val
 
 def test_an_unusable_stored_address_or_snippet_stops_the_drive_from_being_written() -> None:
     with pytest.raises(InvalidInput, match="Invalid ipconfig0"):
-        cloud_init.documents({"net0": CARD, "ipconfig0": "ip=192.0.2.10"}, 100)
+        text("network", {"net0": CARD, "ipconfig0": "ip=192.0.2.10"})
     with pytest.raises(InvalidInput, match="Invalid cicustom"):
         cloud_init.own_documents({"cicustom": "user=/etc/shadow"})
 
@@ -114,8 +124,14 @@ def test_another_setting_makes_it_another_first_start() -> None:
 
 
 def test_a_document_of_one_s_own_takes_the_place_of_the_made_one() -> None:
-    made = cloud_init.documents({"name": "web"}, 100, {"user": "#cloud-config\nhostname: mine\n"})
-    assert made["user"] == "#cloud-config\nhostname: mine\n" and "instance-id" in made["meta"]
+    assert text("user", {"name": "web"}, user=b"#cloud-config\nhostname: mine\n") == "#cloud-config\nhostname: mine\n"
+    assert text("meta", {}, user=b"one") != text("meta", {}, user=b"two")
+
+
+@pytest.mark.parametrize("word", ["007", "no", "a: b", "a #b", "*x", "'ü\"", "a\x85b\u2028c", "a " * 50 + "b"])
+def test_text_that_yaml_would_misread_reaches_the_guest_unchanged(word: str) -> None:
+    user = read("user", {"ciuser": word, "cipassword": word})
+    assert (user["user"], user["password"]) == (word, word)
 
 
 def test_disks_on_a_storage_that_is_called_cloudinit_are_kept_in_snapshots_and_the_disc_is_not() -> None:
@@ -127,7 +143,7 @@ def test_it_is_told_what_has_changed_since_the_disc_was_made() -> None:
     config = parse(
         b"ciuser: alice\nide2: local:100/vm-100-cloudinit.raw,media=cdrom\nname: web\nnameserver: 192.0.2.1\n"
     )
-    cloud_init.note_disc(config)
+    cloud_init.note_disc(config, Dns())
     assert all(row.keys() == {"key", "value"} for row in cloud_init.changes(config, config.main))
     config.main["name"] = "db"
     config.pending |= {"ciuser": "bob", "delete": "nameserver", "memory": "1024"}

@@ -23,7 +23,7 @@ def test_a_machine_gets_an_address_an_identity_and_an_order_to_boot_in() -> None
     )
     assert values["net0"] == "virtio=BC:24:11:07:07:07,bridge=vmbr0"
     assert values["boot"] == "order=scsi0;net0"
-    assert values["smbios1"].startswith("uuid=07070707-") and values["meta"] == "ctime=9,layout=2"
+    assert values["smbios1"].startswith("uuid=07070707-") and values["meta"] == "ci=quire,ctime=9,layout=2"
 
 
 @pytest.mark.parametrize(

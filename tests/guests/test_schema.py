@@ -10,6 +10,8 @@ import pytest
 from cluster.backup.contents import saved_disks
 from cluster.errors import InvalidInput
 from cluster.guests import agent, changes, cloud_init, container_files, creation, schema
+from cluster.guests.cloud_init_documents import Documents
+from cluster.guests.cloud_init_origin import Dns
 from cluster.guests.config import GuestConfig, parse, render
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.domain import domain_xml
@@ -153,7 +155,8 @@ def result(kind: Kind, values: dict[str, str]) -> object:
         xml,
         machine.freeze,
         agent.may_freeze(values),
-        cloud_init.documents(values, 100, cloud_init.own_documents(values)),
+        cloud_init.own_documents(values),
+        Documents(values, 100, Dns()).drive(),
         [(wish.wish, wish.format, wish.checksum) for wish in wishes],
         changes.change(config.copy(), {"net9": "virtio"}, running=True).pending,
     )
@@ -176,8 +179,6 @@ def test_a_setting_has_an_effect_or_a_warning(kind: Kind, key: str, option: str,
     elif setting.support is Support.UNSUPPORTED:
         assert any(key in warning for values in variants for warning in schema.warnings(kind, values))
         assert all(result(kind, values) == result(kind, base) for values in variants), "it is applied after all"
-    elif key == "citype":  # only the default is applied
-        assert [bool(schema.warnings(kind, values)) for values in variants] == [False, True, True]
     elif all(result(kind, values) == result(kind, base) for values in variants):
         assert name in READ_BY, "nothing reads it: apply it, or mark it as unsupported"
         assert f'"{option or key}"' in (ROOT / "cluster" / READ_BY[name]).read_text(encoding="utf-8")

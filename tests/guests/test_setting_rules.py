@@ -1,9 +1,11 @@
 """Which values a setting takes, who may change it, and when the change applies."""
 
 from cluster.errors import InvalidInput
-from cluster.guests import boot_order, cloud_init, container, creation, restrictions, schema
+from cluster.guests import boot_order, container, creation, restrictions, schema
 from cluster.guests.agent import may_freeze
 from cluster.guests.changes import change
+from cluster.guests.cloud_init_documents import Documents
+from cluster.guests.cloud_init_origin import Dns
 from cluster.guests.keys import Kind
 from cluster.guests.privileges import privileges_for
 from cluster.guests.start_options import StartOptions
@@ -137,8 +139,8 @@ def test_a_cloned_container_drops_what_belongs_to_its_source():
 def test_cloud_init_gets_ipv6_addresses_and_the_search_domain():
     text = "net0: virtio=02:00:00:00:00:01 & net1: virtio=02:00:00:00:00:02 & searchdomain: a.org b.org & ciuser: root"
     values = config(f"{text} & ipconfig1: ip=192.0.2.5/24,gw=192.0.2.1,ip6=2001:db8::5/64,gw6=2001:db8::1").main
-    user, network = (" ".join(cloud_init.documents(values, 100)[part].split()) for part in ("user", "network"))
-    assert "type: static6 address: 2001:db8::5/64 gateway: 2001:db8::1" in network
-    assert "name: eth1" in network and "eth0" not in network and "address: [] search: - a.org - b.org" in network
-    assert all(each in user for each in ("fqdn: VM100.a.org", "disable_root: false", "package_upgrade: true"))
-    assert "type: dhcp6" in cloud_init.documents(values | {"ipconfig1": "ip6=dhcp"}, 100)["network"]
+    user, network = (" ".join(Documents(values, 100, Dns()).dump(part).split()) for part in ("user", "network"))
+    assert "type: static6 address: '2001:db8::5/64' gateway: '2001:db8::1'" in network
+    assert "name: eth1" in network and "eth0" not in network and "nameserver search: - 'a.org' - 'b.org'" in network
+    assert all(each in user for each in ("fqdn: VM100.a.org", "disable_root: False", "package_upgrade: true"))
+    assert "type: dhcp6" in Documents(values | {"ipconfig1": "ip6=dhcp"}, 100, Dns()).dump("network")

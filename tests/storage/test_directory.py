@@ -13,6 +13,8 @@ from typing import Any
 import pytest
 
 from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable
+from cluster.guests.cloud_init_documents import Documents
+from cluster.guests.cloud_init_origin import Dns
 from cluster.storage.definition import Storage, storages
 from cluster.storage.directory import DirectoryVolumes
 from cluster.storage.simulated import SimulatedVolumes
@@ -59,7 +61,9 @@ def test_only_snippets_are_read_and_only_images_filled(storage: Storage, volumes
 @pytest.mark.parametrize("encoding", ["utf-16", "utf-8-sig", "cp1252"])
 def test_a_snippet_is_decoded_as_it_was_saved(encoding, storage, volumes):
     file(storage, "snippets/user.yaml", "#cloud-config\r\n# Büro\r\n".encode(encoding))
-    assert volumes.read("snippets/user.yaml") == "#cloud-config\n# Büro\n"
+    snippets = {"user": volumes.read("snippets/user.yaml").encode("latin-1")}
+    assert snippets["user"].decode(encoding).endswith("\r\n")
+    assert Documents({}, 100, Dns(), snippets).drive().files["user-data"] == "#cloud-config\n# Büro\n"
 
 
 def test_a_small_qcow2_image_is_filled_and_dumped_and_keeps_its_snapshots(either):

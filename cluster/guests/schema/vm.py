@@ -81,13 +81,11 @@ CLOUD_INIT = {
     "cicustom": Setting(Options(_SNIPPETS), "Snippets that replace the generated files."),
     "cipassword": Setting(
         Text(Message("a password or a crypt(3) hash"), r"(?!\$\w+\$\S+\s+#).*"),
-        "Password of the user. Stored as a hash.",
+        "Password of the user. Stored as a hash, except for Windows with configdrive2.",
     ),
     "citype": Setting(
         Choice("nocloud configdrive2 opennebula"),
-        "Format of the cloud-init drive. Quire always writes nocloud.",
-        "nocloud",
-        unsupported_values=("configdrive2", "opennebula"),
+        "Format of the cloud-init drive; by default configdrive2 for Windows, and otherwise nocloud.",
     ),
     "ciupgrade": flag("Upgrade packages at the first boot.", "1"),
     "ciuser": Setting(Text(Message("a user name"), r"(?!.*\s#).*"), "Name of the user; by default the image's."),
@@ -96,8 +94,10 @@ CLOUD_INIT = {
         "Addresses of the NIC with the same number.",
         count=32,
     ),
-    "nameserver": Setting(Text(Message("addresses separated by spaces"), r"[\w.:%,; -]*"), "DNS servers."),
-    "searchdomain": Setting(DOMAINS, "DNS search domains."),
+    "nameserver": Setting(
+        Text(Message("addresses separated by spaces"), r"[\w.:%,; -]*"), "DNS servers; by default the node's."
+    ),
+    "searchdomain": Setting(DOMAINS, "DNS search domains; by default the node's first one."),
     "sshkeys": Setting(Text(Message("public SSH keys, one per line"), check=ssh_keys.check), "Keys that may log in."),
 }
 

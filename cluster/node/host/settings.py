@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import hashlib
 import ipaddress
 import os
@@ -17,7 +18,7 @@ from cluster.message import Message
 from cluster.node.engine.corosync_files import write_durably
 from cluster.node.host.files import text_of
 
-ETC = Path("/etc")
+ETC, RESOLVED = Path("/etc"), Path("/run/systemd/resolve")
 NAME_SERVERS_MAX = 3
 FILE_BYTES_MAX = 1 << 20
 _DOMAIN = re.compile(r"[a-z0-9_-]{1,63}(\.[a-z0-9_-]{1,63})*\.?|\.")
@@ -41,6 +42,14 @@ def dns(etc: Path = ETC) -> dict[str, str]:
             servers += 1
             found[f"dns{servers}"] = value.strip()
     return found
+
+
+def upstream_dns() -> dict[str, str]:
+    """For guests, which cannot reach the stub resolver of systemd-resolved. Empty without a resolv.conf."""
+    for folder in (RESOLVED, ETC):
+        with contextlib.suppress(Unavailable):
+            return dns(folder)
+    return {}
 
 
 def checked_zone(name: str) -> str:

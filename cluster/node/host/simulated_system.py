@@ -122,6 +122,9 @@ class SimulatedSystem:
     def dns(self) -> dict[str, str]:
         return self._dns or settings.dns()
 
+    def upstream_dns(self) -> dict[str, str]:
+        return self._dns or settings.upstream_dns()
+
     def set_dns(self, values: Mapping[str, str]) -> None:
         self._dns = dict(values)
 

@@ -67,6 +67,8 @@ class System(Protocol):
 
     def dns(self) -> dict[str, str]: ...
 
+    def upstream_dns(self) -> dict[str, str]: ...
+
     def set_dns(self, values: Mapping[str, str]) -> None: ...
 
 
@@ -149,6 +151,9 @@ class RealSystem:
 
     def dns(self) -> dict[str, str]:
         return settings.dns()
+
+    def upstream_dns(self) -> dict[str, str]:
+        return settings.upstream_dns()
 
     def set_dns(self, values: Mapping[str, str]) -> None:
         settings.write_dns(values)

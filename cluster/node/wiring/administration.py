@@ -7,8 +7,6 @@ from typing import TYPE_CHECKING
 
 from cluster.node.acme.certificates import AcmeCertificates
 from cluster.node.ceph.loader import CephLoader
-from cluster.node.host.simulated_system import SimulatedSystem
-from cluster.node.host.system import RealSystem, System
 from cluster.node.options import Options
 from cluster.node.shell.sessions import Shells
 from cluster.node.updates.assembly import Updates
@@ -26,8 +24,6 @@ class AdministrationServices(MembershipServices):
     def __init__(self, given: Options) -> None:
         super().__init__(given)
         options, store, rights = self.options, self.local_store, self.access.rights
-        is_real = options.engine == "corosync" and not options.simulated_system
-        self.system: System = RealSystem(options.state_dir) if is_real else SimulatedSystem(options.state_dir)
         self.ceph_loader = CephLoader(options, store, self._prepare_ceph)
         self.availability.report.storage_checks.append(self.ceph_loader.stranded)
         self.updates = Updates(

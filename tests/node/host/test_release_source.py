@@ -42,7 +42,7 @@ def host(root, publisher, files, monkeypatch):  # noqa: F811
         real.release_source = ReleaseSource(root)
         return real
 
-    monkeypatch.setattr("cluster.node.wiring.administration.SimulatedSystem", system)
+    monkeypatch.setattr("cluster.node.wiring.guests.SimulatedSystem", system)
     monkeypatch.setattr("cluster.node.power.systemd.SYSTEMD", root / "none")
     monkeypatch.setattr("cluster.node.host.ceph_daemons.running", list)  # those of other tests
     install(publisher.package("1.4.0"))

@@ -11,25 +11,27 @@ from cluster.events import observe
 from cluster.events.recorded import Recorded
 from cluster.guests import schema, snapshots
 from cluster.guests.adoption import CHANGEABLE
+from cluster.guests.cloud_init_documents import MASK
 from cluster.guests.config import Values
 from cluster.guests.keys import Kind
 from cluster.node.access import require
+from cluster.node.access.rights import Rights
 from cluster.node.containers.settings import ContainerSettings
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle.settings import Settings, Wanted
-from cluster.node.guests.runtime import cloud_init
+from cluster.node.guests.runtime.cloud_init import PASSWORD, CloudInitDrives
 from cluster.node.guests.runtime.power import release
 from cluster.node.guests.tasks import Account, GuestTasks
-from cluster.node.guests.volumes.disks import Disks
 
 
 @dataclass(frozen=True)
 class ConfigHandlers:
     files: GuestFiles
     tasks: GuestTasks
-    disks: Disks
+    cloud_init: CloudInitDrives
+    rights: Rights
     vms: Settings
     containers: ContainerSettings
     record: Callable[[Recorded], None]
@@ -92,18 +94,20 @@ class ConfigHandlers:
     @handles(requests.CloudInitChanges, require.on_guest("VM.Audit"))
     async def cloud_init_changes(self, request: requests.CloudInitChanges) -> list[dict[str, str | int]]:
         self.files.check_vm(request.vmid)
-        return cloud_init.changes(self.files, request.vmid)
+        return self.cloud_init.changes(request.vmid)
 
     @handles(requests.CloudInitDocument, require.on_guest("VM.Audit"))
     async def cloud_init_document(self, request: requests.CloudInitDocument) -> str:
         self.files.check_vm(request.vmid)
-        return cloud_init.document(self.files, request.vmid, request.part)
+        if request.part == "meta" and self.cloud_init.has_plain_password(request.vmid):  # the ID is a hash of it
+            self.rights.demand(request.user, f"/vms/{request.vmid}", "VM.Config.Cloudinit")
+        return await self.cloud_init.document(request.vmid, request.part)
 
     @handles(requests.RenewCloudInit, require.on_guest("VM.Config.Cloudinit"))
     async def renew_cloud_init(self, request: requests.RenewCloudInit) -> None:
         self.files.check_vm(request.vmid)
-        await cloud_init.renew(self.files, self.disks, request.vmid, request.user)
+        await self.cloud_init.renew(request.vmid, request.user)
 
 
 def _masked(values: Values) -> Values:
-    return {key: cloud_init.MASK if key == cloud_init.PASSWORD else value for key, value in values.items()}
+    return {key: MASK if key == PASSWORD else value for key, value in values.items()}

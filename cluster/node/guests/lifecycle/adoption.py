@@ -6,7 +6,7 @@ import asyncio
 
 from cluster.control.guest_requests import UnmanagedGuest
 from cluster.errors import Conflict, NotFound, TaskFailed
-from cluster.guests import adoption, snapshots
+from cluster.guests import adoption, cloud_init_origin, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import rename_volumes
 from cluster.guests.drives import DriveWish, Wish
@@ -92,7 +92,7 @@ class Adoption:
             def finish(config: GuestConfig) -> None:
                 rename_volumes(config, copies)
                 config.main.pop("vga", None)
-                config.main["meta"] = f"layout={Layout.STANDARD.value}"
+                config.main["meta"] = f"{cloud_init_origin.NEW},layout={Layout.STANDARD.value}"
                 del config.special[adoption.SECTION]
 
             async with self._operations.locked(task, guest_id, images=copies.values(), prepare=_check):

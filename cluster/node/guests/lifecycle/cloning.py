@@ -5,7 +5,7 @@ from __future__ import annotations
 from dataclasses import dataclass, field, replace
 
 from cluster.errors import wrong_field
-from cluster.guests import cloud_init
+from cluster.guests import cloud_init, cloud_init_origin
 from cluster.guests.config import Values
 from cluster.guests.drives import DriveWish, Wish, check_size, is_base, owner_of, read_wish
 from cluster.guests.firmware import STATE_DISKS
@@ -48,7 +48,7 @@ def settings(source: Values, now_s: int) -> Values:
     """Without the source's identity and its unused disks."""
     return {
         key: _without_mac(value) if series_name(key) == "net" else value
-        for key, value in (source | {"meta": cloned_meta(source, now_s)}).items()
+        for key, value in (source | {"meta": cloned_meta(cloud_init_origin.cloned(source), now_s)}).items()
         if key not in NOT_CLONED and series_name(key) != "unused"
     }
 
