@@ -51,9 +51,11 @@ class Documents:
             files = {"user-data": user, "network-config": network, "meta-data": meta, "vendor-data": vendor}
             return Drive("cidata", files)
         latest = {"user_data": user, "meta_data.json": meta, "vendor_data.json": vendor}
-        is_ours = origin_of(self.values) is Origin.QUIRE and not cloud_init.is_for_cloudbase(self.values)
-        if is_ours and not own.get("network"):
-            latest["network_data.json"] = networks.openstack(networks.network_of(self.values, self.dns))
+        # A guest from Proxmox VE must read what it has read before, or it would become a new instance.
+        if origin_of(self.values) is Origin.QUIRE and not cloud_init.is_for_cloudbase(self.values):
+            latest["vendor_data.json"] = _as_json(vendor)
+            if not own.get("network"):
+                latest["network_data.json"] = networks.openstack(networks.network_of(self.values, self.dns))
         files = {f"openstack/latest/{name}": text for name, text in latest.items()}
         return Drive("config-2", files | {f"openstack{_NETWORK_FILE}": network})
 
@@ -159,6 +161,13 @@ class Documents:
             **networks.context(networks.network_of(self.values, self.dns)),
         }
         return "".join(f"{name}={shlex.quote(text)}\n" for name, text in variables.items() if text)
+
+
+def _as_json(vendor_data: str) -> str:
+    """cloud-init rejects the whole config drive if this file is empty or YAML."""
+    if vendor_data.lstrip().startswith(("{", "[", '"')):
+        return vendor_data
+    return json.dumps({"cloud-init": vendor_data} if vendor_data else {})
 
 
 def _scalar(text: str) -> str:

@@ -199,6 +199,7 @@ async def test_a_linux_config_drive_names_the_nic_and_the_dns_servers(office: Of
     network = json.loads(vm.file("openstack/latest/network_data.json"))
     assert network["links"][0]["ethernet_mac_address"] == "bc:24:11:00:00:0a"
     assert network["services"] == [{"type": "dns", "address": "192.0.2.53"}]
+    assert json.loads(vm.file("openstack/latest/vendor_data.json")) == {}
     assert "correct horse" not in str(office.files.here(101).config) and not vm.warnings()
 
 
