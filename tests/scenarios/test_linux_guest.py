@@ -7,21 +7,29 @@ import json
 import shutil
 import struct
 import subprocess
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 from urllib.parse import quote
 
 import pytest
 
+from cluster.control.guest_requests import ChangeGuest
 from cluster.guests import tpm_volume
+from cluster.guests.cloud_init_documents import Drive
+from cluster.guests.config import parse
+from cluster.node.guests.runtime.cloud_init import iso_image
 from demo.backups import back_up, path_of, restore
 from demo.machines import LOCAL, Machine, lab_of
 from demo.visitor import eventually
 from lab import guest
 from lab.appliances import pack_ova
 from lab.cloud_image import ROOT_MOUNTED, cloud_image
+from tests.guests.cloud_init_drives import LEGACY_CONFIG, PROXMOX_CONFIG, proxmox_files
 from tests.places import on_the_machines_network
+from tests.releases.before import release_before
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.evidence import ask
 from tests.scenarios.steps import BOOT_S, start_until
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(3000)]
@@ -178,11 +186,16 @@ def test_a_vm_with_a_tpm_resumes_from_saved_memory_and_its_clone_has_the_same_tp
 
 
 @pytest.fixture(scope="module")
-def shell(hosts, unpacked):
+def ssh_key(hosts):
+    path = hosts.state / "guest-key"
+    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", path], check=True, timeout=30)
+    return path
+
+
+@pytest.fixture(scope="module")
+def shell(ssh_key, unpacked):
     """The imported VM, booted with Secure Boot and a TPM."""
-    key = hosts.state / "guest-key"
-    subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", key], check=True, timeout=30)
-    machine, shell = unpacked, Shell(unpacked, key)
+    machine, shell = unpacked, Shell(unpacked, ssh_key)
     machine.do(
         "config",
         machine="q35",
@@ -194,7 +207,7 @@ def shell(hosts, unpacked):
         net0=f"virtio,bridge={BRIDGE}",
         scsi1="shared:cloudinit",
         ciuser="ada",
-        sshkeys=quote(key.with_suffix(".pub").read_text(), safe=""),
+        sshkeys=quote(ssh_key.with_suffix(".pub").read_text(), safe=""),
         ipconfig0=f"ip={ADDRESS}/24",
     )
     machine.do("status/start")
@@ -283,3 +296,65 @@ def test_the_guest_reads_and_writes_a_shared_directory(hosts):
     assert result["exitcode"] == 0, result
     assert (folder / "copy").read_text() == "from the host"
     machine.do("status/stop")
+
+
+def drive_of_the_previous_release(values):
+    script = (
+        "import json, sys; from cluster.guests.cloud_init import documents\n"
+        "from cluster.node.guests.runtime.cloud_init import disc\n"
+        "sys.stdout.buffer.write(disc(documents(json.loads(sys.argv[1]), 140)))"
+    )
+    with release_before("0.4.0") as folder:
+        command = [sys.executable, "-c", script, json.dumps(values)]
+        return subprocess.run(command, cwd=folder, capture_output=True, check=True, timeout=120).stdout
+
+
+@pytest.mark.exhaustive
+def test_cloud_init_sets_a_guest_up_again_only_when_its_settings_change(hosts, ssh_key):
+    """One guest plays a VM from Proxmox VE, then one from 0.4.0, and then one with a config drive."""
+    machine = Machine(hosts.first, 140).create(image=IMAGE, memory=512, start=0)
+    shell, lab, public_key = Shell(machine, ssh_key), lab_of(hosts), ssh_key.with_suffix(".pub").read_text().strip()
+
+    def boot(script=""):
+        """Returns the instance ID, the SSH host key, and the words of the network configuration."""
+        machine.do("status/start")
+        shell.wait()
+        instance, host_key, *network = shell.run(
+            "cat /var/lib/cloud/data/instance-id; cut -d' ' -f2 /etc/ssh/ssh_host_ed25519_key.pub\n"
+            f"cat /etc/network/interfaces.d/*\n{script}\nsync"
+        )
+        machine.do("status/stop")
+        return instance, host_key, network
+
+    def move_in(values, image, script=""):
+        """Boots with the other system's drive as a plain CD, and then with the drive that Quire writes over it."""
+        lab.path("alpha", f"{LOCAL}/template/iso").mkdir(parents=True, exist_ok=True)
+        lab.path("alpha", f"{LOCAL}/template/iso/seed.iso").write_bytes(image)
+        meta = values.pop("meta")
+        machine.do("config", **values, scsi1="local:iso/seed.iso,media=cdrom")
+        before = boot(script)
+        machine.do("config", scsi1="local:cloudinit")
+        ask(machine.node, ChangeGuest(machine.vmid, set={"meta": meta}))
+        drive = lab.path("alpha", path_of(machine.node, machine.config()["scsi1"]))
+        drive.write_bytes(image.ljust(drive.stat().st_size, b"\0"))
+        assert boot() == before
+        assert not drive.read_bytes().startswith(image)
+        return before
+
+    def settings(config):
+        values = parse(config.encode()).main
+        return values | {"net0": f"{values['net0']},bridge={BRIDGE}", "sshkeys": quote(public_key, safe="")}
+
+    former_server = "198.51.100.53"
+    moved = move_in(settings(PROXMOX_CONFIG), iso_image(Drive("cidata", proxmox_files(former_server, public_key))))
+    assert former_server in moved[2]
+
+    with_config_drive = "sed -i s/NoCloud,/NoCloud,ConfigDrive,/ /etc/cloud/cloud.cfg.d/90-lab.cfg"
+    values = settings(LEGACY_CONFIG)
+    upgraded = move_in(values, drive_of_the_previous_release(values), with_config_drive)
+    assert upgraded[1] != moved[1] and "dns-nameservers" not in upgraded[2]
+
+    machine.do("config", citype="configdrive2", nameserver=HOST_ADDRESS)
+    instance, host_key, network = boot()
+    assert instance in machine.node.get(f"{machine.path}/cloudinit/dump", type="meta")
+    assert host_key != upgraded[1] and HOST_ADDRESS in network
