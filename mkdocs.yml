@@ -92,6 +92,7 @@ nav:
           - reference/guest-permissions.md
       - Configuration:
           - reference/guest-settings.md
+          - reference/cloud-init.md
           - reference/node-options.md
           - reference/answer-file.md
           - reference/files.md
@@ -129,6 +130,7 @@ nav:
           - decisions/web-ui.md
           - decisions/monitoring.md
           - decisions/guests.md
+          - decisions/cloud-init.md
           - decisions/storage.md
           - decisions/ceph.md
           - decisions/backup.md

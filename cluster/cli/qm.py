@@ -58,7 +58,7 @@ for _action in ("start", "stop", "shutdown", "suspend", "resume"):
 COMMANDS.derive("reset <vmid>", f"POST {VM}/status/reset", without="timeout")
 COMMANDS.derive("sendkey <vmid> <key>", f"PUT {VM}/sendkey")
 COMMANDS.derive("cloudinit pending <vmid>", f"GET {VM}/cloudinit", show_cloud_init_changes)
-COMMANDS.derive("cloudinit dump <vmid> <type>", f"GET {VM}/cloudinit/dump", as_lines(str.splitlines))
+COMMANDS.derive("cloudinit dump <vmid> <type>", f"GET {VM}/cloudinit/dump", as_lines(lambda text: text.split("\n")))
 COMMANDS.derive("cloudinit update <vmid>", f"PUT {VM}/cloudinit")
 add_shared(COMMANDS, VM, "VM")
 for _module in (qm_agent, qm_disks, qm_import):

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import boot_order, nics, snapshots
+from cluster.guests import boot_order, cloud_init_origin, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
 from cluster.guests.pending import pending_deletions, set_deletions
@@ -63,7 +63,7 @@ def change(
     _forget_derived_boot_order(config)
     for key in revert:
         _forget(config, key)
-    plan = Plan()
+    plan, citype = Plan(), config.main.get("citype")
     for key, value in wanted.items():
         before = config.main.get(key)
         _forget(config, key)
@@ -77,6 +77,7 @@ def change(
         else:
             _postpone(config, key, value)
             plan.pending.append(key)
+    cloud_init_origin.follow_format(config.main, citype)
     _prune_boot_order(config, {key for key, value in wanted.items() if value is None}, running)
     return plan
 
@@ -105,12 +106,13 @@ def next_start(config: GuestConfig) -> GuestConfig:
 
 
 def _merge_pending(config: GuestConfig, is_meant: Callable[[str], bool]) -> None:
-    gone = pending_deletions(config.pending)
+    gone, citype = pending_deletions(config.pending), config.main.get("citype")
     set_deletions(config.pending, [key for key in gone if not is_meant(key)])
     for key in filter(is_meant, gone):
         config.main.pop(key, None)
     for key in [key for key in config.pending if key != "delete" and is_meant(key)]:
         config.main[key] = config.pending.pop(key)
+    cloud_init_origin.follow_format(config.main, citype)
     boot_order.remove(config.main, set(filter(is_meant, gone)))
 
 

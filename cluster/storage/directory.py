@@ -22,7 +22,6 @@ from typing import Any
 
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats.pool_names import base_name
-from cluster.formats.text import read_text
 from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage import (
@@ -257,7 +256,7 @@ class DirectoryVolumes:
             data = file.read(SNIPPET_BYTES_MAX + 1)
         if len(data) > SNIPPET_BYTES_MAX:
             raise InvalidInput(f"The snippet {name} is larger than {SNIPPET_BYTES_MAX >> 10} KiB.")
-        return read_text(data, "cp1252").text
+        return data.decode("latin-1")  # one character for each byte: the instance ID is a hash of the bytes
 
     def dump(self, name: str) -> str:
         volume, path = self.look(name)

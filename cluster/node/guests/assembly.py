@@ -36,6 +36,7 @@ from cluster.node.guests.runtime.ballooning import Ballooning
 from cluster.node.guests.runtime.boot import BootStart
 from cluster.node.guests.runtime.bulk_actions import BulkActions, Power
 from cluster.node.guests.runtime.capacity import Room
+from cluster.node.guests.runtime.cloud_init import NodeDns
 from cluster.node.guests.runtime.out_of_space import OutOfSpace
 from cluster.node.guests.runtime.power import Guard, PowerControl
 from cluster.node.guests.runtime.readiness import Readiness
@@ -53,6 +54,7 @@ from cluster.node.guests.volumes.images import Images
 from cluster.node.guests.volumes.live_copies import LiveCopies
 from cluster.node.guests.volumes.ownership import Ownership
 from cluster.node.host.memory import read_memory
+from cluster.node.host.settings import upstream_dns
 from cluster.node.lifecycle import NodeService
 from cluster.node.migration.addresses import Endpoint
 from cluster.node.migration.assembly import Migration, Peers
@@ -103,6 +105,7 @@ class Guests(NodeService):
         quorum: StoreQuorum,
         vlans: VlanBridges,
         ages: Ages,
+        node_dns: NodeDns = upstream_dns,
     ) -> None:
         self.hypervisor, self.ids, self.ages = hypervisor, Identifiers(), ages
         self.tasks = guest_tasks = GuestTasks(tasks)
@@ -132,7 +135,7 @@ class Guests(NodeService):
         live_copies = LiveCopies(files, hypervisor, disks, container_host)
         self._out_of_space = OutOfSpace(files, hypervisor, storages, self.watcher.states, rule)
         self.vlans = vlans
-        self.power = PowerControl(files, operations, hypervisor, disks, folder, rule, room, guard, self.vlans)
+        self.power = PowerControl(files, operations, hypervisor, disks, folder, rule, room, guard, self.vlans, node_dns)
         self._requirements = RequirementWatch(
             files, vlans, self.power.devices.resolver, container_host, volumes, is_protected, self.watcher.show_unmet
         )

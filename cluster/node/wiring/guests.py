@@ -11,6 +11,8 @@ from cluster.node.firewall.assembly import Firewall
 from cluster.node.guest_networks.assembly import GuestNetworks
 from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.config.id_reservations import IdReservations
+from cluster.node.host.simulated_system import SimulatedSystem
+from cluster.node.host.system import RealSystem, System
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
 from cluster.node.host_network.real_host import RealHost
 from cluster.node.migration.addresses import Endpoint
@@ -94,6 +96,8 @@ class GuestServices(CoreServices):
         self.ha_files = Files(lambda: store.tree)
         self.guest_starting: AsyncSignal[[int]] = AsyncSignal()
         self.endpoint = Endpoint(options.address, options.port, has_host=options.engine == "corosync")
+        is_real = options.engine == "corosync" and not options.simulated_system
+        self.system: System = RealSystem(options.state_dir) if is_real else SimulatedSystem(options.state_dir)
         self.guests = Guests(
             name=options.name,
             local_store=store,
@@ -116,6 +120,7 @@ class GuestServices(CoreServices):
             quorum=self.quorum,
             vlans=self.guest_networks.vlans,
             ages=self.ages,
+            node_dns=self.system.upstream_dns,
         )
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         store.phase_changed.connect(self.guests.strays.changed.set)

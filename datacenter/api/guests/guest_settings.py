@@ -134,7 +134,8 @@ class Deployment(OfGuest, kw_only=True):
     ha_managed: bool = msgspec.field(default=False, name="ha-managed")
 
 
-_CUSTOMIZABLE = "name sockets cores vcpus cpu memory balloon net0 tags onboot ciuser cipassword sshkeys ipconfig0"
+_CUSTOMIZABLE = """name sockets cores vcpus cpu memory balloon net0 tags onboot ciuser cipassword sshkeys ipconfig0
+    nameserver"""
 DeployedGuest = with_keys("DeployedGuest", Deployment, {key: KEYS[key] for key in _CUSTOMIZABLE.split()})
 
 

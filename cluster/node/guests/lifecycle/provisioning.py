@@ -161,7 +161,8 @@ class Provisioning:
         if drives := sorted(key for key in custom.values if is_drive(key) or key.startswith(("unused", "cdrom"))):
             raise wrong_field(drives[0], "cannot be changed while cloning")
         given = {key: value for key, value in custom.values.items() if value}
-        values = kept(creation.checked(Kind.MACHINE, given, None, self._files.cpu_models(), self._files.tag_style()))
+        values = creation.checked(Kind.MACHINE, given, None, self._files.cpu_models(), self._files.tag_style())
+        values = kept(values, self._files.find(source_id).config.main)
         config = GuestConfig(Kind.MACHINE, self._completed(values))
         tags = self._files.find(source_id).config.main.get("tags", "") if "tags" in custom.values else ""
         self._operations.admission.admit(

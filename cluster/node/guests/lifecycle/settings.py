@@ -133,7 +133,8 @@ class Settings:
         """The normalized values, and the volumes to create or attach."""
         stored, wishes = found.config.main, []
         changed = changed_values(wanted.given, stored)
-        values = kept(creation.checked(found.kind, changed, None, self._files.cpu_models(), self._files.tag_style()))
+        values = creation.checked(found.kind, changed, None, self._files.cpu_models(), self._files.tag_style())
+        values = kept(values, changes.next_start(found.config).main)
         for key, value in values.items():
             if series_name(key) == "net":
                 known = creation.with_known_mac(value, stored.get(key, ""))

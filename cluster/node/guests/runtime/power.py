@@ -34,7 +34,7 @@ from cluster.node.guest_networks.vlans import VlanBridges
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.operations import Operations, wait_briefly
 from cluster.node.guests.runtime.capacity import Room
-from cluster.node.guests.runtime.cloud_init import write_disc
+from cluster.node.guests.runtime.cloud_init import CloudInitDrives, NodeDns
 from cluster.node.guests.runtime.hibernation import SUSPENDED, Hibernation
 from cluster.node.guests.runtime.hooks import Hooks
 from cluster.node.guests.runtime.host import this_node
@@ -44,6 +44,7 @@ from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes import removal
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.firmware import FirmwareState, ensure_uuid
+from cluster.node.host.settings import upstream_dns
 
 SHUTDOWN_S, START_S = 60, 30
 GONE_S = 15.0  # from a hard stop until the guest is gone
@@ -68,10 +69,12 @@ class PowerControl:
         room: Room,
         guard: Guard,
         vlans: VlanBridges,
+        node_dns: NodeDns = upstream_dns,
     ) -> None:
         self._files, self._operations, self._hypervisor, self._disks = files, operations, hypervisor, disks
         self._folder, self._room, self.guard, self.vlans = folder, room, guard, vlans
         self._rule = rule
+        self.cloud_init = CloudInitDrives(files, disks, node_dns)
         self.hibernation = Hibernation(files, operations, hypervisor, disks)
         self.devices = HostDevices(files, hypervisor, folder)
         self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
@@ -220,12 +223,14 @@ class PowerControl:
                 ensure_uuid(config.main)
 
         def record(config: GuestConfig) -> None:
-            cloud_init.note_disc(config)
+            if not adoption.is_adopted(config):
+                cloud_init.note_disc(config, dns)
             if not memory and not adoption.is_adopted(config):
                 machine_type.pin(config.main, abilities.version)
                 record_layout(config.main)
 
         stored = self._files.here(guest_id).config
+        dns = await self.cloud_init.dns_to_pin(stored.main, guest_id)
         abilities = await self._hypervisor.abilities(
             retest_kvm=is_true((stored.main | stored.pending).get("kvm"), True)
         )
@@ -284,7 +289,7 @@ class PowerControl:
     ) -> None:
         await self.vlans.prepare(config, task.warn)
         task.step("preparing the disks", 0.2)
-        await write_disc(self._disks, config.main, guest_id)
+        await self.cloud_init.write(config.main, guest_id, task.warn)
         sources = {volume: await self._disks.for_vm(volume) for volume in opened_volumes(config)}
         machine = describe(config, guest_id, replace(node, source_of=sources.__getitem__))
         if not node.assigned.page_kib:  # huge pages no longer count as free memory

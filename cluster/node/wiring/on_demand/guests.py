@@ -53,7 +53,13 @@ def build_handlers(node: Services) -> list[object]:
             guests.start_rule,
         ),
         ConfigHandlers(
-            files, guests.tasks, guests.disks, guests.settings, containers.settings, node.timeline.recorder.record
+            files,
+            guests.tasks,
+            guests.power.cloud_init,
+            rights,
+            guests.settings,
+            containers.settings,
+            node.timeline.recorder.record,
         ),
         provisioning_handlers(node),
         DeviceHandlers(guests.power.devices, files, ApiStore(node.local_store), rights),
