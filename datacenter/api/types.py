@@ -161,6 +161,7 @@ Count = Annotated[int, Meta(ge=0, le=2**31 - 1, description="a whole number of a
 Time = Annotated[int, Meta(ge=0, le=2**40, description="a Unix timestamp in seconds")]
 GuestId = Annotated[int, Meta(ge=100, le=999_999_999, description="a guest ID of at least 100")]
 OptionText = Annotated[str, _text("text of at most 64 KiB", 64 << 10, minimum=0)]
+TextList = Annotated[str, _list("values", 64 << 10)]
 Pem = Annotated[str, _text("PEM text of at most 64 KiB", 64 << 10)]
 StorageId = Annotated[str, _text("a storage ID", 100, r"[A-Za-z][A-Za-z0-9.\-_]*[A-Za-z0-9]")]
 PoolId = Annotated[str, _text("a pool name", 200, r"[A-Za-z0-9.\-_]+(?:/[A-Za-z0-9.\-_]+){0,2}")]

@@ -78,6 +78,9 @@ def parameter_faults(kind, name, schema):
     if field.required and schema.get("optional"):
         yield name, "is required"
     wanted = parameters.types_of(kind)[name]
+    is_list = str(schema.get("format")).endswith("-list") and "omitted" not in parameters.words(wanted)
+    if is_list and parsed(["a", "b"], wanted, parameters.JSON) != parsed("a,b", wanted, parameters.JSON):
+        yield f"{name} as an array", "differs from the comma-separated value"
     for value in samples(schema):
         as_form = parsed(value, wanted, parameters.FORM)
         spellings = [value, str(value), *([bool(value)] if schema.get("type") == "boolean" else [])]

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 
+from demo.sample_images import TEMPLATE, upload_placeholder
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import demo_of
 
@@ -92,3 +93,51 @@ def test_a_playbook_clones_a_machine_makes_a_template_and_removes_both(ansible: 
         ansible.run("proxmox_kvm", **WEB, state="absent"),
     ) == [True, False, True, True, True, True, True, False]
     assert ansible.visit["alpha"].get("/cluster/resources", type="vm") == []
+
+
+def test_a_playbook_sets_and_changes_the_lists_of_a_vm(ansible: Ansible) -> None:
+    first = {"tags": ["b", "a"], "nameservers": ["192.0.2.53", "192.0.2.54"], "searchdomains": ["a.test", "b.test"]}
+    second = {"tags": ["c", "a"], "nameservers": ["192.0.2.55", "2001:db8::53"], "searchdomains": ["c.test", "a.test"]}
+
+    def lists():
+        config = ansible.visit["alpha"].get("/nodes/alpha/qemu/300/config")
+        return [config[key] for key in ("tags", "nameserver", "searchdomain")]
+
+    vm = WEB | {"vmid": 300}
+    assert changed(*(ansible.run("proxmox_kvm", **vm, **first) for _ in range(2))) == [True, False]
+    assert lists() == ["a;b", "192.0.2.53 192.0.2.54", "a.test b.test"]
+    assert changed(ansible.run("proxmox_kvm", **vm, **second, update=True)) == [True]
+    assert lists() == ["a;c", "192.0.2.55 2001:db8::53", "c.test a.test"]
+    # With `update`, the module reports a change whatever the server does.
+    before = ansible.visit["alpha"].get("/nodes/alpha/qemu/300/config")
+    assert "failed" not in ansible.run("proxmox_kvm", **vm, **second, update=True)
+    assert ansible.visit["alpha"].get("/nodes/alpha/qemu/300/config") == before
+
+
+def test_a_playbook_sets_and_changes_the_lists_of_a_container(ansible: Ansible) -> None:
+    def lists(tag, feature, order, size, device):
+        return {
+            "tags": ["web", tag], "features": ["nesting=1", feature], "startup": [order, "up=2"],
+            "mount_volumes": [{"id": "mp0", "storage": "local", "size": size, "mountpoint": "/data"}],
+            "mount_devices": [{"id": "dev0", "path": device}],
+        }  # fmt: skip
+
+    def run_twice(**given):
+        return changed(*(ansible.run("proxmox", vmid=301, node="alpha", hostname="ct", **given) for _ in range(2)))
+
+    def settings():
+        config = ansible.visit["alpha"].get("/nodes/alpha/lxc/301/config")
+        return [sorted(str(config.get(key, "")).split(",")) for key in ("tags", "features", "startup", "dev0", "cores")]
+
+    ansible.visit["alpha"].put("/storage/local", content="rootdir,vztmpl")
+    assert ansible.visit["alpha"].task_end(upload_placeholder(ansible.visit["alpha"])) == "OK"
+    first = lists("db", "keyctl=1", "order=1", 1, "/dev/null")
+    assert run_twice(ostemplate=TEMPLATE, disk_volume={"storage": "local", "size": 1}, cores=1, **first) == [
+        True,
+        False,
+    ]
+    assert settings() == [["db;web"], ["keyctl=1", "nesting=1"], ["order=1", "up=2"], ["/dev/null"], ["1"]]
+    second = lists("app", "fuse=1", "order=2", 1, "/dev/zero")
+    assert run_twice(**second) == [True, False]
+    assert changed(ansible.run("proxmox", vmid=301, node="alpha", hostname="ct", delete=["cores"])) == [True]
+    assert settings() == [["app;web"], ["fuse=1", "nesting=1"], ["order=2", "up=2"], ["/dev/zero"], [""]]

@@ -14,13 +14,13 @@ from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
 from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import PUBLIC, both, perm
-from datacenter.api.types import Digest, Realm, RemoveVanished, Text, TicketOrPassword, WordList
+from datacenter.api.types import Digest, Realm, RemoveVanished, Text, TextList, TicketOrPassword, WordList
 
 _TEXTS = (
     "acr-values", "audiences", "base_dn", "bind_dn", "capath", "cert", "certkey", "client-id", "client-key", "comment",
-    "domain", "filter", "group_classes", "group_dn", "group_filter", "group_name_attr", "groups-claim", "issuer-url",
+    "domain", "filter", "group_dn", "group_filter", "group_name_attr", "groups-claim", "issuer-url",
     "mode", "prompt", "scopes", "server1", "server2", "sslversion", "sync-defaults-options", "sync_attributes", "tfa",
-    "user_attr", "user_classes", "username-claim",
+    "user_attr", "username-claim",
 )  # fmt: skip
 _TRUTHS = (
     "autocreate", "case-sensitive", "default", "groups-autocreate", "groups-overwrite", "query-userinfo", "secure",
@@ -29,7 +29,8 @@ _TRUTHS = (
 CHECK_S = 45.0  # both directory servers may time out
 SYNC_OPTIONS = ("scope", "remove-vanished", "enable-new", "full", "purge")
 _PORT = Annotated[int, Meta(ge=1, le=65535, description="a port number from 1 to 65535")]
-_SETTINGS: dict[str, Any] = {**dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), "port": _PORT}
+_OTHERS = {"port": _PORT, "group_classes": TextList, "user_classes": TextList}
+_SETTINGS: dict[str, Any] = {**dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), **_OTHERS}
 
 
 class OneRealm(Parameters, kw_only=True):

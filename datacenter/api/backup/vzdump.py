@@ -21,7 +21,7 @@ from datacenter.api.guests.vms import GUEST, TASK_TIMEOUT_S, OfGuest, OfNode, be
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.storage.volumes import VolumeName
-from datacenter.api.types import Count, Filter, NodeName, PoolId, StorageId, Text, Upid
+from datacenter.api.types import Count, EmailList, Filter, NodeName, PoolId, StorageId, Text, Upid
 
 PATH = "/nodes/{node}/vzdump"
 GuestIds = Annotated[
@@ -64,7 +64,7 @@ class BackupParameters(Parameters, kw_only=True, rename="kebab"):
     stop: bool | None = None
     quiet: bool | None = None
     notification_mode: Literal["auto", "legacy-sendmail", "notification-system"] | None = None
-    mailto: Annotated[Text, Meta(extra={"list": True})] | None = None
+    mailto: EmailList | None = None
     mailnotification: Literal["always", "failure"] | None = None
     pbs_change_detection_mode: Literal["legacy", "data", "metadata"] | None = None
 

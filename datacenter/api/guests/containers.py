@@ -26,7 +26,7 @@ from datacenter.api.guests import (
 )
 from datacenter.api.guests.guest_settings import CONTAINER_KEYS, given, with_keys
 from datacenter.api.guests.vms import AUDIT, TASK_TIMEOUT_S, OfGuest, begun
-from datacenter.api.types import Count, Digest, GuestId, NodeName, OptionText, Password, StorageId, Text
+from datacenter.api.types import Count, Digest, GuestId, NodeName, OptionText, Password, StorageId, Text, TextList
 
 PATH = "/nodes/{node}/lxc"
 GUEST = PATH + "/{vmid}"
@@ -87,7 +87,7 @@ class ContainerMigration(OfGuest, kw_only=True):
     restart: bool = False
     online: bool = False
     timeout: Count = 180
-    target_storage: str | None = msgspec.field(default=None, name="target-storage")
+    target_storage: TextList | None = msgspec.field(default=None, name="target-storage")
     bwlimit: Count | None = None
     migration_type: Literal["secure", "insecure"] | None = None
     migration_network: str | None = None

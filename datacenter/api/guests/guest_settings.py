@@ -22,7 +22,19 @@ from datacenter.api.guests.vms import AUDIT, GUEST, PATH, TASK_TIMEOUT_S, OfGues
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import Within, perm
-from datacenter.api.types import Count, Digest, GuestId, NodeName, OptionText, PoolId, StorageId, Text, Upid, WordList
+from datacenter.api.types import (
+    Count,
+    Digest,
+    GuestId,
+    NodeName,
+    OptionText,
+    PoolId,
+    StorageId,
+    Text,
+    TextList,
+    Upid,
+    WordList,
+)
 
 ALLOCATE, CLONE = (perm("/vms/{vmid}", f"VM.{one}") for one in ("Allocate", "Clone"))
 CONFIG = perm(
@@ -36,14 +48,16 @@ MAKE = Within(
 )
 
 
-def _parameter_type(setting: schema.Setting) -> Any:
+def _parameter_type(key: str, setting: schema.Setting) -> Any:
     """Clients send and read booleans and integers as numbers, and everything else as text."""
+    if key in ("tags", "nameserver", "searchdomain"):
+        return TextList
     numbers = {schema.Type.BOOLEAN: bool, schema.Type.INTEGER: int}
     return numbers.get(setting.format.type) or (Text if setting.count > 1 else OptionText)
 
 
 KEYS, CONTAINER_KEYS = (
-    {key: _parameter_type(setting) for key, setting in schema.public(kind).items()}
+    {key: _parameter_type(key, setting) for key, setting in schema.public(kind).items()}
     for kind in (Kind.MACHINE, Kind.CONTAINER)
 )
 

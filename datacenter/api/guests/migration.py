@@ -15,7 +15,7 @@ from datacenter.api.endpoint import Endpoint, OpenRow
 from datacenter.api.guests.node_guests import AtOnce, guest_ids
 from datacenter.api.guests.vms import GUEST, TASK_TIMEOUT_S, OfGuest, OfNode, begun, post
 from datacenter.api.permission import Within, perm
-from datacenter.api.types import Count, NameList, NodeName, Upid
+from datacenter.api.types import Count, NameList, NodeName, TextList, Upid
 
 MIGRATE = perm("/vms/{vmid}", "VM.Migrate")
 EACH = Within(
@@ -28,7 +28,7 @@ Minutes = Annotated[int, Meta(ge=1, le=2880, description="a number from 1 to 288
 
 class PlanParameters(OfGuest, kw_only=True):
     target: NodeName | None = None
-    targetstorage: str | None = None
+    targetstorage: TextList | None = None
 
 
 class MigrateParameters(OfGuest, kw_only=True):
@@ -38,7 +38,7 @@ class MigrateParameters(OfGuest, kw_only=True):
 
     target: NodeName
     online: bool = False
-    targetstorage: str | None = None
+    targetstorage: TextList | None = None
     bwlimit: Count | None = None
     with_local_disks: bool = msgspec.field(default=False, name="with-local-disks")
     with_conntrack_state: bool = msgspec.field(default=False, name="with-conntrack-state")

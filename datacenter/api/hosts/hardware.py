@@ -13,7 +13,7 @@ from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import perm
-from datacenter.api.types import NodeName, Text
+from datacenter.api.types import NodeName, TextList
 
 PCI, USB = "/nodes/{node}/hardware/pci", "/nodes/{node}/hardware/usb"
 LIST = perm("/", "Sys.Audit", "Sys.Modify", any=True)
@@ -26,7 +26,7 @@ class HardwareParameters(Parameters, kw_only=True):
 class PciParameters(HardwareParameters, kw_only=True):
     """By default, memory controllers, bridges and processors are left out."""
 
-    blacklist: Text = msgspec.field(default="05;06;0b", name="pci-class-blacklist")
+    blacklist: TextList = msgspec.field(default="05;06;0b", name="pci-class-blacklist")
     verbose: bool = True
 
 

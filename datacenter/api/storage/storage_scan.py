@@ -13,7 +13,7 @@ from datacenter.api.endpoint import Endpoint, Parameters, Row
 from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.storage.host_disks import OfNode
 from datacenter.api.storage.storages import ALLOCATE, SETTINGS, settings_in
-from datacenter.api.types import Filter, Host, LongText, Text
+from datacenter.api.types import Filter, Host, LongText, Text, TextList
 
 SCAN_S = 45.0
 
@@ -34,7 +34,7 @@ class ThinScan(OfNode, kw_only=True):
 
 class CephScan(OfNode, kw_only=True):
     type: Literal["rbd", "cephfs"]
-    monhost: Text | None = None
+    monhost: TextList | None = None
     username: Text | None = None
     keyring: LongText | None = None
 
