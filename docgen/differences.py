@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import tomllib
 from collections.abc import Iterator
-from itertools import groupby
 from pathlib import Path
 from typing import Any
 
@@ -16,6 +15,9 @@ def intended() -> list[dict[str, Any]]:
 
 
 def lines() -> Iterator[str]:
-    for topic, entries in groupby(intended(), lambda entry: entry["topic"]):
+    topics: dict[str, list[tuple[str, str]]] = {}
+    for entry in intended():
+        topics.setdefault(entry["topic"], []).append((entry["text"], entry["reason"]))
+    for topic, rows in topics.items():
         yield f"\n## {topic}"
-        yield from table(("In Quire", "Reason"), ((entry["text"], entry["reason"]) for entry in entries))
+        yield from table(("In Quire", "Reason"), rows)

@@ -5,7 +5,6 @@ import re
 
 import pytest
 
-from docgen import differences
 from tests.compare import judge, report, state
 from tests.compare.areas import Area
 from tests.compare.nodes import Broken, Result, Shell
@@ -81,11 +80,6 @@ def test_only_an_unlisted_difference_fails_the_run(capsys):
     assert report.show(run("PUT /x: fails with 400, not 500")) == 0
     assert report.show(run("PUT /x: fails with 400, not 500, for does not exist")) == 1
     assert "step 1 of a 1: s" in capsys.readouterr().out
-
-
-def test_each_topic_of_the_list_is_one_section_of_the_manual():
-    headings = [line for line in differences.lines() if line.startswith("\n## ")]
-    assert len(headings) == len(set(headings)) > 0
 
 
 def test_a_node_with_a_guest_is_refused(tmp_path):
