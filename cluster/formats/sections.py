@@ -16,7 +16,7 @@ from cluster.formats.text import read_text
 from cluster.message import Message
 
 _HEAD = re.compile(r"([a-zA-Z][a-zA-Z0-9_-]*)\s*:\s*(\S+)(?:\s+(?:#.*)?)?")
-_PUNCTUATED = re.compile(r"([\w-]+)(?:\s*[:=]|(?=#))\s*(.*)")
+_PUNCTUATED = re.compile(r"([\w-]+)(?!\s+::)(?:\s*[:=]|(?=#))\s*(.*)")  # not `server ::1`
 _TRUE, _FALSE = ("", "1", "y", "yes", "on", "true"), ("0", "n", "no", "off", "false")
 _FIRST = ("comment", "disable")
 

@@ -44,6 +44,11 @@ def test_a_section_is_the_same_however_it_was_saved(saved: bytes) -> None:
     assert found.notes == []
 
 
+@pytest.mark.parametrize("line", ["server ::1", "server\t::1 # local", "server: ::1", "server : ::1", "server=::1"])
+def test_the_colons_of_an_ipv6_address_are_no_separator(line: str) -> None:
+    assert parse(f"nfs: nas\n\t{line}\n".encode()).sections[0].properties == {"server": "::1"}
+
+
 def test_a_stray_line_costs_nothing_but_itself_and_is_named() -> None:
     found = parse(b"what is this\npam: pam\n\tcomment host\nstray too\nldap: office\n\tserver1 a\n")
     assert [one.name for one in found.sections] == ["pam", "office"]
