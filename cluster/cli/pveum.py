@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import sys
 from collections.abc import Iterator
+from functools import partial
 
 from cluster.cli.arguments import Values, argument
 from cluster.cli.dispatch import dispatch
@@ -23,6 +24,11 @@ _OBJECTS = {
 }
 _TOKENS = "/access/users/{userid}/token"
 _TOKEN, _FACTORS = f"{_TOKENS}/{{tokenid}}", "/access/tfa/{userid}"
+
+
+def list_objects(columns: list[str], call: Invocation) -> None:
+    rows = sorted(call.request(), key=lambda row: row[columns[0]])
+    print_result(call.values, rows, [*columns, "members"] if "poolid" in call.parameters else columns)
 
 
 def show_permissions(call: Invocation) -> None:
@@ -75,7 +81,7 @@ def _add(synopsis: str, endpoint: str, action: Action | None = None) -> None:
 for _noun, (_path, _columns) in _OBJECTS.items():
     _id = _columns.split()[0]
     _one = _path if _noun == "pool" else f"{_path}/{{{_id}}}"  # a nested pool's ID contains slashes
-    _add(f"{_noun} list", f"GET {_path}", as_table(_columns))
+    _add(f"{_noun} list", f"GET {_path}", partial(list_objects, _columns.split()))
     _add(f"{_noun} add <{_id}>", f"POST {_path}")
     _add(f"{_noun} modify <{_id}>", f"PUT {_one}")
     _add(f"{_noun} delete <{_id}>", f"DELETE {_one}")
