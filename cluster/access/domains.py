@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection, Mapping
 from dataclasses import dataclass
 
-from cluster.access import names, text, totp
+from cluster.access import names, realm_sync, text, totp
 from cluster.access.stored_secrets import Addresses
 from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.formats import sections
@@ -23,7 +23,6 @@ REQUIRED = {
 LDAP_MODES = ("ldap", "ldaps", "ldap+starttls")
 KINDS = ("pam", "pve", *REQUIRED)
 FLAGS = ("default", "autocreate", "verify", "secure", "case-sensitive", "query-userinfo")
-ON_BY_DEFAULT = ("verify", "query-userinfo", "case-sensitive")  # an unverified certificate proves nothing
 _COMMON = ("comment", "default")
 _WITH_PASSWORDS = (*_COMMON, "tfa")
 _LDAP = (
@@ -130,7 +129,7 @@ def _written(realm: Section) -> Section:
 
 def find(realms: Mapping[str, Section], name: str) -> Section:
     if name not in realms:
-        raise NotFound(Message("Realm {realm} does not exist.", realm=name[: names.REALM_LENGTH_MAX]))
+        raise NotFound(Message("domain '{realm}' does not exist", realm=name[: names.REALM_LENGTH_MAX]))
     return realms[name]
 
 
@@ -138,7 +137,7 @@ def add(realms: dict[str, Section], kind: str, name: str, given: Mapping[str, st
     if not names.is_realm(name):
         raise InvalidInput("Invalid realm name.", fields={"realm": "must be a realm name"})
     if name in realms:
-        raise Conflict(Message("Realm {realm} already exists.", realm=name))
+        raise Conflict(Message("domain '{realm}' already exists", realm=name))
     if kind not in REQUIRED:
         raise InvalidInput("Unknown realm type.", fields={"type": f"must be one of {', '.join(REQUIRED)}"})
     realms[name] = Section(kind, name)
@@ -154,13 +153,15 @@ def change(realms: dict[str, Section], name: str, given: Mapping[str, str], dele
     errors = dict.fromkeys(unknown, "is not a setting of this realm type")
     if _demand(given.get("tfa", "oath")).kind != "oath":
         errors["tfa"] = "must be type=oath, optionally with step and digits; other types are not supported"
+    defaults = given.get("sync-defaults-options", "")
+    if defaults != section.properties.get("sync-defaults-options") and not realm_sync.are_defaults(defaults):
+        errors["sync-defaults-options"] = Message("must be like {example}", example="scope=both,remove-vanished=acl")
     errors.update({key: "has a line break" for key, value in given.items() if not value.isprintable()})
     kept = {key: value for key, value in section.properties.items() if key not in delete} | dict(given)
     errors.update({key: Message("is required") for key in REQUIRED.get(section.kind, ()) if not kept.get(key)})
     if errors:
         raise InvalidInput(Message("The realm's settings are invalid."), fields=errors)
-    off = {key for key, value in kept.items() if key in FLAGS and key not in ON_BY_DEFAULT and value == "0"}
-    section.properties = {key: value for key, value in kept.items() if key not in off}
+    section.properties = kept
     if section.is_on("default"):
         for other in realms.values():
             if other is not section:

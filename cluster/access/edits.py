@@ -1,4 +1,7 @@
-"""Changes to a parsed `user.cfg` that keep it consistent. Each raises NotFound, Conflict or InvalidInput."""
+"""Changes to a parsed `user.cfg` that keep it consistent. Each raises NotFound, Conflict or InvalidInput.
+
+Clients match the texts for missing and existing objects, some as a whole line.
+"""
 
 from __future__ import annotations
 
@@ -7,7 +10,7 @@ from collections.abc import Collection
 from cluster.access import names
 from cluster.access.privileges import BUILT_IN, PRIVILEGES, is_reserved
 from cluster.access.user_cfg import Group, Token, User, UserConfig
-from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.errors import Conflict, InvalidInput, NotFound, wrong_field
 from cluster.message import Message
 
 TEXT_LENGTH_MAX = 2048
@@ -17,14 +20,14 @@ def add_user(config: UserConfig, name: str, user: User, groups: Collection[str])
     if not names.is_user(name):
         raise InvalidInput("Invalid user ID.", fields={"userid": "must be name@realm"})
     if name in config.users:
-        raise Conflict(Message("User {name} already exists.", name=name))
+        raise Conflict(Message("user '{name}' already exists", name=name))
     set_groups(config, name, groups, append=False)
     config.users[name] = user
 
 
 def user(config: UserConfig, name: str) -> User:
     if name not in config.users:
-        raise NotFound(Message("no such user ('{name}')", name=name[: names.USER_LENGTH_MAX]))
+        raise NotFound(_no_user(name))
     return config.users[name]
 
 
@@ -44,7 +47,7 @@ def remove_user(config: UserConfig, name: str) -> None:
 def set_groups(config: UserConfig, name: str, groups: Collection[str], *, append: bool) -> None:
     missing = [each for each in groups if each not in config.groups]
     if missing:
-        raise _unknown("groups", missing[0])
+        raise _unknown("groups", Message("no such group '{name}'", name=missing[0][: names.NAME_LENGTH_MAX]))
     for group_name, group in config.groups.items():
         if group_name in groups:
             group.users.add(name)
@@ -55,9 +58,7 @@ def set_groups(config: UserConfig, name: str, groups: Collection[str], *, append
 def token(config: UserConfig, name: str, token_name: str) -> Token:
     found = user(config, name).tokens.get(token_name)
     if found is None:
-        raise NotFound(
-            Message("no such token '{name}' for user '{user}'", user=name, name=token_name[: names.NAME_LENGTH_MAX])
-        )
+        raise NotFound(_no_token(name, token_name))
     return found
 
 
@@ -66,7 +67,7 @@ def add_token(config: UserConfig, name: str, token_name: str, new: Token) -> Non
     if not names.is_token_name(token_name):
         raise InvalidInput("Invalid token ID.", fields={"tokenid": "must begin with a letter"})
     if token_name in user(config, name).tokens:
-        raise InvalidInput(Message("The API token already exists."), fields={"tokenid": Message("already exists")})
+        raise wrong_field("tokenid", Message("Token already exists."))
     config.users[name].tokens[token_name] = new
 
 
@@ -78,7 +79,7 @@ def remove_token(config: UserConfig, name: str, token_name: str) -> None:
 
 def group(config: UserConfig, name: str) -> Group:
     if name not in config.groups:
-        raise NotFound(Message("Group {name} does not exist.", name=name[: names.NAME_LENGTH_MAX]))
+        raise NotFound(_no_group(name))
     return config.groups[name]
 
 
@@ -86,7 +87,7 @@ def add_group(config: UserConfig, name: str, comment: str) -> None:
     if not names.is_name(name):
         raise InvalidInput("Invalid group name.", fields={"groupid": "must be letters, digits, . - _"})
     if name in config.groups:
-        raise Conflict(Message("Group {name} already exists.", name=name))
+        raise Conflict(Message("group '{name}' already exists", name=name))
     config.groups[name] = Group(comment=comment)
 
 
@@ -99,7 +100,7 @@ def remove_group(config: UserConfig, name: str) -> None:
 def role(config: UserConfig, name: str) -> frozenset[str]:
     found = config.role(name)
     if found is None:
-        raise NotFound(Message("Role {name} does not exist.", name=name[: names.NAME_LENGTH_MAX]))
+        raise NotFound(_no_role(name))
     return found
 
 
@@ -108,7 +109,7 @@ def add_role(config: UserConfig, name: str, privileges: Collection[str]) -> None
         reason = Message("must be letters, digits, . - _ and not begin with PVE")
         raise InvalidInput("Invalid role name.", fields={"roleid": reason})
     if name in config.roles:
-        raise Conflict(Message("Role {name} already exists.", name=name))
+        raise Conflict(Message("role '{name}' already exists", name=name))
     config.roles[name] = _known(privileges)
 
 
@@ -132,7 +133,7 @@ def grant(config: UserConfig, path: str, subjects: Collection[str], roles: Colle
         _check_subject(config, each)
     for each in roles:
         if config.role(each) is None:
-            raise _unknown("roles", each)
+            raise _unknown("roles", _no_role(each))
     for each in subjects:
         if each != names.ROOT:
             config.lists.setdefault(path, {}).setdefault(each, {}).update(dict.fromkeys(roles, propagate))
@@ -148,13 +149,14 @@ def revoke(config: UserConfig, path: str, subjects: Collection[str], roles: Coll
 
 def _check_subject(config: UserConfig, subject: str) -> None:
     if subject.startswith("@"):
-        known, name = subject[1:] in config.groups, "groups"
+        if subject[1:] not in config.groups:
+            raise _unknown("groups", _no_group(subject[1:]))
     elif "!" in subject:
-        known, name = config.token(subject) is not None, "tokens"
-    else:
-        known, name = subject in config.users, "users"
-    if not known:
-        raise _unknown(name, subject.lstrip("@"))
+        if config.token(subject) is None:
+            name, token_name = names.split_token(subject)
+            raise _unknown("tokens", _no_token(name, token_name) if name in config.users else _no_user(name))
+    elif subject not in config.users:
+        raise _unknown("users", Message("user '{name}' does not exist", name=subject[: names.USER_LENGTH_MAX]))
 
 
 def _custom_role(config: UserConfig, name: str) -> frozenset[str]:
@@ -166,13 +168,29 @@ def _custom_role(config: UserConfig, name: str) -> frozenset[str]:
 def _known(privileges: Collection[str]) -> frozenset[str]:
     unknown = [each for each in privileges if each not in PRIVILEGES]
     if unknown:
-        raise _unknown("privs", unknown[0])
+        raise wrong_field("privs", Message("'{name}' does not exist", name=unknown[0][:100]))
     return frozenset(privileges)
 
 
-def _unknown(field: str, name: str) -> InvalidInput:
-    reason = Message("'{name}' does not exist", name=name[:100])
-    return InvalidInput(Message("'{name}' does not exist.", name=name[:100]), fields={field: reason})
+def _unknown(field: str, reason: str) -> Conflict:
+    """A parameter refers to a missing object."""
+    return Conflict(reason, fields={field: reason})
+
+
+def _no_user(name: str) -> str:
+    return Message("no such user ('{name}')", name=name[: names.USER_LENGTH_MAX])
+
+
+def _no_token(owner: str, name: str) -> str:
+    return Message("no such token '{name}' for user '{user}'", user=owner, name=name[: names.NAME_LENGTH_MAX])
+
+
+def _no_group(name: str) -> str:
+    return Message("group '{name}' does not exist", name=name[: names.NAME_LENGTH_MAX])
+
+
+def _no_role(name: str) -> str:
+    return Message("role '{name}' does not exist", name=name[: names.NAME_LENGTH_MAX])
 
 
 def _forget(config: UserConfig, subject: str) -> None:

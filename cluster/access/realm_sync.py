@@ -9,7 +9,7 @@ from cluster.access import edits, names
 from cluster.access.user_cfg import User, UserConfig
 from cluster.errors import InvalidInput
 from cluster.formats.key_values import read_property_string
-from cluster.formats.sections import is_true
+from cluster.formats.sections import is_boolean, is_true
 
 SCOPES = ("users", "groups", "both")
 REMOVABLE = frozenset({"acl", "entry", "properties"})
@@ -51,6 +51,17 @@ def read_options(given: Mapping[str, str], defaults: str) -> SyncOptions:
     if errors:
         raise InvalidInput("The sync options are invalid.", fields=errors)
     return SyncOptions(scope, frozenset(remove), is_true(values.get("enable-new", "1")))
+
+
+def are_defaults(text: str) -> bool:
+    """Whether the text is valid as a realm's `sync-defaults-options`."""
+    try:
+        values = read_property_string(text) if text else {}
+        read_options({"scope": "both"} | values, "")
+    except (ValueError, InvalidInput):
+        return False
+    flags = values.keys() - {"scope", "remove-vanished"}
+    return flags <= {"enable-new", "full", "purge"} and all(is_boolean(values[key]) for key in flags)
 
 
 def apply(config: UserConfig, realm: str, found: Entries, options: SyncOptions) -> list[str]:

@@ -5,12 +5,14 @@ Parameters and request have their fields' names in common; a text where the requ
 
 from __future__ import annotations
 
+import contextlib
 import re
 from typing import Any
 
 import msgspec
 
 from cluster.control.request import Request
+from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Handler, Parameters
@@ -33,6 +35,17 @@ def asks(kind: type[Request], timeout_s: float | None = None, /, **fixed: str) -
                 given[name] = listed(value)
         caller = {name: getattr(call, name) for name in OF_CALLER if name in fields}
         return await gateway.call(kind(**given, **caller, **fixed), timeout_s)
+
+    return handler
+
+
+def deletes(kind: type[Request], /, **fixed: str) -> Handler:
+    """Like `asks`, for an object whose deletion also succeeds if it does not exist."""
+    send = asks(kind, **fixed)
+
+    async def handler(call: Call, params: Parameters) -> None:
+        with contextlib.suppress(NotFound):
+            await send(call, params)
 
     return handler
 

@@ -58,7 +58,7 @@ class AccountHandlers:
         path, contacts = files.account_path(request.name), _contacts(request.contact)
         key = request.eab_hmac_key.reveal().strip().rstrip("=").translate(str.maketrans("+/", "-_"))
         if self.store.tree.find(path):
-            raise wrong_field("name", Message("is already in use"))
+            raise wrong_field("name", Message("'{name}' already exists", name=request.name))
         if bool(request.eab_kid) != bool(key) or not re.fullmatch(r"[A-Za-z0-9_-]*", key) or len(key) % 4 == 1:
             raise wrong_field("eab-hmac-key", Message("must be base64, and given together with the key ID"))
 

@@ -47,7 +47,8 @@ class PluginHandlers:
         def changing() -> list[AnyOperation]:
             check_digest(self._data(), request.digest)
             if request.type and request.id in plugins.read(self._data()):
-                raise wrong_field("id", Message("is already in use"))
+                taken = Message("ACME plugin ID '{name}' already exists", name=request.id)
+                raise Conflict(taken, fields={"id": Message("is already in use")})
             before = Section(request.type, request.id) if request.type else self._find(request.id)
             after = plugins.changed(before, {key: value.reveal() for key, value in request.values.items()})
             if plugins.uses_host_files(after):
@@ -69,7 +70,7 @@ class PluginHandlers:
 
     def _find(self, name: str) -> Section:
         if (found := plugins.read(self._data()).get(name)) is None:
-            raise NotFound(Message("ACME plugin {name} does not exist.", name=name))
+            raise NotFound(Message("ACME plugin ID '{name}' does not exist", name=name))
         return found
 
     def _replacing(self, before: Section, after: Section | None) -> list[AnyOperation]:

@@ -10,7 +10,7 @@ from cluster.control import device_requests as requests
 from cluster.devices import mappings, selection
 from cluster.devices.mappings import ResourceMapping
 from cluster.devices.model import PciDevice, UsbDevice
-from cluster.errors import Conflict, wrong_field
+from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.guests.host_resources import HostResource, host_resources
 from cluster.message import Message
 from cluster.node.access import require
@@ -89,12 +89,16 @@ class DeviceHandlers:
 
     @handles(requests.SetMapping, _may_set)
     async def set_mapping(self, request: requests.SetMapping) -> None:
-        if unknown := request.properties.keys() - {"description", *(mappings.FLAGS if request.kind == "pci" else ())}:
-            raise wrong_field(min(unknown), "is not a property of this mapping")
+        known = {"description", *(mappings.FLAGS if request.kind == "pci" else ())}
 
         def edit(found: dict[str, ResourceMapping]) -> None:
-            if request.create == (request.id in found):
-                raise wrong_field("id", Message("is already in use")) if request.create else no_mapping(request.id)
+            if request.create and request.id in found:
+                taken = Message("{kind} ID '{name}' already defined", kind=request.kind, name=request.id)
+                raise Conflict(taken, fields={"id": Message("is already in use")})
+            if not request.create and request.id not in found:
+                raise NotFound(Message("{kind} ID '{name}' does not exist", kind=request.kind, name=request.id))
+            if unknown := request.properties.keys() - known:
+                raise wrong_field(min(unknown), "is not a property of this mapping")
             stored = copy(found.get(request.id))
             mapping = found.setdefault(request.id, ResourceMapping())
             mapping.entries = mapping.entries if request.map is None else list(dict.fromkeys(request.map))

@@ -9,7 +9,7 @@ import msgspec
 from cluster.control import access_requests as requests
 from cluster.control.access_requests import UserRow, UserShown
 from datacenter.api.endpoint import Endpoint, Parameters
-from datacenter.api.pass_through import asks
+from datacenter.api.pass_through import asks, deletes
 from datacenter.api.permission import SIGNED_IN, Within
 from datacenter.api.types import NameList, NewPassword, Text, TicketOrPassword, Time, UserId
 
@@ -80,7 +80,7 @@ ENDPOINTS: tuple[Endpoint, ...] = (
     Endpoint("PUT", _ONE, "Update a user.", asks(requests.UserChange), OVER, ChangedUser),
     Endpoint(
         "DELETE", _ONE, "Delete a user, including API tokens, second factors and permissions.",
-        asks(requests.UserRemove),
+        deletes(requests.UserRemove),
         Within("Realm.AllocateUser on /access/realm/<realm>, and User.Modify on /access/groups or on one of the user's"
         " groups."), OneUser,
     ),

@@ -16,7 +16,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.empty_lists import CommonFilters
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters
-from datacenter.api.pass_through import listed
+from datacenter.api.pass_through import deletes, listed
 from datacenter.api.permission import Within, perm
 from datacenter.api.types import Digest, NodeName, Text, WordList
 
@@ -33,7 +33,7 @@ MappingId = Annotated[
 
 
 class MappingFilters(CommonFilters, kw_only=True):
-    """With `check-node`, each row has the problems on that node in `checks`."""
+    """With `check-node`, each row has the problems on that node in `checks`; a USB mapping also in `errors`."""
 
     check_node: NodeName | None = msgspec.field(default=None, name="check-node")
 
@@ -67,10 +67,11 @@ class MappingRow(OpenRow, kw_only=True):
 
 
 async def list_mappings(kind: requests.MappingKind, call: Call, params: MappingFilters) -> list[dict[str, Any]]:
+    problems = ("checks", "errors") if kind == "usb" else ("checks",)
     return [
         {
             **{key: int(is_true(text)) if key in _FLAGS else text for key, text in row["properties"].items()},
-            **({"checks": row["checks"]} if params.check_node else {}),
+            **(dict.fromkeys(problems, row["checks"]) if params.check_node else {}),
             "id": row["id"],
             "type": kind,
             "map": row["map"],
@@ -84,7 +85,7 @@ async def show(kind: requests.MappingKind, call: Call, params: OneMapping) -> di
     for row in await list_mappings(kind, call, MappingFilters()):
         if row["id"] == params.id:
             return row
-    raise NotFound(Message("Mapping {name} does not exist.", name=params.id))
+    raise NotFound(Message("mapping '{name}' not found", name=params.id))
 
 
 async def create(kind: requests.MappingKind, call: Call, params: NewMapping) -> None:
@@ -100,10 +101,6 @@ async def change(kind: requests.MappingKind, call: Call, params: ChangedMapping)
             call.user, kind, params.id, map=params.map, properties=properties, digest=params.digest or ""
         )
     )
-
-
-async def delete(kind: requests.MappingKind, call: Call, params: OneMapping) -> None:
-    await gateway.call(requests.DeleteMapping(call.user, kind, params.id))
 
 
 def _properties(params: MappingProperties) -> dict[str, str]:
@@ -145,7 +142,9 @@ def _endpoints(kind: requests.MappingKind, noun: str) -> tuple[Endpoint, ...]:
             perm(f"{acl}/{{id}}", "Mapping.Modify"),
             ChangedMapping,
         ),
-        Endpoint("DELETE", one, f"Delete a {noun} mapping.", partial(delete, kind), modify, OneMapping),
+        Endpoint(
+            "DELETE", one, f"Delete a {noun} mapping.", deletes(requests.DeleteMapping, kind=kind), modify, OneMapping
+        ),
     )
 
 

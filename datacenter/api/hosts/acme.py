@@ -14,7 +14,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters, Row
 from datacenter.api.monitoring.nodes import NodeParameters
-from datacenter.api.pass_through import asks, listed
+from datacenter.api.pass_through import asks, deletes, listed
 from datacenter.api.permission import ROOT, SIGNED_IN, Within, perm
 from datacenter.api.types import AcmeName, EmailList, FileDigest, Filter, HttpsUrl, NameList, OptionText, Text, WordList
 
@@ -129,7 +129,7 @@ async def show_plugin(call: Call, params: PluginParameters) -> dict[str, str | i
     for row in await gateway.call(requests.AcmePlugins(call.user)):
         if row["plugin"] == params.id:
             return row
-    raise NotFound(Message("ACME plugin {name} does not exist.", name=params.id))
+    raise NotFound(Message("ACME plugin '{name}' not defined", name=params.id))
 
 
 async def add_plugin(call: Call, params: NewPluginParameters) -> None:
@@ -210,7 +210,7 @@ ENDPOINTS = (
     Endpoint("POST", PLUGINS, "Add an ACME plugin.", add_plugin, MODIFY, NewPluginParameters),
     Endpoint("GET", PLUGIN, "Get an ACME plugin.", show_plugin, MODIFY, PluginParameters, AcmePlugin, secret=True),
     Endpoint("PUT", PLUGIN, "Update an ACME plugin.", change_plugin, MODIFY, PluginChangeParameters),
-    Endpoint("DELETE", PLUGIN, "Delete an ACME plugin.", asks(requests.RemoveAcmePlugin), MODIFY, PluginParameters),
+    Endpoint("DELETE", PLUGIN, "Delete an ACME plugin.", deletes(requests.RemoveAcmePlugin), MODIFY, PluginParameters),
     Endpoint(
         "POST",
         CERTIFICATE,
