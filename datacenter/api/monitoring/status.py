@@ -6,12 +6,12 @@ from typing import Any, Literal
 
 from msgspec import UNSET, UnsetType
 
-from cluster.control.guest_requests import Guests
 from cluster.control.vnet_requests import ZoneStatuses
 from cluster.model import ClusterState, NodeState
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
+from datacenter.api.guest_rows import guest_rows
 from datacenter.api.monitoring.figures import node_figures
 from datacenter.api.monitoring.snapshot import cluster_state
 from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, permitted
@@ -113,16 +113,6 @@ async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
             {"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]}
             for pool in await pools.visible_pools(call)
         ]
-    return rows
-
-
-async def guest_rows(call: Call) -> list[dict[str, Any]]:
-    """Every guest that the caller may look at; a paused one is told as such here."""
-    rows = []
-    for told in await gateway.call(Guests(call.user)):
-        row = {key: value for key, value in told.items() if key not in ("qmpstatus", "cpus")}
-        row |= {"id": f"{row['type']}/{row['vmid']}", "status": told.get("qmpstatus", row["status"])}
-        rows.append(row | ({"maxcpu": told["cpus"]} if "cpus" in told else {}))
     return rows
 
 

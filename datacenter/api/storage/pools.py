@@ -13,6 +13,7 @@ from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
+from datacenter.api.guest_rows import guest_rows
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.storage.storages import resource_storages
@@ -80,11 +81,12 @@ def _told(pool: Pool) -> dict[str, Any]:
 
 
 async def _members(call: Call, pool: Pool, kind: Kind | None) -> list[Any]:
-    """Guests, and of each storage one row: this node's where it has that storage."""
+    """Guests, and one row for each storage. A guest's name, status and usage require access to that guest."""
+    guests = [each for each in pool["guests"] if kind in (None, each["type"])]
+    visible = {row["vmid"]: row for row in await guest_rows(call)} if guests else {}
     members: list[Any] = [
-        {"id": f"{each['type']}/{each['vmid']}", **each, "status": "unknown"}
-        for each in pool["guests"]
-        if kind in (None, each["type"])
+        {"id": f"{each['type']}/{each['vmid']}", "status": "unknown", **visible.get(each["vmid"], {}), **each}
+        for each in guests
     ]
     if kind in (None, "storage") and pool["storages"]:
         rows: dict[str, Any] = {}
