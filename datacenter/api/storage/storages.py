@@ -27,7 +27,7 @@ from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks, listed
-from datacenter.api.permission import ROOT, SIGNED_IN, perm
+from datacenter.api.permission import ROOT, SIGNED_IN, perm, permitted
 from datacenter.api.types import Digest, Filter, Flag, NameList, NodeName, StorageId, Text, WordList
 
 # Every setting of every type that clients know; which of them a storage has is for the daemon to say.
@@ -44,7 +44,9 @@ _TRUTHS = (
     "shared", "skip-cert-verification", "snapshot-as-volume-chain", "sparse", "tagged_only",
 )  # fmt: skip
 _NUMBERS = ("max-protected-backups", "maxfiles", "port")
+_VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")
 _LISTS = {"content": WordList, "nodes": NameList}
+_PROPERTY_LISTS = ("bwlimit", "content-dirs", "prune-backups")
 SETTINGS: dict[str, Any] = {
     **dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), **dict.fromkeys(_NUMBERS, int), **_LISTS,
 }  # fmt: skip
@@ -147,31 +149,38 @@ async def add(call: Call, asked: Any) -> MadeStorage:
 
 
 async def change(call: Call, asked: Any) -> MadeStorage:
-    delete = listed(asked.delete or "")
-    response = await gateway.call(StorageChange(call.user, asked.storage, settings_in(asked), delete, asked.digest))
+    settings, delete = settings_in(asked), listed(asked.delete or "")
+    emptied = texts(asked, SETTINGS).keys() - settings.keys() - set(delete)
+    settings |= {"content": "none"} if "content" in emptied else {}
+    delete += sorted(emptied - {"content"})
+    response = await gateway.call(StorageChange(call.user, asked.storage, settings, delete, asked.digest))
     return MadeStorage(storage=asked.storage, type=response["type"])
 
 
 def settings_in(asked: Any) -> dict[str, str]:
-    """As they stand in the file. An empty list is none."""
+    """In the spelling of the file, without the empty lists."""
     given = texts(asked, SETTINGS)
     given |= {key: ",".join(listed(given[key])) for key in _LISTS if key in given}
-    return {key: text for key, text in given.items() if text or key not in _LISTS}
+    return {key: text for key, text in given.items() if text or key not in (*_LISTS, *_PROPERTY_LISTS)}
 
 
 async def node_storages(call: Call, asked: NodeStorageParameters) -> list[NodeStorage]:
     wanted = set(listed(asked.content or ""))
     there = {each["storage"] for each in await _states(call, asked.target) if each["here"] and each["shared"]}
-    rows = []
-    for each in await _states(call, asked.node):
-        chosen = each["here"] and asked.storage in (None, each["storage"]) and (each["enabled"] or not asked.enabled)
-        if asked.target not in (None, asked.node) and each["storage"] not in there:
-            continue
-        if chosen and (not wanted or wanted & set(each["content"].split(","))):
-            rows.append(_node_row(each, asked.format))
-    if asked.storage is not None and not rows:
+    found = [
+        each
+        for each in await _states(call, asked.node)
+        if each["here"] and asked.storage in (None, each["storage"])
+        if not wanted or (each["enabled"] and wanted & set(each["content"].split(",")))
+    ]
+    # A caller without access gets an empty list, whether or not the storage exists.
+    if asked.storage and not found and await permitted(call, perm(f"/storage/{asked.storage}", *_VIEW, any=True)):
         raise InvalidInput(HEADLINE, fields={"storage": "No such storage."})
-    return rows
+    return [
+        _node_row(each, asked.format)
+        for each in found
+        if (each["enabled"] or not asked.enabled) and (asked.target in (None, asked.node) or each["storage"] in there)
+    ]
 
 
 async def status(call: Call, asked: OneNodeStorage) -> StorageStatus:
@@ -229,7 +238,7 @@ def _trouble(state: requests.StorageStatus) -> dict[str, Any]:
 
 
 ALLOCATE = perm("/storage", "Datastore.Allocate")
-SEES = perm("/storage/{storage}", "Datastore.Audit", "Datastore.AllocateSpace", any=True)
+SEES = perm("/storage/{storage}", *_VIEW, any=True)
 _ONE = "/storage/{storage}"
 
 
