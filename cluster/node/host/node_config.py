@@ -1,4 +1,4 @@
-"""`nodes/<node>/config`: a node's notes, wake-on-LAN address, ACME domains and guest settings."""
+"""`nodes/<node>/config`: a node's notes, location, wake-on-LAN address, ACME domains and guest settings."""
 
 from __future__ import annotations
 
@@ -7,7 +7,13 @@ from collections.abc import Mapping
 from cluster.acme import domains, plugins
 from cluster.errors import wrong_field
 from cluster.formats.bounds import is_whole
-from cluster.formats.key_values import KeyValues, before_comment, read_key_values, write_key_values
+from cluster.formats.key_values import (
+    KeyValues,
+    before_comment,
+    read_key_values,
+    read_property_string,
+    write_key_values,
+)
 from cluster.message import Message
 from cluster.node.host import wake_on_lan
 from cluster.node.proposals import check_digest
@@ -54,6 +60,10 @@ def _checked(tree: Tree, key: str, text: str) -> str:
         return text
     if key == "wakeonlan":
         return str(wake_on_lan.parse(text))
+    if key == "location":
+        if not _is_location(text):
+            raise wrong_field(key, Message("must be like {example}", example="latitude=48.2,longitude=16.4[,name=Lab]"))
+        return text
     if key == "acme":
         return domains.canonical_account_line(text)
     if key not in domains.KEYS:
@@ -62,3 +72,12 @@ def _checked(tree: Tree, key: str, text: str) -> str:
     if domain.plugin not in plugins.read(tree.read(plugins.PATH) or b""):
         raise wrong_field(key, Message("ACME plugin {name} does not exist.", name=domain.plugin))
     return str(domain)
+
+
+def _is_location(text: str) -> bool:
+    try:
+        values = read_property_string(text)
+        is_on_earth = abs(float(values.pop("latitude"))) <= 90 and abs(float(values.pop("longitude"))) <= 180
+    except (ValueError, KeyError):
+        return False
+    return is_on_earth and len(values.pop("name", "")) <= 128 and not values and text.isprintable()

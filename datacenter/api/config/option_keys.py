@@ -79,6 +79,11 @@ class Option:
     lists: tuple[str, ...] = ()
     as_text: bool = False
 
+    @property
+    def is_structured(self) -> bool:
+        """A property string or a list, which means nothing when it is empty."""
+        return bool(self.parts or self.lists)
+
     def accepts(self, text: str) -> bool:
         if len(text) > TEXT_CHARACTERS_MAX:
             return False
@@ -184,6 +189,7 @@ OPTIONS = {
     "location": Option(
         _("a name, a latitude and a longitude"),
         parts={"name": _text, "latitude": _between(-90, 90), "longitude": _between(-180, 180)},
+        as_text=True,
     ),
     "notify": Option(
         _("notification settings"),

@@ -72,6 +72,11 @@ async def options(call: Call, _asked: NoParameters) -> dict[str, Any]:
     return {**defaults, **shown, "allowed-tags": tags}
 
 
+async def default_console(call: Call) -> dict[str, str]:
+    kept, _digest = await _read(call)
+    return {"console": OPTIONS["console"].value_of(kept.values["console"])} if "console" in kept.values else {}
+
+
 async def tag_access(call: Call) -> TagAccess:
     kept, _digest = await _read(call)
     return TagAccess.of(kept.values)
@@ -95,6 +100,9 @@ async def change_options(call: Call, asked: Any) -> None:
         raise InvalidInput(HEADLINE, fields={"digest": "the options were changed by somebody else; read them again"})
     removed = listed(given.pop("delete", ""))
     described = given.pop("description", None)
+    for name in [name for name, text in given.items() if not text and OPTIONS[name].is_structured]:
+        del given[name]
+        removed.append(name)
     # A stored value that is repeated or deleted need not be valid.
     given = {name: text for name, text in given.items() if text != kept.values.get(name) or name in removed}
     _check(given, [name for name in removed if name in OPTIONS or name not in kept.values])

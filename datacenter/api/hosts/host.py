@@ -144,7 +144,7 @@ async def config(call: Call, asked: ConfigParameters) -> dict[str, Any]:
     except NotFound:
         return {"digest": ""}
     kept = read_key_values(read["data"])
-    described = {"description": kept.description} if kept.description else {}
+    described = {"description": kept.description} if read["data"] else {}
     chosen = {name: value for name, value in {**kept.values, **described}.items() if asked.property in (None, name)}
     numbers = {
         name: int(chosen[name])

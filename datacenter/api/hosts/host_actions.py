@@ -52,6 +52,7 @@ class NodeConfigParameters(NodeParameters, kw_only=True):
     wakeonlan: Text | None = None
     ballooning_target: int | None = msgspec.field(default=None, name="ballooning-target")
     boot_delay_s: int | None = msgspec.field(default=None, name="startall-onboot-delay")
+    location: Text | None = None
     acme: Text | None = None
     acmedomain0: Text | None = None
     acmedomain1: Text | None = None
