@@ -115,9 +115,12 @@ class StorageStatus(Row, kw_only=True):
 
 
 class NodeStorage(StorageStatus, kw_only=True):
+    """`format` is the deprecated form of `formats`: the supported formats as keys, and then the default."""
+
     storage: str
     used_fraction: float | UnsetType = UNSET
     formats: requests.ImageFormats | UnsetType = UNSET
+    format: list[dict[str, int] | str] | UnsetType = UNSET
 
 
 class ResourceStorage(Row, kw_only=True):
@@ -213,10 +216,12 @@ async def _states(call: Call, node: str | None = None) -> list[requests.StorageS
 
 
 def _node_row(state: requests.StorageStatus, with_formats: bool) -> NodeStorage:
+    formats = state.get("formats") if with_formats else None
     return NodeStorage(
         storage=state["storage"],
         used_fraction=state["used"] / state["total"] if state["total"] else UNSET,
-        formats=state.get("formats", UNSET) if with_formats else UNSET,
+        formats=formats or UNSET,
+        format=[dict.fromkeys(formats["supported"], 1), formats["default"]] if formats else UNSET,
         **_figures(state),
     )
 

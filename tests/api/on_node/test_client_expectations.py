@@ -139,3 +139,9 @@ async def test_an_empty_list_clears_a_setting_of_a_storage(site, tmp_path):
     for name, content in (("data", "none"), ("more", "images,rootdir")):
         found = await site.api("GET", f"/storage/{name}")
         assert (found["content"], found.keys() & given) == (content, set())
+
+
+async def test_a_storage_has_its_formats_in_the_deprecated_form_too(site):
+    (row,) = await site.api("GET", f"{NODE}/storage", format="1")
+    supported, default = row["format"]
+    assert (supported["qcow2"], default) == (1, "raw") and supported.keys() == set(row["formats"]["supported"])
