@@ -58,7 +58,7 @@ class WhoseRights(Parameters, kw_only=True):
 
 async def permissions(call: Call, asked: WhoseRights) -> dict[str, dict[str, Flag]]:
     rows = await gateway.call(requests.Permissions(call.user, asked.userid, asked.path))
-    return {path: row["privs"] for row in rows for path in row["paths"]}
+    return {asked.path or path: row["privs"] for row in rows for path in row["paths"]}
 
 
 _READ_GROUP = either(

@@ -145,3 +145,8 @@ async def test_a_storage_has_its_formats_in_the_deprecated_form_too(site):
     (row,) = await site.api("GET", f"{NODE}/storage", format="1")
     supported, default = row["format"]
     assert (supported["qcow2"], default) == (1, "raw") and supported.keys() == set(row["formats"]["supported"])
+
+
+async def test_the_permissions_on_a_path_are_under_the_spelling_of_the_request(site):
+    found = await site.api("GET", "/access/permissions", path="/vms/100/")
+    assert list(found) == ["/vms/100/"] and found["/vms/100/"]["VM.Audit"]
