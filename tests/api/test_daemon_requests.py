@@ -90,7 +90,7 @@ PUT ~/storage/nas/content/nas:a => VolumeChange storage=nas volume=a | notes=x p
 DELETE ~/storage/nas/content/a => VolumeRemove storage=nas volume=a | delay=5>wait_s
 GET ~/storage/nas/rrddata timeframe=day => StorageHistory storage=nas frame=day | cf=MAX>maximum=1
 PUT /storage/nas => StorageChange storage=nas | delete=nodes,bwlimit digest=abc shared=0>settings.shared
-    content=iso;backup>settings.content=iso,backup nodes=>
+    content=iso;backup>settings.content=iso,backup nodes=>delete=nodes
 POST ~/storage/nas/download-url url=https://example.org/a content=iso filename=a.iso => Download storage=nas
     url=https://example.org/a content=iso filename=a.iso verify=1 | verify-certificates=0>-verify compression=gz
 DELETE ~/disks/zfs/tank => DestroyPool name=tank | cleanup-config>cleanup_config cleanup-disks>cleanup_disks
