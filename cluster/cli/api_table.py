@@ -448,7 +448,7 @@ ENDPOINTS = {
     "POST /nodes/{node}/wakeonlan": ("Send a wake-on-LAN packet to a node, and return its MAC address.", "node"),
     "PUT /nodes/{node}/time": ("Set the time zone of a node.", "node timezone"),
     "PUT /nodes/{node}/dns": ("Set the DNS settings of a node.", "node search dns1 dns2 dns3"),
-    "PUT /nodes/{node}/config": ("Set the notes, wake-on-LAN address and ACME domains of a node.", "node description wakeonlan ballooning-target:integer startall-onboot-delay:integer acme acmedomain#6 delete:list digest"),
+    "PUT /nodes/{node}/config": ("Set the notes, wake-on-LAN address and ACME domains of a node.", "node description wakeonlan ballooning-target:integer startall-onboot-delay:integer location acme acmedomain#6 delete:list digest"),
     "POST /nodes/{node}/termproxy": ("Create a ticket for a node's shell. Everyone but root@pam gets a login prompt.", "node cmd=login"),
     "GET /nodes/{node}/vncwebsocket": ("Open the WebSocket for a shell ticket.", "node port:integer vncticket"),
     "POST /nodes/{node}/apt/update": ("Refresh the package lists of a node.", "node notify:boolean quiet:boolean"),

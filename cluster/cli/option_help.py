@@ -239,6 +239,7 @@ _BY_PROGRAM = {
         "id": "Plugin ID",
         "key": "File with the private key, in PEM format",
         "limit": "Maximum number of tasks",
+        "location": "Location of the node, such as latitude=48.2,longitude=16.4,name=Lab",
         "max-workers": "Number of guests to process at once",
         "maxworkers": "Same as --max-workers",
         "name": "Account name (default: default)",

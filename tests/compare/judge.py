@@ -3,6 +3,7 @@
 import json
 import re
 from collections import Counter
+from urllib.parse import unquote
 
 # Values that differ between any two nodes or runs.
 _VOLATILE = {
@@ -24,7 +25,7 @@ _MEASURED = re.compile(
 # The parts of an error that clients test.
 _PHRASES = re.compile(
     r"(?:[a-z]+ )?'[^'/ ]+' (?:does not exist|already exists|not defined|already defined)"
-    r"|does not exist|already exists|already defined|not defined(?! in schema)|no such \w+|not found"
+    r"|does not exist|already exists|already defined|not defined(?! in schema)|no such (?!option)\w+|not found"
     r"|is locked|already running|not running|detected modified configuration",
     re.IGNORECASE,
 )
@@ -46,7 +47,7 @@ _IDENTITIES = (
     "tokenid",
     "groupid",
 )
-_IDENTITIES += ("roleid", "poolid", "realm", "storage", "rule", "subnet", "vnet", "zone", "macro", "group")
+_IDENTITIES += ("roleid", "poolid", "realm", "storage", "rule", "subnet", "vnet", "zone", "macro", "group", "severity")
 
 
 def masked(text):
@@ -129,6 +130,8 @@ def _in_data(theirs, ours, at):
         yield from _in_rows(theirs, ours, at)
     elif at == "response" and isinstance(theirs, str) and "\n" in theirs:
         yield from in_lines(at, theirs.splitlines(), str(ours).splitlines())
+    elif (name, theirs) == ("status", "unknown"):  # pvestatd has not reported it yet
+        return
     elif not _MEASURED.fullmatch(name) and (change := _change(name, masked(str(theirs)), masked(str(ours)))):
         yield f"{at} {change}", values
     elif _type(theirs) != _type(ours):
@@ -153,6 +156,8 @@ def _in_rows(theirs, ours, at):
 
 def _by_identity(rows):
     def identity(row):
+        if isinstance(row, dict) and "ugid" in row:
+            return " ".join(row[each] for each in ("path", "type", "ugid", "roleid"))
         name = next((each for each in _IDENTITIES if each in row), None) if isinstance(row, dict) else None
         return masked(str(row[name]) if name else json.dumps(row, sort_keys=True))
 
@@ -175,6 +180,8 @@ def _settings(path, text):
         elif setting := re.fullmatch(r"\t([\w.-]+) ?(.*)|([\w.-]+): (.*)|(\w+):(.*:)", line):
             key, value = (each for each in setting.groups() if each is not None)
             found.setdefault((section, key), []).append(value)
+        elif line.startswith("#"):  # a description, whose characters may or may not be percent-encoded
+            found.setdefault((section, "line"), []).append(unquote(line.rstrip()))
         elif line.strip():
             found.setdefault((section, "line"), []).append(line.rstrip())
     return found

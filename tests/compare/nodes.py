@@ -64,7 +64,7 @@ class Shell:
             "printf '%12d%12d%12d' $? $(stat -c %s $output/1 $output/2); cat $output/1 $output/2"
         )
         code, *sizes = map(int, self._read(36).split())
-        return code, *(self._read(size).decode(errors="replace") for size in sizes)
+        return code, *(_decoded(self._read(size)) for size in sizes)
 
     def output(self, script):
         code, output, errors = self.run(f"set -e\n{script}")
@@ -175,6 +175,12 @@ class Node:
         if self._connection:
             self._connection.close()
         self._connection = None
+
+
+def _decoded(data):
+    """Proxmox VE writes some files in Latin-1, if their text allows it."""
+    text = data.decode(errors="surrogateescape")
+    return re.sub("[\udc80-\udcff]", lambda byte: chr(ord(byte[0]) - 0xDC00), text)
 
 
 def _renamed(value, old, new):

@@ -47,7 +47,7 @@ class State:
 def read(node):
     """Also empties the log of the hook scripts."""
     output = node.shell.output(
-        f"cd /etc/pve; grep -sH '' {FILES} || true; echo ==; cd {HOME}\n"
+        f"cd /etc/pve; grep -asH '' {FILES} || true; echo ==; cd {HOME}\n"
         "ls -d */images/*/vm-* */images/*/base-* */images/*/subvol-* */dump/vzdump-* 2>/dev/null || true\n"
         "echo ==; cat hooks.log; : >hooks.log"
     )
@@ -99,7 +99,9 @@ def prepare(node, template):
     node.shell.output(f"base64 -d {HOME}/template.base64 >{HOME}/one/template/cache/small.tar.gz")
     storages = "".join(f"dir: {each}\n\tpath {HOME}/{each}\n\tcontent {CONTENT}\n\n" for each in STORAGES)
     local = "dir: local\n\tdisable\n\tpath /var/lib/vz\n\tcontent backup,iso\n\n"
-    write(node, {"storage.cfg": local + storages, "user.cfg": "user:root@pam:1:0::::::\n"}, read(node).files)
+    realms = "pam: pam\n\tcomment PAM\n\npve: pve\n\tcomment Built in\n"
+    files = {"storage.cfg": local + storages, "user.cfg": "user:root@pam:1:0::::::\n", "domains.cfg": realms}
+    write(node, files, read(node).files)
     for user, roles in USERS.items():
         node.must("POST", "/access/users", userid=user, password=PASSWORD)
         node.add_login(user, PASSWORD)
