@@ -166,7 +166,7 @@ def converted(value: Any, wanted: Any) -> Any:
     meta = _meta(wanted)
     extra = (meta.extra or {}) if meta is not None else {}
     if isinstance(value, list) and extra.get("list"):
-        value = _joined(value)
+        value = _joined(value, extra.get("separator", ","))
     if isinstance(value, str) and typing.get_origin(wanted) is list:  # a name that a form has only once
         value = [value]
     spelling = SPELLINGS.get(_bare(wanted))
@@ -190,11 +190,11 @@ def _check_bounds(value: object) -> None:
         raise OutOfBounds(Message("must have at most {count} entries", count=ITEMS_MAX))
 
 
-def _joined(items: list[Any]) -> str:
+def _joined(items: list[Any], separator: str) -> str:
     """Of a JSON array, or of a name that was repeated: proxmoxer sends a Python list so."""
     if not all(type(item) in (str, int) for item in items):
         raise ValueError
-    return ",".join(map(str, items))
+    return separator.join(map(str, items))
 
 
 def words(wanted: Any) -> str:

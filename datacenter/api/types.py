@@ -162,6 +162,9 @@ Time = Annotated[int, Meta(ge=0, le=2**40, description="a Unix timestamp in seco
 GuestId = Annotated[int, Meta(ge=100, le=999_999_999, description="a guest ID of at least 100")]
 OptionText = Annotated[str, _text("text of at most 64 KiB", 64 << 10, minimum=0)]
 TextList = Annotated[str, _list("values", 64 << 10)]
+TagList = Annotated[
+    str, Meta(description="tags separated by semicolons", max_length=64 << 10, extra={"list": True, "separator": ";"})
+]
 Pem = Annotated[str, _text("PEM text of at most 64 KiB", 64 << 10)]
 StorageId = Annotated[str, _text("a storage ID", 100, r"[A-Za-z][A-Za-z0-9.\-_]*[A-Za-z0-9]")]
 PoolId = Annotated[str, _text("a pool name", 200, r"[A-Za-z0-9.\-_]+(?:/[A-Za-z0-9.\-_]+){0,2}")]

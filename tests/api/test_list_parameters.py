@@ -10,6 +10,7 @@ from tests.node.alone import alone
 
 LISTS = {
     "tags", "nameserver", "searchdomain", "mailto", "targetstorage", "target-storage",
+    "registered-tags", "monhost", "content-dirs",
     "user_classes", "group_classes", "pci-class-blacklist",
 }  # fmt: skip
 
@@ -17,7 +18,8 @@ LISTS = {
 @pytest.mark.parametrize("name", sorted(LISTS))
 def test_every_endpoint_joins_the_items(name):
     types = [parameters.types_of(each.parameters).get(name) for each in ENDPOINTS if "/cluster/alerts" not in each.path]
-    assert {str(parameters.converted(["a", "b"], each)) for each in types if each} <= {"a,b", "['a', 'b']"}
+    expected = ["a;b"] if name == "registered-tags" else ["a,b", ["a", "b"]]
+    assert all(parameters.converted(["a", "b"], each) in expected for each in types if each)
     assert any(types)
 
 

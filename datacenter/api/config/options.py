@@ -26,7 +26,7 @@ from datacenter.api.endpoint import Endpoint, NoParameters, OpenRow, Parameters
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import listed
 from datacenter.api.permission import AUDIT, SIGNED_IN, perm, permitted
-from datacenter.api.types import GuestId, OptionText, WordList
+from datacenter.api.types import GuestId, OptionText, TagList, WordList
 
 FILE = "datacenter.cfg"
 DEFAULT_MAC_PREFIX = "BC:24:11"
@@ -41,9 +41,10 @@ class Changes(Parameters, kw_only=True):
     digest: OptionText | None = None
 
 
+_TYPES: dict[str, Any] = dict.fromkeys(sorted(OPTIONS), OptionText) | {"registered-tags": TagList}
 ChangeParameters: Any = msgspec.defstruct(
     "ChangeParameters",
-    [(name.replace("-", "_"), OptionText | None, msgspec.field(default=None, name=name)) for name in sorted(OPTIONS)],
+    [(name.replace("-", "_"), type_ | None, msgspec.field(default=None, name=name)) for name, type_ in _TYPES.items()],
     bases=(Changes,),
     kw_only=True,
 )

@@ -28,13 +28,13 @@ from datacenter.api.parameter_tables import parameters, texts
 from datacenter.api.parameters import HEADLINE
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import ROOT, SIGNED_IN, perm, permitted
-from datacenter.api.types import Digest, Filter, Flag, NameList, NodeName, StorageId, Text, WordList
+from datacenter.api.types import Digest, Filter, Flag, NameList, NodeName, StorageId, Text, TextList, WordList
 
 # Every setting of every type that clients know; which of them a storage has is for the daemon to say.
 _TEXTS = (
-    "authsupported", "base", "blocksize", "bwlimit", "comstar_hg", "comstar_tg", "content-dirs", "data-pool",
+    "authsupported", "base", "blocksize", "bwlimit", "comstar_hg", "comstar_tg", "data-pool",
     "datastore", "domain", "encryption-key", "export", "fingerprint", "format", "fs-name", "is_mountpoint",
-    "iscsiprovider", "keyring", "lio_tpg", "master-pubkey", "monhost", "mountpoint", "namespace", "options", "password",
+    "iscsiprovider", "keyring", "lio_tpg", "master-pubkey", "mountpoint", "namespace", "options", "password",
     "path", "pool", "portal", "preallocation", "prune-backups", "saferemove-stepsize", "saferemove_throughput",
     "server", "share", "smbversion", "subdir", "target", "thinpool", "username", "vgname", "zfs-base-path",
     "restic-repository", "secret-key",
@@ -45,7 +45,7 @@ _TRUTHS = (
 )  # fmt: skip
 _NUMBERS = ("max-protected-backups", "maxfiles", "port")
 _VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")
-_LISTS = {"content": WordList, "nodes": NameList}
+_LISTS = {"content": WordList, "nodes": NameList, "content-dirs": TextList, "monhost": TextList}
 _PROPERTY_LISTS = ("bwlimit", "content-dirs", "prune-backups")
 SETTINGS: dict[str, Any] = {
     **dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), **dict.fromkeys(_NUMBERS, int), **_LISTS,
