@@ -86,14 +86,11 @@ def show(data: object, style: Style) -> None:
 
 def render(data: Any, style: Style) -> str:
     if style.format == "json":
-        return json.dumps(data, ensure_ascii=False, separators=(",", ":"))
+        return json.dumps(data, ensure_ascii=False, separators=(",", ":"), sort_keys=True)
     if style.format == "json-pretty":
-        return json.dumps(data, ensure_ascii=False, indent=3, sort_keys=True)
+        return json.dumps(data, ensure_ascii=False, indent=3, separators=(",", " : "), sort_keys=True)
     if style.format == "yaml":
-        import yaml
-
-        document = str(yaml.safe_dump(data, allow_unicode=True, default_flow_style=False))
-        return document.rstrip("\n").removesuffix("\n...")
+        return _yaml(data)
     if data is None:
         return ""
     if isinstance(data, dict):
@@ -104,6 +101,19 @@ def render(data: Any, style: Style) -> str:
     if isinstance(data, list):
         return "\n".join(_cell(each) for each in data)
     return "\n".join(printable(line) for line in str(data).splitlines())
+
+
+def _yaml(data: Any) -> str:
+    """Starts with `---`. Line breaks are escaped, for scripts that search the output line by line."""
+    import yaml
+
+    class Dumper(yaml.SafeDumper):
+        def represent_scalar(self, tag: str, value: Any, style: str | None = None) -> yaml.ScalarNode:
+            value = "~" if tag.endswith(":null") else value
+            return super().represent_scalar(tag, value, '"' if "\n" in value else style)
+
+    document = str(yaml.dump(data, Dumper=Dumper, allow_unicode=True, default_flow_style=False, explicit_start=True))
+    return document.rstrip("\n").removesuffix("\n...")
 
 
 def table(columns: list[str], rows: list[list[str]], style: Style) -> str:

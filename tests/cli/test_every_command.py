@@ -115,7 +115,7 @@ async def test_what_could_not_be_done_now_says_why_and_exits_1(tmp_path: Path) -
 async def test_data_comes_as_json_and_as_yaml(tmp_path: Path) -> None:
     async with node(tmp_path) as socket:
         outs = {form: (await pvecm("apiver", "--output-format", form, socket=socket)).out for form in ("json", "yaml")}
-    assert outs == {"json": "1\n", "yaml": "1\n"}
+    assert outs == {"json": "1\n", "yaml": "--- 1\n"}
 
 
 async def test_a_task_as_data_is_its_outcome_and_its_log(tmp_path: Path) -> None:

@@ -41,8 +41,15 @@ def test_what_is_no_table_is_printed_as_it_is(data: object, text: str) -> None:
 
 def test_json_and_yaml_hold_everything() -> None:
     assert json.loads(render(ROWS, Style("json"))) == json.loads(render(ROWS, Style("json-pretty"))) == ROWS
-    assert render(ROWS, Style("yaml")) == "- cpu: 0.5\n  node: alpha\n- node: beta\n  status: null"
-    assert render("on", Style("yaml")) == "'on'"
+    assert render(ROWS, Style("yaml")) == "---\n- cpu: 0.5\n  node: alpha\n- node: beta\n  status: ~"
+    assert render("on", Style("yaml")) == "--- 'on'"
+
+
+def test_scripts_can_search_json_and_yaml_line_by_line() -> None:
+    data = {"b": "two\nlines", "a": []}
+    assert render(data, Style("json")) == '{"a":[],"b":"two\\nlines"}'
+    assert render(data, Style("json-pretty")) == '{\n   "a" : [],\n   "b" : "two\\nlines"\n}'
+    assert render(data, Style("yaml")) == '---\na: []\nb: "two\\nlines"'
 
 
 def test_t57_control_characters_are_made_visible() -> None:
