@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING
 from cluster.cli.arguments import Command, Commands, Values, flag, number, pick
 from cluster.cli.endpoints import NODE, ApiCommands, Invocation, as_lines
 from cluster.cli.guest_options import DRY_SCAN, SCAN_S, VMID
-from cluster.cli.guest_output import pending_lines, run_state, setting_line, snapshot_lines
+from cluster.cli.guest_output import pending_lines, run_state, setting_line, snapshot_lines, status_lines
 from cluster.cli.output import present
 from cluster.cli.terminal import print_error
 from cluster.control.blocking import BlockingClient
@@ -79,8 +79,11 @@ def status_of(values: Values, daemon: BlockingClient) -> GuestStatus:
 
 def _show_status(call: Invocation) -> None:
     guest = status_of(call.values, call.daemon)
-    fields = sorted(guest.items()) if call.values.get("verbose") else [("status", run_state(guest))]
-    present(guest, call.values, (f"{key}: {value}" for key, value in fields))
+    fields: Values = dict(guest)
+    if is_verbose := call.values.get("verbose"):
+        for details in call.daemon.call({"method": "guest.details", "vmid": guest["vmid"]}):
+            fields |= details
+    present(fields, call.values, status_lines(fields if is_verbose else {"status": run_state(guest)}))
 
 
 def _show_config(call: Invocation) -> None:

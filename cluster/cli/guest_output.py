@@ -38,6 +38,17 @@ def run_state(guest: GuestStatus) -> str:
     return guest.get("qmpstatus", guest["status"]) if guest["type"] == "qemu" else guest["status"]
 
 
+def status_lines(fields: Mapping[str, Any], indent: str = "") -> Iterator[str]:
+    for key, value in sorted(fields.items()):
+        if isinstance(value, Mapping):
+            yield f"{indent}{key}:"
+            yield from status_lines(value, indent + "\t")
+        elif isinstance(value, float):
+            yield f"{indent}{key}: {value:.15g}"
+        elif not isinstance(value, list):  # QEMU's latency intervals, which are not configured
+            yield f"{indent}{key}: {int(value) if isinstance(value, bool) else value}"
+
+
 def setting_line(key: str, value: object) -> str:
     """A description is percent-encoded, so that it fits on one line."""
     if key == "description":

@@ -30,6 +30,9 @@ class GuestStatus(TypedDict, total=False):
     cpus: int
     cpu: float
     maxmem: int
+    balloon_min: int
+    shares: int
+    serial: int
     maxswap: int
     swap: int
     pid: int
@@ -42,6 +45,28 @@ class GuestStatus(TypedDict, total=False):
     diskwrite: int
     netin: int
     netout: int
+
+
+VmDetailsRow = TypedDict(
+    "VmDetailsRow",
+    {
+        "vmid": Required[int],
+        "running-qemu": str,
+        "running-machine": str,
+        "balloon": int,
+        "ballooninfo": dict[str, int],
+        "freemem": int,
+        "blockstat": dict[str, dict[str, object]],  # QEMU's counters, by config key
+        "nics": dict[str, dict[str, int]],
+        "pressurecpusome": float,
+        "pressurecpufull": float,
+        "pressureiosome": float,
+        "pressureiofull": float,
+        "pressurememorysome": float,
+        "pressurememoryfull": float,
+    },
+    total=False,
+)
 
 
 class ConfiguredGuest(TypedDict):
@@ -134,6 +159,13 @@ class UnmanagedGuest(TypedDict):
 class Guests(Request[list[GuestStatus]], tag="guests"):
     """The guests that `user` may audit, in ID order."""
 
+    user: str = "root@pam"
+
+
+class VmStatusDetails(Request[list[VmDetailsRow]], tag="guest.details"):
+    """More status fields of this node's running VMs that `user` may audit, or only of `vmid`."""
+
+    vmid: int = 0
     user: str = "root@pam"
 
 

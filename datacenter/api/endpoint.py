@@ -6,7 +6,7 @@ publishes it, and the tests hold every answer against it. It knows no endpoint.
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Mapping
 from dataclasses import dataclass
 from typing import Any, Literal
 
@@ -82,6 +82,8 @@ class Endpoint:
     secret: bool = False
     deep: bool = False
     node_parameter: str = ""  # a query parameter that names the node that must respond
+    # Given the query, whether the node in the path knows more. If it cannot be reached, any node responds.
+    prefers_node: Callable[[Mapping[str, str]], bool] | None = None
 
     def match(self, segments: list[str]) -> dict[str, str] | None:
         """The path's parameters when `segments` are of this endpoint's path, else None."""

@@ -66,7 +66,7 @@ def answers(node: FakeNode, upid: str) -> dict[type[Any], Any]:
         ask.ConvertGuest, CreateContainer, PullImage, DeployVm,
     )  # fmt: skip
     return {
-        ask.Guests: listed, ask.NextGuestId: next_id,
+        ask.Guests: listed, ask.VmStatusDetails: lambda request: [], ask.NextGuestId: next_id,
         ask.GuestConfig: lambda request: {"type": "qemu", "node": "alpha", **files},
         ask.GuestSnapshots: lambda request: SNAPSHOTS, ask.DescribeSnapshot: lambda request: None,
         ask.GuestFeature: lambda request: {"has": True, "nodes": ["alpha"]},

@@ -91,3 +91,12 @@ async def test_a_change_is_carried_with_its_anti_forgery_token(api: Api, node: F
 async def test_localhost_is_the_node_that_is_asked(api: Api, node: FakeNode) -> None:
     assert (await api.get("/nodes/localhost/version")).status_code == 200
     assert node.count(ForwardCall) == 0
+
+
+@pytest.mark.parametrize("path", ["/nodes/beta/qemu/100/status/current", "/nodes/beta/qemu?full=1"])
+async def test_a_vms_status_comes_from_its_node_if_that_is_online(path: str, api: Api, node: FakeNode) -> None:
+    path, _, query = path.partition("?")
+    values = {"full": 1} if query else {}
+    assert (await api.get(path, **values)).status_code != 595
+    node.carried = {**ANSWER, "status": 500, "body": b'{"data":null,"message":"from beta"}'}
+    assert body(await api.get(path, **values))["message"] == "from beta"

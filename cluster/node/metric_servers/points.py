@@ -12,7 +12,7 @@ import psutil
 
 from cluster.guests.keys import Kind
 from cluster.metric_servers.lines import Fields, Point
-from cluster.model import MachineState, NodeState, Sample
+from cluster.model import NodeState, Sample
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.status import listing
 from cluster.node.host.memory import read_memory
@@ -53,7 +53,7 @@ def of_guests(node: NodeState, files: GuestFiles, balloons: Mapping[int, int], n
             key: value for key, value in row.items() if key not in omitted and isinstance(value, int | float | str)
         }
         if kind is Kind.MACHINE and guest_id in running:
-            balloon = _balloon(running[guest_id], balloons.get(guest_id, 0), row["maxmem"])
+            balloon = listing.balloon_info(running[guest_id], balloons.get(guest_id, 0), row["maxmem"])
             yield Point(path, tags, balloon, "ballooninfo")
             fields |= _renamed(balloon, {"balloon": "actual", "freemem": "free_mem"})
         yield Point(path, tags, fields)
@@ -111,13 +111,6 @@ def _root_disk(sample: Sample) -> Fields:
 
 def _percent(used: float, available: float) -> int:
     return math.floor(100 * used / (used + available or 1) + 0.5)
-
-
-def _balloon(state: MachineState, size: int, size_max: int) -> dict[str, float]:
-    fields: dict[str, float] = {"actual": size, "max_mem": size_max} if size else {}
-    if state.memory and state.memory_total:
-        fields |= {"total_mem": state.memory_total, "free_mem": state.memory_total - state.memory}
-    return fields
 
 
 def _renamed(values: Mapping[str, float], names: Mapping[str, str]) -> dict[str, float]:

@@ -81,7 +81,11 @@ class GuestRow(OpenRow, kw_only=True):
 
 async def machines(call: Call, params: ListParameters, type_: str = "qemu") -> list[dict[str, Any]]:
     rows = [row for row in await gateway.call(requests.Guests(call.user)) if row["node"] == params.node]
-    return [listed_row(row) for row in rows if row["type"] == type_]
+    rows = [row for row in rows if row["type"] == type_]
+    if not params.full or type_ != "qemu":
+        return [listed_row(row) for row in rows]
+    details = await _details(call)
+    return [_full_row(row, details) for row in rows]
 
 
 async def current(call: Call, params: OfGuest) -> dict[str, Any]:
@@ -90,7 +94,16 @@ async def current(call: Call, params: OfGuest) -> dict[str, Any]:
     if row is None or row["node"] != params.node:
         raise NotFound(f"Configuration file 'nodes/{params.node}/qemu-server/{params.vmid}.conf' does not exist")
     ha = {"managed": int(row["hastate"] != "ignored"), "state": row["hastate"]} if "hastate" in row else {"managed": 0}
-    return listed_row(row) | {"ha": ha, "qmpstatus": row.get("qmpstatus", row["status"])}
+    is_running_vm = (row["type"], row["status"]) == ("qemu", "running")
+    return _full_row(row, await _details(call, params.vmid) if is_running_vm else {}) | {"ha": ha}
+
+
+async def _details(call: Call, guest_id: int = 0) -> dict[int, dict[str, Any]]:
+    return {each["vmid"]: dict(each) for each in await gateway.call(requests.VmStatusDetails(guest_id, call.user))}
+
+
+def _full_row(row: requests.GuestStatus, details: dict[int, dict[str, Any]]) -> dict[str, Any]:
+    return listed_row(row) | details.get(row["vmid"], {}) | {"qmpstatus": row.get("qmpstatus", row["status"])}
 
 
 def listed_row(row: requests.GuestStatus) -> dict[str, Any]:
@@ -173,8 +186,26 @@ def post(path: str, summary: str, handler: Any, permission: Permission, paramete
 
 
 ENDPOINTS = (
-    Endpoint("GET", PATH, "List the VMs on a node.", machines, SIGNED_IN, ListParameters, list[GuestRow]),
-    Endpoint("GET", f"{GUEST}/status/current", "Get the current status of a VM.", current, AUDIT, OfGuest, GuestRow),
+    Endpoint(
+        "GET",
+        PATH,
+        "List the VMs on a node.",
+        machines,
+        SIGNED_IN,
+        ListParameters,
+        list[GuestRow],
+        prefers_node=lambda query: query.get("full", "0") != "0",
+    ),
+    Endpoint(
+        "GET",
+        f"{GUEST}/status/current",
+        "Get the current status of a VM.",
+        current,
+        AUDIT,
+        OfGuest,
+        GuestRow,
+        prefers_node=lambda _query: True,
+    ),
     post("/status/start", "Start a VM.", start_vm, POWER, StartParameters),
     post("/status/stop", "Stop a VM immediately, without a graceful shutdown.", stop, POWER, StopParameters),
     post("/status/shutdown", "Shut down a VM gracefully.", shutdown, POWER, ShutdownParameters),

@@ -17,6 +17,7 @@ from cluster.guests.source import Source
 from cluster.node.guests.runtime import cloud_init
 from cluster.node.guests.runtime.ballooning import Ballooning
 from cluster.node.guests.runtime.tagged_nics import restore_paused
+from cluster.node.guests.status.details import VmDetails
 from cluster.replica.operations import Mkdir, Write
 from cluster.storage import fstab
 from cluster.storage.definition import storages
@@ -278,3 +279,11 @@ async def test_resuming_a_running_vm_and_pausing_a_paused_one_succeed(host):
     for action in (host.office.power.resume,) * 2 + (host.office.power.pause,) * 2:
         action(100, "root@pam")
         assert await host.office.tasks.outcome() == "OK"
+
+
+async def test_status_details_are_those_of_the_running_qemu(host):
+    await host.start(f"memory: 32\nmachine: pc-i440fx-5.1\nscsi0: {host.disk('a')}\nvirtio1: {host.disk('b')}\n")
+    found = (await VmDetails(host.office.hypervisor).read({100: 0}))[100]
+    assert (found["running-machine"], found["balloon"]) == ("pc-i440fx-5.1", 32 << 20)
+    assert (await host.hmp("info version")).startswith(found["running-qemu"])
+    assert {key for key, counters in found["blockstat"].items() if "rd_bytes" in counters} == {"scsi0", "virtio1"}

@@ -5,10 +5,12 @@ from __future__ import annotations
 import time
 from dataclasses import dataclass, replace
 from functools import partial
+from typing import cast
 
 from cluster.access.names import ROOT
 from cluster.control import guest_requests as requests
 from cluster.errors import InvalidInput
+from cluster.guests.keys import Kind
 from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
@@ -17,6 +19,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.status import listing
+from cluster.node.guests.status.details import VmDetails
 from cluster.node.guests.status.inventory import Inventory, visible
 from cluster.node.guests.status.usage_history import UsageHistory
 from cluster.node.guests.status.watch import GuestWatch
@@ -37,6 +40,7 @@ class GuestStatusHandlers:
     directory: Directory
     rights: Rights
     start_rule: StartRule
+    details: VmDetails
 
     @handles(requests.Guests, require.active_user)
     async def list_guests(self, request: requests.Guests) -> list[requests.GuestStatus]:
@@ -63,6 +67,23 @@ class GuestStatusHandlers:
                 row["adopted"] = 1
             rows.append(row)
         return rows
+
+    @handles(requests.VmStatusDetails, require.active_user)
+    async def list_details(self, request: requests.VmStatusDetails) -> list[requests.VmDetailsRow]:
+        states = {
+            each.guest_id: each
+            for each in self.watcher.states()
+            if request.vmid in (0, each.guest_id)
+            and self.files.kind(each.guest_id) is Kind.MACHINE
+            and self.rights.may(request.user, f"/vms/{each.guest_id}", "VM.Audit")
+        }
+        found = await self.details.read({guest_id: state.pid for guest_id, state in states.items()})
+        rows = [
+            {"vmid": guest_id, **fields}
+            | listing.balloon_fields(states[guest_id], fields.get("balloon", 0), self.files.settings(guest_id))
+            for guest_id, fields in found.items()
+        ]
+        return cast(list[requests.VmDetailsRow], rows)
 
     @handles(requests.StartableGuests, require.active_user)
     async def list_startable(self, request: requests.StartableGuests) -> list[requests.GuestStatus]:

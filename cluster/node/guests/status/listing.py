@@ -12,6 +12,8 @@ from cluster.guests.machine import MEMORY_MIB, disk_size
 from cluster.guests.properties import parse_properties
 from cluster.model import MachineState, NodeState
 
+SHARES = 1000
+
 
 def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s: float) -> GuestStatus:
     status = GuestStatus(
@@ -36,6 +38,10 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
         status["swap"] = state.swap
         status["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
         cpus = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
+    elif minimum := whole(values.get("balloon"), 0):
+        status["balloon_min"], status["shares"] = minimum << 20, whole(values.get("shares"), SHARES)
+    if kind is Kind.MACHINE and any(f"serial{index}" in values for index in range(4)):
+        status["serial"] = 1
     return status | {
         "status": "running" if is_running else "stopped",
         "qmpstatus": state.run,
@@ -54,13 +60,26 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
     }
 
 
+def balloon_info(state: MachineState, size: int, size_max: int) -> dict[str, float]:
+    """`size` is the memory that the balloon leaves to the VM; 0 without a balloon."""
+    fields: dict[str, float] = {"actual": size, "max_mem": size_max} if size else {}
+    if state.memory and state.memory_total:
+        fields |= {"total_mem": state.memory_total, "free_mem": state.memory_total - state.memory}
+    return fields
+
+
+def balloon_fields(state: MachineState, size: int, values: Values) -> dict[str, object]:
+    info = balloon_info(state, size, cores_and_memory(values)[1])
+    return ({"ballooninfo": info} if info else {}) | ({"freemem": info["free_mem"]} if "free_mem" in info else {})
+
+
 def name_of(guest_id: int, kind: Kind, values: Values) -> str:
     return values.get(kind.name_key) or f"{'VM ' if kind is Kind.MACHINE else 'CT'}{guest_id}"
 
 
 def cores_and_memory(values: Values) -> tuple[int, int]:
     """The number of vCPUs, and the memory in bytes."""
-    cores = whole(values.get("cores"), 1) * whole(values.get("sockets"), 1)
+    cores = whole(values.get("cores"), 1) * whole(values.get("sockets", values.get("smp")), 1)
     memory = whole(parse_properties(values.get("memory", ""), "current").get("current"), MEMORY_MIB)
     return whole(values.get("vcpus"), cores), memory << 20
 

@@ -20,6 +20,7 @@ from cluster.node.guests.handlers.inspection_handlers import InspectionHandlers
 from cluster.node.guests.handlers.lifecycle_handlers import AdoptionHandlers, ProvisioningHandlers, TrashHandlers
 from cluster.node.guests.handlers.power_handlers import PowerHandlers
 from cluster.node.guests.handlers.status_handlers import GuestStatusHandlers
+from cluster.node.guests.status.details import VmDetails
 from cluster.node.guests.status.inventory import Inventory
 from cluster.node.migration.handlers import MigrationHandlers
 from cluster.node.migration.sharing import SharedAccess
@@ -51,6 +52,7 @@ def build_handlers(node: Services) -> list[object]:
             node.access.directory,
             rights,
             guests.start_rule,
+            VmDetails(guests.hypervisor),
         ),
         ConfigHandlers(
             files,
