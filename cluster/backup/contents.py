@@ -15,7 +15,7 @@ from cluster.guests.properties import is_true, parse_properties, render_properti
 from cluster.guests.restrictions import HARMLESS_LINES
 from cluster.guests.tags import DEFAULT_STYLE, TagStyle
 from cluster.guests.vm_disks import backed_up_disks, disks_of
-from cluster.guests.volume_ids import is_new
+from cluster.guests.volume_ids import format_of, is_new
 from cluster.message import Message
 
 _OF_ITS_STATE = ("lock", "parent", "vmstate", "runningmachine", "runningcpu", "migration_target")
@@ -170,7 +170,8 @@ def _of_machine(
             wishes.append(disk_wish(key, values.pop(key), sizes[key], storage_for))
         elif cloud_init.is_disc(volume):
             del values[key]
-            wishes.append(read_wish(key, f"{storage_for(volume.partition(':')[0])}:cloudinit"))
+            storage = storage_for(volume.partition(":")[0])
+            wishes.append(read_wish(key, f"{storage}:cloudinit,format={format_of(volume)}"))
         elif key in disks_of(values) and key in before:
             values[key] = before[key]
         elif key in disks_of(values):

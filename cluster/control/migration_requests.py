@@ -18,6 +18,15 @@ class LocalDisk(TypedDict):
     size: int
     cdrom: int
     is_unused: int
+    is_attached: NotRequired[int]
+    is_cloudinit: NotRequired[int]
+    is_tpmstate: NotRequired[int]
+    is_vmstate: NotRequired[int]
+    replicate: NotRequired[int]
+    shared: NotRequired[int]
+    referenced_in_pending: NotRequired[int]
+    referenced_in_snapshot: NotRequired[dict[str, int]]
+    drivename: NotRequired[str]
 
 
 class TargetNode(TypedDict):

@@ -27,11 +27,22 @@ def devices(values: Mapping[str, str]) -> tuple[str, ...]:
 
 
 def without(boot: str, keys: Collection[str]) -> str:
-    """The value of `boot` without these devices."""
+    """The value of `boot` without these devices. It is empty if none is left: Proxmox VE cannot read `order=`."""
     given = parse_properties(boot, "legacy")
     order = given.get("order", "").split(";")
     kept = [key for key in order if key not in keys]
-    return boot if kept == order else render_properties(given | {"order": ";".join(kept)}, "legacy")
+    if kept == order:
+        return boot
+    return render_properties(given | {"order": ";".join(kept)}, "legacy") if kept else ""
+
+
+def appended(boot: str, keys: Collection[str]) -> str:
+    """The value of `boot` with these devices last. The older notation includes all CD drives anyway."""
+    given = parse_properties(boot, "legacy")
+    if not keys or (boot.strip() and "order" not in given):
+        return boot
+    order = dict.fromkeys([*filter(None, given.get("order", "").split(";")), *keys])
+    return render_properties(given | {"order": ";".join(order)}, "legacy")
 
 
 def remove(values: MutableMapping[str, str], keys: Collection[str]) -> None:

@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import boot_order, cloud_init_origin, nics, snapshots
+from cluster.guests import boot_order, cloud_init, cloud_init_origin, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
 from cluster.guests.pending import pending_deletions, set_deletions
@@ -64,6 +64,7 @@ def change(
     for key in revert:
         _forget(config, key)
     plan, citype = Plan(), config.main.get("citype")
+    cd_drives = [key for key in sorted(given) if key not in config.main and _is_cd_drive(key, given[key])]
     for key, value in wanted.items():
         before = config.main.get(key)
         _forget(config, key)
@@ -79,6 +80,8 @@ def change(
             plan.pending.append(key)
     cloud_init_origin.follow_format(config.main, citype)
     _prune_boot_order(config, {key for key, value in wanted.items() if value is None}, running)
+    if "boot" not in wanted:
+        _extend_boot_order(config, cd_drives, running)
     return plan
 
 
@@ -144,6 +147,20 @@ def _prune_boot_order(config: GuestConfig, deleted: set[str], running: bool) -> 
     boot = config.pending.get("boot", config.main.get("boot", ""))
     if "boot" not in waiting and (pruned := boot_order.without(boot, deleted | waiting)) != boot:
         config.pending["boot"] = pruned
+
+
+def _is_cd_drive(key: str, value: str) -> bool:
+    options = parse_properties(value, "file") if is_drive(key) else {}
+    return options.get("media") == "cdrom" and not cloud_init.is_disc(options.get("file", ""))
+
+
+def _extend_boot_order(config: GuestConfig, keys: list[str], running: bool) -> None:
+    """A VM can boot from a new CD drive, as in Proxmox VE."""
+    section = config.pending if "boot" in config.pending else config.main
+    if "boot" not in section or "boot" in pending_deletions(config.pending):
+        return
+    if (extended := boot_order.appended(section["boot"], keys)) != section["boot"]:
+        (config.pending if running else section)["boot"] = extended
 
 
 def _forget_derived_boot_order(config: GuestConfig) -> None:

@@ -3,7 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
+from typing import Any
 
+from cluster.errors import NotFound
 from cluster.guests import cloud_init
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import base_of, volume_in
@@ -11,6 +13,7 @@ from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.snapshots import STATE_KEYS
 from cluster.guests.volume_ids import file_of, renamed
+from cluster.message import Message
 
 
 def volumes_of(config: GuestConfig) -> list[str]:
@@ -18,6 +21,40 @@ def volumes_of(config: GuestConfig) -> list[str]:
     drives = (parse_properties(values[key], "file") for values, key in volume_settings(config))
     named = [each.get("file", "none") for each in drives if not is_true(each.get("shared"))]
     return [each for each in dict.fromkeys([*named, *cloud_init.own_documents(config.main).values()]) if each != "none"]
+
+
+def check_has_disk(config: GuestConfig, key: str) -> None:
+    """Raises NotFound, with the text that clients match."""
+    if key not in config.main:
+        raise NotFound(Message("disk '{disk}' does not exist", disk=key))
+
+
+def volume_uses(config: GuestConfig) -> dict[str, dict[str, Any]]:
+    """How the config uses each volume, as the API's migration precondition reports it."""
+    snapshot_names = {id(values): name for name, values in config.snapshots.items()}
+    found: dict[str, dict[str, Any]] = {}
+    for values, key in volume_settings(config):
+        volume, options = volume_in(key, values[key]), parse_properties(values[key], "file")
+        is_unused = key.startswith("unused")
+        flags = {
+            "cdrom": options.get("media") == "cdrom",
+            "is_attached": values is config.main and not is_unused,
+            "is_cloudinit": cloud_init.is_disc(volume),
+            "is_tpmstate": key == "tpmstate0",
+            "is_unused": is_unused,
+            "is_vmstate": key == "vmstate",
+            "replicate": is_true(options.get("replicate"), True),
+            "shared": is_true(options.get("shared")),
+        }
+        use = found.setdefault(volume, {})
+        use |= {name: int(value or use.get(name, 0)) for name, value in flags.items()}
+        if is_drive(key):
+            use.setdefault("drivename", key)
+        if values is config.pending:
+            use["referenced_in_pending"] = 1
+        elif values is not config.main:
+            use.setdefault("referenced_in_snapshot", {})[snapshot_names[id(values)]] = 1
+    return found
 
 
 def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:

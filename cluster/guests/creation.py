@@ -129,7 +129,7 @@ def completed(values: Values, random: Random, now_s: int, mac_prefix: str = MAC_
         whole["vmgenid"] = new_uuid(random)
     whole.setdefault("meta", f"{cloud_init_origin.NEW},ctime={now_s},layout={Layout.STANDARD.value}")
     if "boot" not in whole and "bootdisk" not in whole:
-        whole["boot"] = f"order={';'.join(_first_to_boot(whole))}"
+        whole["boot"] = f"order={order}" if (order := ";".join(_first_to_boot(whole))) else ""
     return whole
 
 
@@ -177,13 +177,13 @@ def _nic_text(nic: Properties, address: str) -> str:
 
 
 def _first_to_boot(values: Values) -> list[str]:
-    """The first disk, an optical drive with something in it, the first network card."""
+    """The first disk, the first CD drive (preferably one with an ISO image), and the first NIC."""
     drives = sorted((key for key in values if is_drive(key) and not key.startswith(("efi", "tpm"))), key=boot_rank)
     discs = [key for key in drives if "media=cdrom" in values[key]]
     disks = [key for key in drives if key not in discs]
     cards = sorted((key for key in values if series_name(key) == "net"), key=boot_rank)
     loaded = [key for key in discs if not values[key].startswith("none") and "cloudinit" not in values[key]]
-    return [*disks[:1], *loaded[:1], *cards[:1]]
+    return [*disks[:1], *(loaded or discs)[:1], *cards[:1]]
 
 
 def boot_rank(key: str) -> tuple[int, int]:

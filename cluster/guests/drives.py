@@ -109,8 +109,9 @@ def read_wish(key: str, value: str) -> DriveWish:
     options = {name: text for name, text in given.items() if name not in (*_ONLY_ASKED, "file")}
     source, format_ = given.get("import-from", ""), given.get("format", "")
     if has_storage and rest == "cloudinit":
+        format_ = "qcow2" if format_ in ("", "qcow2") else "raw"  # only these can be rewritten while the VM runs
         return DriveWish(
-            key, Wish.CLOUD_INIT, storage, CLOUD_INIT_BYTES, format="raw", options=options | {"media": "cdrom"}
+            key, Wish.CLOUD_INIT, storage, CLOUD_INIT_BYTES, format=format_, options=options | {"media": "cdrom"}
         )
     if has_storage and _SIZE.fullmatch(rest):
         size = new_size(key, rest, BLOCK)

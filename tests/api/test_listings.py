@@ -213,4 +213,5 @@ async def test_other_lists_are_filtered(get):
 async def test_a_pending_deletion_counts_whether_or_not_it_is_forced(get, deleted):
     stored = {"type": "qemu", "values": {"cores": "2", "name": "web", "onboot": "1"}, "pending": {"delete": deleted}}
     assert await get("~vm/config", stored) == {"name": "web"}
-    assert [row["key"] for row in await get("~vm/pending", stored) if row.get("delete")] == ["cores", "onboot"]
+    rows = await get("~vm/pending", stored | {"digest": "0" * 40})
+    assert [row["key"] for row in rows if row.get("delete")] == ["cores", "onboot"]

@@ -22,7 +22,7 @@ def test_a_machine_gets_an_address_an_identity_and_an_order_to_boot_in() -> None
         {"net0": "virtio,bridge=vmbr0", "scsi0": "local:100/a.raw", "ide2": "none,media=cdrom"}, seven, 9
     )
     assert values["net0"] == "virtio=BC:24:11:07:07:07,bridge=vmbr0"
-    assert values["boot"] == "order=scsi0;net0"
+    assert values["boot"] == "order=scsi0;ide2;net0"
     assert values["smbios1"].startswith("uuid=07070707-") and values["meta"] == "ci=quire,ctime=9,layout=2"
 
 

@@ -65,6 +65,11 @@ class Rights:
         names = ("|" if one_is_enough else ", ").join(privileges)
         raise Forbidden(Message("Permission check failed ({path}, {names})", path=path, names=names))
 
+    def demand_existing_pool(self, name: str) -> None:
+        """Proxmox VE reports a guest's missing pool as a failed permission check."""
+        if name not in self._users().pools:
+            raise Forbidden(Message("Permission check failed (pool '{pool}' does not exist)", pool=name[:200]))
+
     def demand_root(self, auth_id: str) -> None:
         """Only root@pam itself, not its API tokens."""
         if auth_id != ROOT:

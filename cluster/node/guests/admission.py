@@ -93,6 +93,8 @@ class Admission:
                 self._rights.demand(proposal.user, f"/storage/{storage}", "Datastore.AllocateSpace")
             for storage in sorted(proposal.downloads):
                 self._rights.demand(proposal.user, f"/storage/{storage}", "Datastore.AllocateTemplate")
+        if proposal.pool:
+            self._rights.demand_existing_pool(proposal.pool)
         self._validate(proposal)
 
     def trim(self, proposal: Proposal) -> list[str]:

@@ -3,18 +3,19 @@
 from __future__ import annotations
 
 from dataclasses import dataclass
+from typing import cast
 
 from cluster.control import migration_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import InvalidInput
 from cluster.formats.transport import canonical_network
+from cluster.guests.config_volumes import volume_uses
 from cluster.guests.host_resources import host_resources
 from cluster.guests.migration import Migrant, Plan
 from cluster.guests.migration_checks import local_devices
 from cluster.guests.migration_planner import plan, storage_map
 from cluster.guests.placement import share
 from cluster.guests.processors import common_model
-from cluster.guests.volume_ids import is_iso
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -55,14 +56,17 @@ class MigrationHandlers:
         plans = [(host, plan(migrant, now.source, host, storages)) for host in now.others]
         plans.sort(key=lambda each: (bool(each[0].problem), len(each[1].hindrances), share(each[0]), each[0].name))
         chosen = next((each for _, each in plans if wanted in ("", each.target)), None)
-        unused = {volume for key, volume in migrant.config.main.items() if key.startswith("unused")}
+        uses = volume_uses(migrant.config)
         return {
             "running": migrant.running,
             "devices": local_devices(migrant.config),
             "mappings": {each.key: each.mapping for each in host_resources(migrant.config.main) if each.mapping},
             "has_cpu": "cpu" in migrant.config.main,
             "local_disks": [
-                {"volid": volume, "size": image.size, "cdrom": int(is_iso(volume)), "is_unused": int(volume in unused)}
+                cast(
+                    requests.LocalDisk,
+                    {"volid": volume, "size": image.size, "cdrom": 0, "is_unused": 0} | uses.get(volume, {}),
+                )
                 for volume, image in migrant.images.items()
             ],
             "common_cpu": common_model(each.processor for each in (now.source, *now.others) if each.processor.flags),

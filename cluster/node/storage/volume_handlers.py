@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from cluster.control import storage_requests as requests
 from cluster.control.storage_requests import VolumeDetails, VolumeRow
-from cluster.errors import Conflict, InvalidInput, Unavailable, wrong_field
+from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable, wrong_field
 from cluster.guests.foreign_data import deletion_notice
 from cluster.guests.keys import Kind
 from cluster.message import Message
@@ -128,7 +128,13 @@ class VolumeHandlers:
 
         async def free(task: TaskContext) -> None:
             with self.disks.ownership.deleting(volid) if place.content == "images" else contextlib.nullcontext():
-                parts = await self.volumes.work(request.storage, "free", name=request.volume)
+                try:
+                    parts = await self.volumes.work(request.storage, "free", name=request.volume)
+                except NotFound as error:
+                    if self.storages.here(request.storage).can.is_pool:
+                        raise
+                    task.log(f"WARN: {error.message}")  # as in Proxmox VE, a missing file is no error
+                    return
             if parts:
                 task.log(deletion_notice(volid, parts))
             task.log(f"Removed volume '{volid}'")

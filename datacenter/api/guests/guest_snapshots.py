@@ -69,9 +69,8 @@ async def config(call: Call, params: OfSnapshot) -> dict[str, Any]:
 
 
 async def describe(call: Call, params: DescribeParameters) -> None:
-    await gateway.call(
-        requests.DescribeSnapshot(params.vmid, params.snapname, params.description or "", user=call.user)
-    )
+    if params.description is not None:
+        await gateway.call(requests.DescribeSnapshot(params.vmid, params.snapname, params.description, user=call.user))
 
 
 ONE = f"{GUEST}/snapshot/{{snapname}}"

@@ -110,7 +110,7 @@ async def test_every_new_disk_of_a_template_is_a_base_image(site):
     await site.api("POST", f"{VM}/clone", newid=101, full=0)
     for key in ("scsi0", "scsi1", "scsi2", "scsi3"):
         assert volume(site, 101, key).startswith(f"{volume(site, 100, key)}/101/"), key
-    assert volume(site, 100, "ide2") == "local:100/vm-100-cloudinit.raw"
+    assert volume(site, 100, "ide2") == "local:100/vm-100-cloudinit.qcow2"
     assert "lock" not in site.daemon.guests.files.settings(100)
 
 

@@ -7,7 +7,7 @@ from cluster.control.access_requests import AclChange
 from cluster.control.backup_requests import RestoreBackup
 from cluster.control.container_requests import CreateContainer
 from cluster.control.storage_requests import PoolAdd, PoolChange, VolumeAllocate
-from cluster.errors import Conflict, Forbidden, InvalidInput, NotFound
+from cluster.errors import Conflict, Forbidden, InvalidInput
 from cluster.replica.operations import Mkdir, Rename
 from tests.node.backup.office import ROOT
 from tests.node.guests.tenants import BOB, FOREIGN_DISK, TEMPLATE, tenants
@@ -158,7 +158,7 @@ async def test_the_administrator_of_a_pool_creates_guests_in_it(office):
 
 
 async def test_a_guest_is_created_in_its_pool_or_not_at_all(office):
-    with pytest.raises(NotFound):
+    with pytest.raises(Forbidden):
         await office.ask(guests.CreateGuest({}, 100, pool="lab"))
     await office.ask(PoolAdd(ROOT, "lab"))
     await refused(office, guests.CreateGuest({}, 100, user=BOB, pool="lab"), "/pool/lab")

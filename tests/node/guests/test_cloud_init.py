@@ -27,7 +27,7 @@ from tests.guests.cloud_init_drives import LEGACY_CONFIG, LEGACY_ID, PROXMOX_CON
 from tests.guests.examples import KEY
 from tests.node.guests.office import ROOT, Office
 
-DISC = "101/vm-101-cloudinit.raw"
+DISC = "101/vm-101-cloudinit.qcow2"
 DRIVE = f"ide2: local:{DISC},media=cdrom\n"
 NEW = {
     "name": "db", "memory": "256", "net0": "virtio,bridge=vmbr0", "ide2": "local:cloudinit", "ciuser": "alice",

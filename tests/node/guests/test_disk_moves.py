@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from cluster.errors import Conflict, InvalidInput
+from cluster.errors import Conflict, NotFound
 from cluster.guests.config import parse
 from tests.node.guests.office import Office
 
@@ -62,5 +62,5 @@ async def test_a_disk_goes_to_another_guest_in_one_change(office: Office) -> Non
 async def test_a_move_to_where_the_disk_is_is_refused_in_the_words_programs_look_for(office: Office) -> None:
     with pytest.raises(Conflict, match="you can't move to the same storage with same format"):
         office.disk_moves.to_storage(100, "scsi0", "local", "", "root@pam")
-    with pytest.raises(InvalidInput):
+    with pytest.raises(NotFound, match="disk 'scsi7' does not exist"):
         office.disk_moves.to_storage(100, "scsi7", "fast", "", "root@pam")

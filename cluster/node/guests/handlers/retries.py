@@ -8,7 +8,7 @@ from cluster.control import guest_requests as requests
 from cluster.control.conversation import Handler
 from cluster.control.migration_requests import MigrateGuest
 from cluster.control.request import Request
-from cluster.errors import Conflict, InvalidInput
+from cluster.errors import Conflict, InvalidInput, NotFound
 from cluster.node.guests.operations import Operations, wait_briefly
 
 # Their handlers change nothing before they refuse.
@@ -25,7 +25,7 @@ def with_retry(operations: Operations, kind: type[Request], handler: Handler) ->
         was_busy = operations.is_busy(request.vmid)  # not by this request's own work
         try:
             return await handler(request)
-        except (Conflict, InvalidInput):  # a guest that is being created has no disks yet
+        except (Conflict, InvalidInput, NotFound):  # a guest that is being created has no disks yet
             if not was_busy or not await wait_briefly(lambda: operations.is_busy(request.vmid)):
                 raise
         return await handler(request)

@@ -13,7 +13,7 @@ from cluster.guests.keys import series_name
 from cluster.guests.layout import cloned_meta
 from cluster.guests.machine import disk_size
 from cluster.guests.properties import parse_properties, size_bytes, size_text
-from cluster.guests.volume_ids import file_of, on_pool
+from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message
 from cluster.node.guests.status.listing import boot_disk
 from cluster.storage import names
@@ -59,7 +59,7 @@ def drive(key: str, value: str, storage: str, format: str, template_id: int | No
     volume = given.pop("file", "none")
     is_disc = given.get("media") == "cdrom"
     if is_disc and cloud_init.is_disc(volume):
-        return read_wish(key, f"{storage or volume.partition(':')[0]}:cloudinit")
+        return read_wish(key, f"{storage or volume.partition(':')[0]}:cloudinit,format={format or format_of(volume)}")
     if is_disc:
         return DriveWish(key, Wish.THERE, source=volume, options=given, storage=volume.partition(":")[0])
     links = template_id is not None and owner_of(volume) == template_id and is_base(volume)

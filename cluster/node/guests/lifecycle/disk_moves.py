@@ -13,6 +13,7 @@ from dataclasses import replace
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import boot_order, cloud_init, schema, snapshots, unfinished
 from cluster.guests.config import GuestConfig
+from cluster.guests.config_volumes import check_has_disk
 from cluster.guests.drives import is_base, owner_of, volume_in
 from cluster.guests.firmware import STATE_DISKS
 from cluster.guests.keys import series_name
@@ -64,7 +65,7 @@ class DiskMoves:
     ) -> str:
         found, volume = self._found(guest_id, disk, digest)
         self._operations.admission.admit(disk_work(user, found, [storage], [volume]))
-        format = self._disks.format_on(storage, format)
+        format = self._disks.format_on(storage, format or self._disks.kept_format(storage, volume))
         if volume.startswith(f"{storage}:") and (format_of(volume), owner_of(volume)) == (format, guest_id):
             raise Conflict(Message("you can't move to the same storage with same format"))
         if delete and _is_in_snapshots(found.config, volume):
@@ -254,6 +255,7 @@ class DiskMoves:
         found = self._operations.find(guest_id)
         if digest and digest != found.digest:
             raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+        check_has_disk(found.config, disk)
         volume = _volume_of(found.config, disk)
         if cloud_init.is_disc(volume):
             reason = f"{disk} is a cloud-init drive: remove it, and add it again on the other storage"

@@ -11,6 +11,7 @@ from cluster.errors import InvalidInput, NotFound, wrong_field
 from cluster.guests import changes, creation, schema, snapshots
 from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
+from cluster.guests.config_volumes import check_has_disk
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of, read_wish
 from cluster.guests.keys import is_drive, series_name
 from cluster.guests.ownership import record_of
@@ -204,6 +205,7 @@ class Settings:
 
         def admitted() -> str:
             found = self._files.here(guest_id)
+            check_has_disk(found.config, disk)
             volume = dict(snapshots.volumes(found.config, found.config.main)).get(disk)
             if volume is None:
                 raise InvalidInput(

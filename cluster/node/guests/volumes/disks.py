@@ -53,6 +53,10 @@ class Disks:
             raise names.unsupported_format(found, requested, field)
         return requested or found.format
 
+    def kept_format(self, storage: str, volume: str) -> str:
+        """The format of `volume` if its copy on `storage` can have it too, otherwise empty."""
+        return format_of(volume) if format_of(volume) in self.storage(storage).can.formats else ""
+
     def inheriting(self, wish: DriveWish) -> DriveWish:
         """For a wish whose format is only that of its source: a pool uses its own instead."""
         with contextlib.suppress(NotFound):  # reported when the disk is created
@@ -134,6 +138,8 @@ class Disks:
         can = self.storage(wish.storage).can
         if wish.wish is Wish.LINK:
             return format_of(wish.source) if can.is_pool else "qcow2"
+        if wish.wish is Wish.CLOUD_INIT and can.is_pool:
+            return "raw"
         return can.container_format if is_mount(wish.key) else self.format_on(wish.storage, wish.format, wish.key)
 
     async def source(self, volume: str, *, device: bool = False, snapshot: str = "") -> Source:
