@@ -217,6 +217,10 @@ class NamedMethod(Name):
     method: str
 
 
+class NamedCommand(Name):
+    cmd: str
+
+
 class NamedType(Name):
     type: str
 
@@ -236,8 +240,10 @@ _FIELDS: dict[str, type[Row]] = {
     "/nodes/{node}/hardware": NamedType,
     "/nodes/{node}/hardware/pci/{pciid}": NamedMethod,
     "/nodes/{node}/lxc/{vmid}": NamedSubdirectory,
+    "/nodes/{node}/lxc/{vmid}/snapshot/{snapname}": NamedCommand,
     "/nodes/{node}/lxc/{vmid}/status": NamedSubdirectory,
     "/nodes/{node}/qemu/{vmid}": NamedSubdirectory,
+    "/nodes/{node}/qemu/{vmid}/snapshot/{snapname}": NamedCommand,
     "/nodes/{node}/qemu/{vmid}/status": NamedSubdirectory,
     "/nodes/{node}/scan": NamedMethod,
     "/nodes/{node}/sdn/zones/{zone}": NamedSubdirectory,

@@ -40,9 +40,9 @@ _IDENTITIES = (
     "vmid",
     "ref",
     "cidr",
+    "cmd",
     "name",
     "subdir",
-    "cmd",
     "userid",
     "tokenid",
     "groupid",
@@ -120,6 +120,8 @@ def _in_output(theirs, ours):
 def _in_data(theirs, ours, at):
     """Quire may add fields."""
     name, values = at.rpartition(".")[2], f"{theirs!r:.300} | {ours!r:.300}"
+    if ".blockstat." in at:  # QEMU's own counters, whose names depend on its version
+        return
     if isinstance(theirs, dict) and isinstance(ours, dict):
         for key, value in theirs.items():
             if key in ours:

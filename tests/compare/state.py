@@ -56,7 +56,7 @@ def read(node):
     for line in lines:
         path, _, text = re.sub(rf"\b{re.escape(node.name)}\b", NODE, line).partition(":")
         files[path] = f"{files.get(path, '')}{text}\n"
-    return State(files, volumes, hooks)
+    return State(files, [each for each in volumes if "-trash-" not in each], hooks)  # Quire's trash renames them
 
 
 def write(node, files, now):

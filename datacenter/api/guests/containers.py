@@ -195,7 +195,7 @@ def _interface(found: Interface) -> dict[str, Any]:
 def _as_for_machines(method: str, below: str, **different: Any) -> Endpoint:
     model = _OF_MACHINES[method, vms.PATH + below]
     summary = model.summary.replace("VM", "container").replace("serial port", "console").replace("libvirt", "LXC")
-    return replace(model, **{"path": PATH + below, "summary": summary, **different})
+    return replace(model, **{"path": PATH + below, "summary": summary, "prefers_node": None, **different})
 
 
 def _of_one(method: str, below: str, **different: Any) -> Endpoint:

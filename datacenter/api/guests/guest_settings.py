@@ -209,7 +209,7 @@ async def config(call: Call, params: ConfigParameters) -> dict[str, Any]:
 
 async def pending(call: Call, params: OfGuest) -> list[dict[str, Any]]:
     found = await gateway.call(requests.GuestConfig(params.vmid, user=call.user))
-    return typed_rows(pending_rows(found["values"], found["pending"]), found["type"])
+    return typed_rows(pending_rows(found["values"] | {"digest": found["digest"]}, found["pending"]), found["type"])
 
 
 def typed_rows(rows: list[dict[str, str | int]], type_: str = "qemu") -> list[dict[str, Any]]:
