@@ -79,9 +79,7 @@ class Names:
                 return written(self._aliases[name])
         if self._outer is None:
             raise ValueError(
-                Message("there is no IP set {name}", name=name)
-                if is_set
-                else Message("there is no alias {name}", name=name)
+                Message("no such ipset '{name}'", name=name) if is_set else Message("no such alias '{name}'", name=name)
             )
         return self._outer.resolve(text)
 

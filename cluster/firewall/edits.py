@@ -9,10 +9,13 @@ from dataclasses import dataclass
 from cluster.errors import Conflict, InvalidInput, NotFound, wrong_field
 from cluster.firewall.file import NAME, FirewallFile, Row, Section
 from cluster.firewall.options import Level, normal
+from cluster.firewall.protocols import MACROS
 from cluster.message import Message
 
 RULES_MAX = 1000  # in one list
 _WORD = re.compile(r"[\w.:,/+-]*", re.ASCII)
+_NAME_FIELDS = {"aliases": "name", "entries": "cidr", "sets": "name", "groups": "group"}
+_MACRO_NAMES = {name.lower(): name for name in MACROS}
 _NEEDED = {"rules": ("type", "action"), "aliases": ("name", "cidr"), "entries": ("cidr",)}
 
 
@@ -26,6 +29,10 @@ class Edit:
     values: Mapping[str, str]
     key: str = ""
     section: str = ""
+
+    @property
+    def renames_group(self) -> bool:
+        return (self.part, self.act) == ("groups", "change")
 
 
 def apply(file: FirewallFile, level: Level, edit: Edit) -> None:
@@ -43,6 +50,8 @@ def apply(file: FirewallFile, level: Level, edit: Edit) -> None:
     values = {key: _cleaned(key, text) for key, text in edit.values.items()}
     if edit.part in ("sets", "groups"):
         _sections(file.sets if edit.part == "sets" else file.groups, edit, values)
+        if edit.renames_group:
+            follow_rename(file, edit)
     elif edit.part == "rules":
         _rules(_section(file.groups, edit.section, "security group").rows if edit.section else file.rules, edit, values)
     elif edit.part == "entries":
@@ -63,24 +72,34 @@ def _rules(rules: list[Row], edit: Edit, values: Row) -> None:
     if not edit.key.isdecimal() or (position := int(edit.key)) >= len(rules):
         raise NotFound(f"no rule at position {edit.key}")
     rule = rules.pop(position)
-    if values.get("moveto", "").isdecimal():  # before the one that stood there; nothing else changes
-        rules.insert(int(values["moveto"]) - (int(values["moveto"]) > position), rule)
+    moveto = int(values["moveto"]) if values.get("moveto", "").isdecimal() else position
+    if moveto != position:  # before the rule at that position; nothing else changes
+        rules.insert(moveto - (moveto > position), rule)
     elif edit.act == "change":
         rules.insert(position, _whole(edit.part, rule | values))
 
 
 def _named(rows: list[Row], by: str, edit: Edit, values: Row) -> None:
+    """Aliases or the entries of an IP set. As in Proxmox VE, they are sorted, an update replaces the whole row, and
+    deleting a missing one succeeds."""
     names = [same(row[by]) for row in rows]
-    if edit.act != "add" and same(edit.key) not in names:
-        raise NotFound(f"no such {'alias' if by == 'name' else 'IP/Network'} '{edit.key}'")
-    at = len(rows) if edit.act == "add" else names.index(same(edit.key))
+    at = names.index(same(edit.key)) if edit.act != "add" and same(edit.key) in names else len(rows)
+    if edit.act == "remove":
+        del rows[at : at + 1]
+        return
+    if edit.act == "change" and at == len(rows):
+        raise _missing(edit.part, edit.key)
     if same(values.get(by, "")) in names[:at] + names[at + 1 :]:
-        raise wrong_field(by, Message("'{name}' already exists", name=values[by]))
-    rows[at : at + 1] = [] if edit.act == "remove" else [_whole(edit.part, next(iter(rows[at:]), {}) | values)]
+        raise _exists(edit.part, values[by])
+    identity = {by: rows[at][by]} if edit.act == "change" else {}
+    rows[at : at + 1] = [_whole(edit.part, identity | values)]
+    rows.sort(key=lambda row: row[by].lower())
 
 
 def _sections(sections: dict[str, Section], edit: Edit, values: Row) -> None:
     title = "IPSet" if edit.part == "sets" else "security group"
+    if edit.act == "change" and edit.key.lower() not in sections:
+        raise _missing(edit.part, edit.key)
     section = Section() if edit.act == "add" else _section(sections, edit.key, title)
     sections.pop(edit.key.lower(), None)
     if edit.act == "remove":
@@ -88,8 +107,38 @@ def _sections(sections: dict[str, Section], edit: Edit, values: Row) -> None:
             raise Conflict(f"{title} '{edit.key}' is not empty")
         return
     if (name := _cleaned("name", values.get("name", "")).lower()) in sections:
-        raise wrong_field("name" if edit.part == "sets" else "group", Message("'{name}' already exists", name=name))
+        raise _exists(edit.part, name)
     sections[name] = Section(values.get("comment", section.comment), section.rows)
+
+
+def follow_rename(file: FirewallFile, edit: Edit) -> bool:
+    """Updates the rules that refer to a renamed security group. Returns whether there were any."""
+    old, new = edit.key.lower(), _cleaned("name", edit.values["name"]).lower()
+    rules = [rule for rule in file.rules if (rule["type"], rule["action"].lower()) == ("group", old) and old != new]
+    for rule in rules:
+        rule["action"] = new
+    return bool(rules)
+
+
+def _missing(part: str, name: str) -> NotFound:
+    """API clients match these texts, and the status 400 that the field causes."""
+    reason = {
+        "aliases": Message("no such alias '{name}'", name=name),
+        "entries": Message("no such IP/Network '{name}'", name=name),
+        "sets": Message("IPSet '{name}' does not exist", name=name),
+        "groups": Message("Security group '{name}' does not exist", name=name),
+    }[part]
+    return NotFound(reason, fields={_NAME_FIELDS[part]: reason})
+
+
+def _exists(part: str, name: str) -> InvalidInput:
+    reason = {
+        "aliases": Message("alias '{name}' already exists", name=name),
+        "entries": Message("address '{name}' already exists", name=name),
+        "sets": Message("IPSet '{name}' already exists", name=name),
+        "groups": Message("Security group '{name}' already exists", name=name),
+    }[part]
+    return wrong_field(_NAME_FIELDS[part], reason)
 
 
 def same(name: str) -> str:
@@ -103,11 +152,12 @@ def _section(sections: Mapping[str, Section], name: str, title: str) -> Section:
 
 
 def _whole(part: str, row: Row) -> Row:
-    if missing := [key for key in _NEEDED[part] if not row.get(key)]:
-        raise wrong_field(missing[0], Message("is required"))
+    if absent := [key for key in _NEEDED[part] if not row.get(key)]:
+        raise wrong_field(absent[0], Message("is required"))
     if part == "rules":
         row = row | {"enable": str(int(row.get("enable", "") not in ("", "0")))}
         row["action"] = row["action"] if row["type"] == "group" else row["action"].upper()
+        row["macro"] = _MACRO_NAMES.get(row.get("macro", "").lower(), row.get("macro", ""))
     return _filled(row)
 
 

@@ -75,7 +75,7 @@ def render(file: FirewallFile) -> bytes:
     for name, each in sorted(file.sets.items()):
         lines = [_line("!" * (row.get("nomatch") == "1") + row["cidr"], row) for row in each.rows]
         blocks.append(_block(f"IPSET {name}", each.comment, lines))
-    groups = [(f"GROUP {name}", each) for name, each in sorted(file.groups.items())]
+    groups = [(f"group {name}", each) for name, each in sorted(file.groups.items())]
     for head, each in [("RULES", Section(rows=file.rules))] * bool(file.rules) + groups:
         blocks.append(_block(head, each.comment, [_line(rule_text(row), row) for row in each.rows]))
     return ("".join(f"# {line}\n" for line in file.comments) + "".join(blocks)).encode(errors="replace")

@@ -68,6 +68,20 @@ def faults(rule: Row, context: Context) -> Row:
     return {}
 
 
+def ip_version(rule: Row, names: Names) -> int | None:
+    """The one IP version that the rule's protocol, addresses or aliases allow. An IP set can hold both."""
+
+    def addresses(key: str) -> Addresses | None:
+        try:
+            return names.resolve(rule[key]) if key in rule and not rule[key].startswith("+") else None
+        except ValueError:
+            return None
+
+    source, dest = addresses("source"), addresses("dest")
+    versions = Match(PROTOCOLS.get(rule.get("proto", "").lower()), source=source, dest=dest).versions()
+    return versions[0] if len(versions) == 1 else None
+
+
 def service(proto: str, dport: str = "", sport: str = "", services: Mapping[str, int] | None = None) -> Match:
     """Raises InvalidInput."""
     given = {"proto": proto, "dport": dport, "sport": sport}
@@ -88,7 +102,7 @@ def _check(rule: Row, context: Context) -> None:
         raise wrong_field("log", "must be a log level, like info")
     if type_ == "group":
         if rule["action"].lower() not in context.groups:
-            raise wrong_field("action", Message("there is no security group {name}", name=rule["action"]))
+            raise wrong_field("action", Message("no such security group '{name}'", name=rule["action"]))
         if more := sorted(rule.keys() & {"macro", *OPTIONS.values()} - {"iface", "log"}):
             raise wrong_field(more[0], Message("cannot be set here"))
     elif rule["action"] not in ACTIONS or (type_, rule["action"]) == ("forward", "REJECT"):

@@ -41,7 +41,7 @@ async def node(tmp_path: Path, settings: Any) -> AsyncIterator[Alone]:
 
 async def test_each_page_shows_its_part_of_the_config(node: Alone) -> None:
     root = Reader(node, "root@pam")
-    expected = {"rules": "There is no alias missing.", "nodes": "Simulated", "groups": "web", "sets": "first floor"}
+    expected = {"rules": "No such alias 'missing'.", "nodes": "Simulated", "groups": "web", "sets": "first floor"}
     for name, text in expected.items():
         assert text in await root.page(f"/datacenter/firewall/{name}")
 
@@ -49,9 +49,9 @@ async def test_each_page_shows_its_part_of_the_config(node: Alone) -> None:
 async def test_the_api_marks_only_the_invalid_rule_and_lists_references(node: Alone) -> None:
     root = Reader(node, "root@pam")
     rules = (await root.get("/api2/json/cluster/firewall/rules")).json()["data"]
-    assert [rule.get("errors") for rule in rules] == [{"source": "there is no alias missing"}, None, None]
+    assert [rule.get("errors") for rule in rules] == [{"source": "no such alias 'missing'"}, None, None]
     references = (await root.get("/api2/json/cluster/firewall/refs")).json()["data"]
-    assert [each["ref"] for each in references] == ["dc/office", "+dc/admins"]
+    assert [each["ref"] for each in references] == ["office", "+admins"]
 
 
 @pytest.mark.parametrize(
@@ -64,7 +64,7 @@ async def test_a_verdict_names_its_rule_in_a_translatable_message(node: Alone, p
 
 async def test_a_rule_error_is_a_translatable_message(node: Alone) -> None:
     rule = (await gateway.call(ReadFirewall("/")))["rules"][0]
-    assert rule["errors"]["source"].template == "there is no alias {name}"
+    assert rule["errors"]["source"].template == "no such alias '{name}'"
 
 
 @pytest.mark.parametrize(("enable", "nic", "pending"), [(1, 1, 1), (0, 1, 0), (1, 0, 0)])

@@ -3,9 +3,11 @@
 import pytest
 
 from cluster.errors import Conflict, InvalidInput, NotFound
+from cluster.firewall.addresses import Names
 from cluster.firewall.edits import Edit, apply
 from cluster.firewall.file import parse
 from cluster.firewall.findings import skipped_lines
+from cluster.firewall.matches import ip_version
 from tests.firewall.world import World
 
 TEXT = b"[ALIASES]\none ::1\ntwo ::2\n[IPSET a] # few\n10.0.0.1\n10.0.0.2\n[RULES]\nIN DROP -p tcp\nOUT DROP\n"
@@ -36,3 +38,7 @@ def test_enabled_lines_without_an_effect_are_reported():
     text = b"[OPTIONS]\ntcpflags: 1\nsmurfs: 0\n[RULES]\nFORWARD DROP\n|FORWARD ACCEPT\nIN DROP -i eno1\n"
     lines = skipped_lines(text, "guest", World({}).filters)
     assert all(words in line for words, line in zip(("tcpflags", "FORWARD DROP", "-i eno1"), lines, strict=True))
+
+
+def test_a_rule_with_a_missing_alias_has_the_ip_version_of_its_other_address():
+    assert ip_version({"source": "gone", "dest": "192.0.2.0/24"}, Names(parse(TEXT))) == 4

@@ -15,7 +15,7 @@ from tests.firewall.world import World
 TEXT = (
     "[OPTIONS]\n\nenable: 1\n\n[ALIASES]\n\noffice 192.0.2.0/24 # Büro\n\n[IPSET some] # few\n\noffice\n!192.0.2.7\n\n"
     "[RULES]\n\nIN SSH(ACCEPT) -source +some -log info\n|OUT DROP -p tcp -dport 25,587 # mail\nGROUP web -i vmbr0\n\n"
-    "[GROUP web]\n\nIN Web(ACCEPT)\n\n"
+    "[group web]\n\nIN Web(ACCEPT)\n\n"
 )
 SAVED = {
     **{name: TEXT.encode(name) for name in ("utf-8", "utf-8-sig", "utf-16", "cp1252")},

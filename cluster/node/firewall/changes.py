@@ -10,10 +10,11 @@ from dataclasses import dataclass
 from cluster.conflicts import read_modify_write
 from cluster.control.firewall_requests import ConfigRow, ConfigSection, FirewallConfig, Switch
 from cluster.errors import Changed, Conflict, InvalidInput
-from cluster.firewall.edits import Edit, apply
+from cluster.firewall.edits import Edit, apply, follow_rename
 from cluster.firewall.file import FirewallFile, Row, Section, render
 from cluster.firewall.filters import is_on
 from cluster.firewall.findings import Finding, findings
+from cluster.firewall.matches import ip_version
 from cluster.firewall.options import options_of, unused
 from cluster.firewall.protocols import TCP
 from cluster.firewall.verdicts import Packet, decide
@@ -39,8 +40,8 @@ class FirewallChanges:
 
     def shown(self, place: str) -> FirewallConfig:
         file, level = self._files.read(place), level_of(place)
-        options = options_of(file, level)
-        errors = {id(each.row): each.errors for each in findings(file, self._files.filters().context(level, file))}
+        options, context = options_of(file, level), self._files.filters().context(level, file)
+        errors = {id(each.row): each.errors for each in findings(file, context)}
         notes = [*file.notes, *unused(file, level)]
         if level == "guest" and options["enable"] == "1":
             nics = (each.key for each in self._files.nics(guest_of(place)) if not each.filtered)
@@ -50,7 +51,12 @@ class FirewallChanges:
             ]
 
         def annotated(rows: list[Row]) -> list[ConfigRow]:
-            return [{**row, "errors": errors[id(row)]} if id(row) in errors else {**row} for row in rows]
+            found: list[ConfigRow] = []
+            for row in rows:
+                found.append({**row, "errors": errors[id(row)]} if id(row) in errors else {**row})
+                if version := ip_version(row, context.names):
+                    found[-1]["ipversion"] = str(version)
+            return found
 
         def sections(found: dict[str, Section]) -> dict[str, ConfigSection]:
             return {name: {"comment": each.comment, "rows": annotated(each.rows)} for name, each in found.items()}
@@ -85,15 +91,18 @@ class FirewallChanges:
             )
 
     def _operations(self, place: str, edit: Edit, caller: Caller) -> list[AnyOperation]:
-        files, path = self._files, path_of(place)
+        files = self._files
         if caller.digest and caller.digest != digest_of(files.text(place)):
             raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
-        if files.trials.of(path) and not caller.trial_s:
+        changed = {place: files.read(place)}
+        apply(changed[place], level_of(place), edit)
+        if edit.renames_group and not caller.trial_s:  # a revert restores only one file
+            others = {each: files.read(each) for each in files.places() if each != place}
+            changed |= {each: file for each, file in others.items() if follow_rename(file, edit)}
+        if not caller.trial_s and any(files.trials.of(path_of(each)) for each in changed):
             raise Conflict(Message("Another firewall change is pending confirmation. Confirm or revert it first."))
-        file = files.read(place)
-        apply(file, level_of(place), edit)
-        self._check_rules(place, file, edit)
-        if (why := self._lockout(caller.address, {place: file})) and not self._lockout(caller.address, {}):
+        self._check_rules(place, changed, edit)
+        if (why := self._lockout(caller.address, changed)) and not self._lockout(caller.address, {}):
             reason = Message(
                 "This change would lock you out: {address} could no longer reach {node}. {why}",
                 address=caller.address,
@@ -101,26 +110,30 @@ class FirewallChanges:
                 why=why,
             )
             raise InvalidInput(reason, fields={"anyway": reason})
+        return [operation for each, file in changed.items() for operation in self._write(each, file, caller.trial_s)]
+
+    def _write(self, place: str, file: FirewallFile, trial_s: int) -> list[AnyOperation]:
+        files, path = self._files, path_of(place)
         data, stored = render(file), files.store.tree.read(path)
         return [
             Mkdir(path.rpartition("/")[0], parents=True),
             Expect(path, "" if stored is None else digest_of(stored)),
-            *(files.trials.beginning(path, data, caller.trial_s) if caller.trial_s else ()),
+            *(files.trials.beginning(path, data, trial_s) if trial_s else ()),
             Write(path, data),
         ]
 
-    def _check_rules(self, place: str, file: FirewallFile, edit: Edit) -> None:
+    def _check_rules(self, place: str, changed: dict[str, FirewallFile], edit: Edit) -> None:
         """Refuses a change that invalidates a rule: a DROP rule would silently stop working without its alias."""
         removes_name = edit.part in ("aliases", "sets", "groups") and edit.act != "add"
-        now, then = self._files.filters(), self._files.filters(instead={place: file})
+        now, then = self._files.filters(), self._files.filters(instead=changed)
         for each in self._files.places() if place == CLUSTER and removes_name else [place]:
             old, level = self._files.read(each), level_of(each)
-            new = file if each == place else old
+            new = changed.get(each, old)
             after = list(findings(new, then.context(level, new)))
             before = findings(old, now.context(level, old)) if after else ()
             more = Counter(one.text for one in after) - Counter(one.text for one in before)
             if broken := next((one for one in after if one.text in more), None):
-                raise _refusal(each, broken, is_used=removes_name and "there is no" in str(broken.errors))
+                raise _refusal(each, broken, removes_name=removes_name)
 
     def _lockout(self, address: str, instead: dict[str, FirewallFile]) -> str:
         """Returns why `address` cannot reach the web port; empty if it can."""
@@ -135,7 +148,10 @@ class FirewallChanges:
         return "" if step.verdict == "ACCEPT" else step.why
 
 
-def _refusal(place: str, broken: Finding, *, is_used: bool) -> Exception:
-    if is_used:
+def _refusal(place: str, broken: Finding, *, removes_name: bool) -> Exception:
+    unknown = {key: reason for key, reason in broken.errors.items() if reason.startswith("no such ")}
+    if unknown and removes_name:
         return Conflict(Message("It is still used in {path}: {rule}", path=path_of(place), rule=broken.text))
+    if "cidr" in unknown:  # for an IP set entry, clients expect the status 500
+        return Conflict(unknown["cidr"], fields=unknown)
     return InvalidInput("Parameter verification failed.", fields=broken.errors)

@@ -28,7 +28,7 @@ _NAMED_BY: dict[Part, tuple[str, str]] = {
     "options": ("", ""), "rules": ("group", "pos"), "aliases": ("", "name"), "entries": ("name", "cidr"),
     "sets": ("", "name"), "groups": ("", "group"),
 }  # fmt: skip
-_MISSING = {"rules": "no rule at position", "aliases": "no such alias", "entries": "no such IP/Network"}
+_MISSING = {"rules": "no rule at position {}", "aliases": "no such alias '{}'", "entries": "no such IP/Network '{}'"}
 
 
 @dataclass(frozen=True, slots=True)
@@ -70,8 +70,8 @@ def rows_of(file: FirewallConfig, part: Part, section: str = "") -> list[dict[st
     else:
         rows = file["rules"] if part == "rules" else file["aliases"]
     return [
-        row | {key: int(row[key]) for key in ("enable", "nomatch") if key in row} | {"digest": file["digest"]}
-        | ({"pos": position} if part == "rules" else {}) | _version(row.get("source") or row.get("dest") or "")
+        row | {key: int(row[key]) for key in ("enable", "nomatch", "ipversion") if key in row}
+        | {"digest": file["digest"]} | ({"pos": position} if part == "rules" else {})
         | (_version(row["cidr"]) if part == "aliases" else {})
         for position, row in enumerate(rows)
     ]  # fmt: skip
@@ -96,7 +96,8 @@ def _reading(scope: Scope, part: Part, *, one: bool) -> Handler:
         if not one:
             return rows
         if (found := next((row for row in rows if str(row[key]).lower() == given[key].lower()), None)) is None:
-            raise NotFound(f"{_MISSING[part]} {given[key]}")
+            reason = _MISSING[part].format(given[key])
+            raise NotFound(reason, fields={} if part == "rules" else {key: reason})  # a field causes the status 400
         # Proxmox VE returns the position of a single rule as a string, and clients decode it as one.
         return found | ({"pos": str(found["pos"])} if part == "rules" else {})
 
@@ -107,7 +108,9 @@ def _changing(scope: Scope, part: Part, method: str) -> Handler:
     async def change(call: Call, asked: Any) -> None:
         given, (section, key), act = texts(asked), _NAMED_BY[part], _ACTS[method]
         apart = {"node", "vmid", "pos", "delete", "rename", section, *takes.CHANGE}
-        values = dict.fromkeys(listed(given.get("delete", "")), "") | {k: v for k, v in given.items() if k not in apart}
+        values = {name: text for name, text in given.items() if name not in apart}
+        deleted = dict.fromkeys(listed(given.get("delete", "")), "")
+        values = values | deleted if part == "rules" else deleted | values  # the precedence in Proxmox VE
         item = "" if act == "add" else given.get(key, "")
         if part in ("sets", "groups"):  # here `rename` is the old name, of an alias the new one
             values["name"] = values.pop(key)
@@ -141,8 +144,14 @@ def _references(scope: Scope) -> Handler:
             names["guest"] = {
                 part: {row["name"]: row.get("comment", "") for row in rows_of(file, part)} for part in parts
             }
+
+        def reference(whose: str, part: str, name: str) -> str:
+            """Without a scope, a guest's own name takes precedence."""
+            is_hidden = whose == "dc" and name.lower() in map(str.lower, names.get("guest", {}).get(part, ()))
+            return f"dc/{name.lower()}" if is_hidden else name.lower()
+
         return [
-            _named("name", name, comment) | {"type": type_, "ref": f"{sign}{whose}/{name}", "scope": whose}
+            _named("name", name, comment) | {"type": type_, "ref": sign + reference(whose, part, name), "scope": whose}
             for whose, its in names.items()
             for type_, part, sign in (("alias", "aliases", ""), ("ipset", "sets", "+"))
             for name, comment in its[part].items()
