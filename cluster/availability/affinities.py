@@ -9,7 +9,7 @@ from dataclasses import dataclass
 from cluster.availability.rules import NODE_AFFINITY, Rule
 from cluster.message import Message
 
-UNLISTED = -1  # the priority of a node that a non-strict rule does not list
+UNLISTED = -1  # the priority of a node that a non-strict rule does not select
 Conflict = tuple[str, Iterable[Rule]]
 
 
@@ -38,13 +38,14 @@ class Affinities:
         rule = self.node_rules.get(sid)
         if rule is None:
             return dict.fromkeys(nodes, 0)
-        return {node: rule.nodes.get(node, UNLISTED) for node in nodes if node in rule.nodes or not rule.strict}
+        preferred = rule.preferred(nodes := list(nodes))
+        return {node: preferred.get(node, UNLISTED) for node in nodes if node in preferred or not rule.strict}
 
 
 def affinities(rules: Sequence[Rule], nodes: Collection[str]) -> Affinities:
     enabled = [rule for rule in rules if not rule.disable]
     dropped: dict[str, list[str]] = {}
-    for reason, offending in _conflicts(enabled, len(nodes)):
+    for reason, offending in _conflicts(enabled, nodes):
         for rule in offending:
             if reason not in dropped.setdefault(rule.name, []):
                 dropped[rule.name].append(reason)
@@ -75,12 +76,16 @@ def _by_kind(rules: Iterable[Rule]) -> tuple[list[Rule], list[Rule], list[Rule]]
     return found
 
 
-def _conflicts(rules: Iterable[Rule], node_count: int) -> Iterator[Conflict]:
+def _conflicts(rules: Iterable[Rule], nodes: Collection[str]) -> Iterator[Conflict]:
     node_affinity, positive, negative = _by_kind(rules)
     node_rules: dict[str, list[Rule]] = defaultdict(list)
     for rule in node_affinity:
         for sid in rule.resources:
             node_rules[sid].append(rule)
+        if rule.avoids_nodes and any(rule.nodes.values()):
+            yield Message("Nodes to avoid cannot have priorities."), [rule]
+        if rule.avoids_nodes and not rule.preferred(nodes):
+            yield Message("A rule cannot avoid all nodes of the cluster."), [rule]
 
     def node_rules_of(sids: Iterable[str]) -> list[Rule]:
         return list({rule.name: rule for sid in sids for rule in node_rules.get(sid, ())}.values())
@@ -102,7 +107,7 @@ def _conflicts(rules: Iterable[Rule], node_count: int) -> Iterator[Conflict]:
         if len(matching := node_rules_of(bundle)) > 1:
             yield Message("Guests in an affinity rule have different node affinity rules."), [*linking, *matching]
     for rule in negative:
-        if len(rule.resources) > node_count:
+        if len(rule.resources) > len(nodes):
             yield Message("The anti-affinity rule has more guests than the cluster has nodes."), [rule]
         shared = [bundle_of[sid] for sid in rule.resources if sid in bundle_of]
         for number in {each for each in shared if shared.count(each) > 1}:
@@ -111,7 +116,7 @@ def _conflicts(rules: Iterable[Rule], node_count: int) -> Iterator[Conflict]:
                 [rule, *bundles[number][1]],
             )
         matching = node_rules_of(rule.resources)
-        eligible = {node for each in matching for node in each.nodes}
+        eligible = {node for each in matching for node in each.preferred(nodes)}
         if len(eligible) < sum(sid in node_rules for sid in rule.resources):
             yield Message("The guests in the anti-affinity rule have too few eligible nodes."), [rule, *matching]
 

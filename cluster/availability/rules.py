@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 from urllib.parse import quote, unquote
 
 import msgspec
@@ -28,9 +28,17 @@ class Rule(msgspec.Struct, frozen=True, omit_defaults=True):
     resources: tuple[str, ...]
     nodes: dict[str, int] = {}  # with their priorities; the highest is preferred
     strict: bool = False
-    affinity: str = ""  # of a resource affinity rule: positive or negative
+    affinity: str = ""  # positive or negative; optional in a node affinity rule
     disable: bool = False
     comment: str = ""
+
+    @property
+    def avoids_nodes(self) -> bool:
+        return self.type == NODE_AFFINITY and self.affinity == "negative"
+
+    def preferred(self, all_nodes: Iterable[str]) -> dict[str, int]:
+        """The nodes that a node affinity rule selects, with their priorities."""
+        return {node: 0 for node in all_nodes if node not in self.nodes} if self.avoids_nodes else self.nodes
 
 
 def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
@@ -75,6 +83,8 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
         section.properties["disable"] = ""
     if values.get("comment") == "":
         del section.properties["comment"]
+    if type_ == RESOURCE_AFFINITY and values.get("nodes"):
+        raise wrong_field("nodes", Message("Only a node affinity rule has nodes."))
     if invalid := _invalid_key(section):
         raise wrong_field(*invalid)
     return sections.replaced(data, type_, name, section, REQUIRED)

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.request import Request
+from cluster.errors import NotFound
 from cluster.secret import Secret
 
 Act = Literal["add", "change", "remove"]
@@ -208,3 +209,9 @@ class TryFenceDevice(Request[Literal["on", "off"]], tag="ha.try-fence-device"):
 
     node: str
     user: str = "root@pam"
+
+
+def missing_resource(text: str) -> NotFound:
+    """API clients match these words. For a bare guest ID, they look for "does not exist"."""
+    reason = "" if ":" in text else ": the guest does not exist, or HA does not manage it"
+    return NotFound(f"no such resource '{text}'{reason}")

@@ -25,13 +25,21 @@ from datacenter.sheets.tables import Column, EmptyState, TableView
 PRIORITY = "priority-"  # followed by a node's name
 
 AFFINITIES = (("negative", _("Anti-affinity (keep separate)")), ("positive", _("Affinity (keep together)")))
+NODE_AFFINITIES = (("positive", _("Prefer the selected nodes")), ("negative", _("Avoid the selected nodes")))
+KINDS_OF_NODE_RULES = {  # by affinity and `strict`
+    ("positive", 0): _("Preferred nodes"),
+    ("positive", 1): _("Required nodes"),
+    ("negative", 0): _("Avoided nodes"),
+    ("negative", 1): _("Excluded nodes"),
+}
 NAME = Field("rule", _("Name"), required=True)
 GUESTS = Field("resources", _("Guests"), "multiple", choices="guests")
 _COMMON = (Field("comment", _("Comment")), Field("disable", _("Disabled"), "check"))
 NODE_FIELDS = (
     GUESTS,
     Field("nodes", _("Nodes"), "multiple", choices="nodes"),
-    Field("strict", _("Strict: run only on these nodes"), "check"),
+    Field("affinity", _("Type"), "choice", choices=NODE_AFFINITIES),
+    Field("strict", _("Strict: no exception, even if no other node is available"), "check"),
     *_COMMON,
 )
 GUEST_FIELDS = (GUESTS, Field("affinity", _("Type"), "choice", choices=AFFINITIES), *_COMMON)
@@ -42,8 +50,9 @@ def _row(rule: dict[str, Any]) -> dict[str, Any]:
         status = status_cell("warning", _("Conflict"), rule["errors"]["resources"])
     else:
         status = status_cell("plain", _("Disabled")) if rule.get("disable") else status_cell("good", _("Active"))
-    of_nodes = _("Required nodes") if rule.get("strict") else _("Preferred nodes")
-    return rule | {"kind": dict(AFFINITIES).get(rule.get("affinity", ""), of_nodes), "status": status}
+    affinity = rule["affinity"]
+    kind = KINDS_OF_NODE_RULES[affinity, rule["strict"]] if "nodes" in rule else dict(AFFINITIES)[affinity]
+    return rule | {"kind": kind, "status": status}
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:

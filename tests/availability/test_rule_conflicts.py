@@ -55,3 +55,15 @@ def test_every_anti_affinity_holds_for_the_companions_of_either_guest():
                 expected |= {(guest, other), (other, guest)}
         found = combined((group, "positive"), *((pair, "negative") for pair in separated)).apart
         assert {(guest, other) for guest in found for other in found[guest]} == expected, (group, separated)
+
+
+def test_a_negative_node_affinity_rule_keeps_guests_off_its_nodes():
+    def avoiding(nodes, *others, strict=False):
+        return affinities([Rule("r", "node-affinity", ("x", "y"), nodes, strict, "negative"), *others], "abc")
+
+    assert avoiding({"a": 0}).priorities("x", "abc") == {"a": -1, "b": 0, "c": 0}
+    assert avoiding({"a": 0}, strict=True).priorities("x", "abc") == {"b": 0, "c": 0}
+    apart = Rule("apart", "resource-affinity", ("x", "y"), affinity="negative")
+    assert not avoiding({"a": 0}, apart).dropped
+    assert avoiding({"a": 0, "b": 0}, apart).dropped.keys() == {"r", "apart"}
+    assert avoiding({"a": 2}).dropped.keys() == avoiding(dict.fromkeys("abc", 0)).dropped.keys() == {"r"}

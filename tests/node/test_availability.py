@@ -96,7 +96,7 @@ async def test_invalid_requests_are_refused_and_change_nothing(node) -> None:
             "102",
         ),
         (requests.ChangeResource("100", "add"), Conflict, "already defined"),
-        (requests.ChangeResource("102", "add"), NotFound, "no such resource"),
+        (requests.ChangeResource("102", "add"), NotFound, "does not exist"),
         (requests.ChangeResource("100", "change", {"comment": "a\nvm: 5"}), InvalidInput, "one line"),
         (requests.ChangeResource("100", "change", {"after": "100:80"}), InvalidInput, "itself"),
         (requests.ChangeResource("100", "change", {"state": "started"}, digest="0" * 40), Changed, "modified"),

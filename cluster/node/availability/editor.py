@@ -10,6 +10,7 @@ from cluster.availability.files import COMMANDS, Files
 from cluster.availability.inputs import Inputs
 from cluster.availability.placement import Blocker
 from cluster.conflicts import TRIES
+from cluster.control.availability_requests import missing_resource
 from cluster.errors import Busy, Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.availability import fence_devices
@@ -41,21 +42,25 @@ class Editor:
         existing = [each for each in candidates if self._files.owner(each)]
         found = existing or [each for each in candidates if each in self._files.resources]
         if not found:
-            raise NotFound(f"no such resource '{text}'")
+            raise missing_resource(text)
         return found[0]
 
     def resource(self, text: str) -> str:
         if (sid := self.sid(text)) not in self._files.resources:
-            raise NotFound(f"no such resource '{sid}'")
+            raise missing_resource(sid)
         return sid
 
     async def add_resource(self, text: str, values: Values, user: str) -> None:
         def edit() -> list[AnyOperation]:
-            if (sid := self.sid(text)) in self._files.resources:
+            try:
+                sid = self.sid(text)
+            except NotFound:
+                raise NotFound(f"resource '{text}' does not exist in cluster") from None
+            if sid in self._files.resources:
                 raise Conflict(f"resource ID '{sid}' already defined")
             if self._guests.settings(resources.guest_of(sid)).get("template") == "1":
                 raise Conflict(Message("A template cannot be managed by HA."))
-            return self._with_settings(sid, {"state": "started", **values})
+            return self._with_settings(sid, values)
 
         await self._change(edit, user)
 
@@ -137,8 +142,10 @@ class Editor:
             old = next((each for each in self._files.rules if each.name == name), None)
             if verb == "add" and self._is_defined(name):
                 raise Conflict(f"HA rule '{name}' already defined")
-            if old is None and verb != "add":
-                raise NotFound(f"no such ha rule '{name}'")
+            if old is None and verb == "remove":
+                return []
+            if old is None and verb == "change":
+                raise NotFound(f"HA rule '{name}' does not exist")
             if old is not None and type_ not in ("", old.type):
                 raise wrong_field("type", "The type of a rule cannot be changed.")
             resolved = None if verb == "remove" else self._resolve_resources(values, old.resources if old else ())

@@ -10,9 +10,11 @@ from cluster import codec
 from cluster.access.names import ROOT
 from cluster.availability import decisions, fence_options
 from cluster.availability.resources import guest_of
+from cluster.availability.rules import NODE_AFFINITY
 from cluster.control import availability_requests as requests
 from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.formats.sections import Section
+from cluster.health import releases
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.rights import Rights
@@ -23,6 +25,7 @@ from cluster.node.events.cluster_log import ClusterLog
 RESOURCE_KEYS = ("state", "max_restart", "max_relocate", "failback", "auto-rebalance", "after", "comment", "group")
 GROUP_KEYS = ("nodes", "restricted", "nofailback", "comment")
 RULE_KEYS = ("resources", "nodes", "strict", "affinity", "disable", "comment")
+AVOIDS_NODES = "0.5.0"  # the master of an earlier release would prefer the nodes of a negative rule
 _CHANGE = require.privilege("Sys.Console", "/")
 
 
@@ -53,6 +56,9 @@ class AvailabilityHandlers:
     @handles(requests.ChangeRule, _CHANGE)
     async def change_rule(self, request: requests.ChangeRule) -> None:
         values = _values(request, RULE_KEYS)
+        type_ = next((each.type for each in self.ha.files.rules if each.name == request.rule), request.type)
+        if (type_, values.get("affinity")) == (NODE_AFFINITY, "negative"):
+            releases.require(self.ha.cluster_state(), AVOIDS_NODES)
         await self.ha.editor.change_rule(request.rule, request.act, request.type, values, request.user, request.digest)
 
     @handles(requests.HaGroups, require.audit)

@@ -113,11 +113,8 @@ class Report:
                 "type": each.type,
                 "resources": ",".join(each.resources),
                 "order": order,
-                **(
-                    {"nodes": rules.nodes_text(each), "strict": int(each.strict)}
-                    if each.nodes
-                    else {"affinity": each.affinity}
-                ),
+                **({"nodes": rules.nodes_text(each), "strict": int(each.strict)} if each.nodes else {}),
+                "affinity": "negative" if each.affinity == "negative" else "positive",
                 "disable": int(each.disable),
                 "comment": each.comment,
                 "errors": dropped.get(each.name, []),

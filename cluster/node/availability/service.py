@@ -50,6 +50,7 @@ class Availability(NodeService):
         show: Callable[[], None],
     ) -> None:
         self._name, self._store, self._show, self.files = options.name, store, show, files
+        self.cluster_state = state
         self._disk_fence = DiskFence(guests, files.manages)
         membership, actions = Membership(options.name, store, view), Actions(guests, tasks, take_over, self._disk_fence)
         self.driver = Driver(options, store, state, cluster_log, guests, files, membership, actions, self._on_step)

@@ -24,7 +24,7 @@ from cluster.errors import Conflict, Forbidden, QuireError, TaskFailed
 from cluster.guests import placement
 from cluster.guests.foreign_data import Loss
 from cluster.guests.keys import Kind
-from cluster.guests.migration import Migrant, Plan
+from cluster.guests.migration import Host, Migrant, Plan
 from cluster.guests.routes import Hindrance
 from cluster.message import Message
 from cluster.node.guests.config.files import GuestFiles, Store
@@ -124,17 +124,23 @@ class Maintenance:
         migrants = {each.guest_id: each for each in now.migrants if each.running or selection.stopped}
         plans = dict.fromkeys(migrants, Plan("", hindrances=(NO_RESTART,)))
         going = (each for each in migrants.values() if selection.restart or not each.restarts)
-        plans |= placement.emptying(going, now.source, now.others, self._required_nodes(selection))
+        plans |= placement.emptying(going, now.source, now.others, self._required_nodes(selection, now.others))
         blocked = {guest_id for guest_id, each in plans.items() if each.hindrances}
         for guest_id in plans.keys() - blocked:  # otherwise HA would move the blocked guest after it
             if blocked.intersection(migrants[guest_id].constraints.companions):
                 plans[guest_id] = Plan("", hindrances=(COMPANION_STAYS,))
         return [(migrants[guest_id], plans[guest_id]) for guest_id in self._in_order(plans)]
 
-    def _required_nodes(self, selection: Selection) -> dict[int, Collection[str]]:
+    def _required_nodes(self, selection: Selection, others: Sequence[Host]) -> dict[int, Collection[str]]:
         ha, ignored = Files(lambda: self._store.tree), {self._files.node} if selection.for_removal else set()
-        strict = (rule for rule in ha.rules if rule.strict and not rule.disable and rule.nodes.keys() - ignored)
-        return {guest_of(sid): rule.nodes for rule in strict for sid in rule.resources if ha.is_managed(sid)}
+        nodes = [self._files.node, *(each.name for each in others)]
+        return {
+            guest_of(sid): required
+            for rule in ha.rules
+            if rule.strict and not rule.disable and (required := rule.preferred(nodes).keys() - ignored)
+            for sid in rule.resources
+            if ha.is_managed(sid)
+        }
 
     def begin(self, user: str, selection: Selection, workers: int | None = None, deadline_s: float = MOVE_S) -> str:
         """Can be repeated for the guests that are left."""

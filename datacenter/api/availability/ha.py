@@ -103,7 +103,7 @@ async def resource(call: Call, asked: Any) -> dict[str, Any]:
     for row in _rows(await gateway.call(ask.Resources(call.user))):
         if _is_named(row["sid"], asked.sid):
             return row
-    raise NotFound(f"no such resource '{asked.sid}'")
+    raise ask.missing_resource(asked.sid)
 
 
 async def add_resource(call: Call, asked: Any) -> None:

@@ -187,3 +187,10 @@ async def test_a_user_needs_the_permission_to_migrate_every_guest_of_an_affinity
     await alpha.outcome(service.migrate_all([100], "beta", "bob@pve", None))
     assert refusal.value.message in logs(alpha)
     assert hall.owners() == {100: "alpha", 101: "alpha"} and not files.commands
+
+
+async def test_maintenance_does_not_choose_an_excluded_node(hall: Hall) -> None:
+    await protect(hall, HOME.replace("alpha", "beta") + "\taffinity negative\n\tstrict 1\n", hall.alpha)
+    await hall.gamma.make(102, memory=500)
+    assert await maintenance(hall.alpha, 100) == "OK"
+    assert hall.owners()[100] == "gamma"

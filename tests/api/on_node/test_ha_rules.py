@@ -1,0 +1,46 @@
+"""The settings of HA resources and rules."""
+
+from dataclasses import replace
+
+import pytest
+
+from tests.api.on_node.conftest import NODE, RealNode
+from tests.api.on_node.statuses import mismatches
+
+RULES = "/cluster/ha/rules"
+
+
+@pytest.fixture(autouse=True)
+async def resources(site: RealNode) -> None:
+    for vmid in (100, 101):
+        await site.api("POST", f"{NODE}/qemu", vmid=vmid, memory=64)
+        await site.api("POST", "/cluster/ha/resources", sid=vmid, state="ignored")
+
+
+async def test_a_rule_applies_or_refuses_each_setting(site: RealNode) -> None:
+    of_nodes = {"rule": "east", "type": "node-affinity", "resources": "vm:100", "nodes": "alpha"}
+    of_guests = {"rule": "pair", "type": "resource-affinity", "resources": "vm:100,vm:101", "affinity": "positive"}
+    assert not await mismatches(
+        site,
+        ("POST", RULES, of_nodes | {"affinity": "negative"}, 400, "all nodes"),
+        ("POST", RULES, of_guests | {"nodes": "alpha"}, 400, "node affinity rule"),
+        ("POST", RULES, of_nodes, 200, ""),
+        ("GET", f"{RULES}/east", {}, 200, '"affinity":"positive"'),
+        ("PUT", f"{RULES}/east", {"affinity": "negative", "disable": 1}, 200, ""),
+        ("GET", f"{RULES}/east", {}, 200, '"affinity":"negative"'),
+    )
+
+
+async def test_avoiding_nodes_requires_a_master_that_knows_how(site: RealNode, monkeypatch: pytest.MonkeyPatch) -> None:
+    await site.api("POST", RULES, rule="east", type="node-affinity", resources="vm:100", nodes="alpha", disable=1)
+    state = site.daemon.availability.cluster_state()
+    mixed = replace(state, nodes=(*state.nodes, replace(state.nodes[0], name="beta", version="0.4.0")))
+    monkeypatch.setattr(site.daemon.availability, "cluster_state", lambda: mixed)
+    assert "Upgrade beta" in await site.failure("PUT", f"{RULES}/east", affinity="negative")
+
+
+async def test_the_default_state_is_returned_but_not_stored(site: RealNode) -> None:
+    await site.api("DELETE", "/cluster/ha/resources/101")
+    await site.api("POST", "/cluster/ha/resources", sid=101)
+    assert "started" not in site.text("ha/resources.cfg")
+    assert (await site.api("GET", "/cluster/ha/resources/101"))["state"] == "started"
