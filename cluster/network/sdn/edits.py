@@ -21,8 +21,14 @@ def existing(config: Config, kind: Kind, name: str, vnet: str = "") -> Settings:
     """With `vnet`, the object must belong to that VNet. Raises NotFound with the words that clients match."""
     settings = config.of(kind).get(name)
     if settings is None or (vnet and settings.get("vnet") != vnet):
-        raise NotFound(Message("{title} does not exist.", title=title_of(kind, name)))
+        raise NotFound(_missing(kind, name))
     return settings
+
+
+def _missing(kind: Kind, name: str) -> str:
+    if kind == "port-forwards":
+        return Message("{title} does not exist.", title=title_of(kind, name))
+    return Message("sdn {type} '{name}' does not exist", type=kind.removesuffix("s"), name=name)
 
 
 def create(config: Config, kind: Kind, name: str, given: Mapping[str, str]) -> str:
@@ -34,7 +40,10 @@ def create(config: Config, kind: Kind, name: str, given: Mapping[str, str]) -> s
         except InvalidValueError as error:
             raise refusal([Problem(kind, name, "subnet", error.reason)], kind, name) from None
     if name in config.of(kind):
-        raise refusal([Problem(kind, name, ID_KEYS[kind], Message("is already defined"))], kind, name)
+        invalid = refusal([Problem(kind, name, ID_KEYS[kind], Message("is already defined"))], kind, name)
+        # For the objects that Proxmox VE has, clients expect its words and the status 500.
+        text = Message("sdn {type} object ID '{name}' already defined", type=kind.removesuffix("s"), name=name)
+        raise invalid if kind == "port-forwards" else Conflict(text, fields=invalid.fields)
     config.of(kind)[name] = _merged(config, kind, name, {"type": given.get("type", next(iter(KEYS[kind])))}, given)
     return name
 
@@ -57,6 +66,9 @@ def update(config: Config, kind: Kind, name: str, given: Mapping[str, str], dele
 
 
 def delete(config: Config, kind: Kind, name: str, vnet: str = "") -> None:
+    """As in Proxmox VE, deleting a missing subnet succeeds."""
+    if kind == "subnets" and name not in config.subnets:
+        return
     existing(config, kind, name, vnet)
     if members := _members(config, kind, name):
         raise Conflict(
@@ -87,6 +99,8 @@ def _merged(config: Config, kind: Kind, name: str, old: Settings, given: Mapping
     # Clients repeat the stored values, which must not block a change even if they are unsupported.
     values = {key: value.strip() for key, value in given.items() if not value or value != old.get(key)}
     new = {key: value for key, value in values.items() if value} | {"type": old["type"]}
+    if kind == "vnets" and "zone" in new and new["zone"] not in config.zones:
+        raise Conflict(_missing("zones", new["zone"]), fields={"zone": Message("must be an existing zone")})
     refused = unsupported(kind, new)
     # Clients send the switches of other zone types as 0, which asks for nothing.
     new = {key: value for key, value in new.items() if key not in refused or value != "0" or key == "type"}

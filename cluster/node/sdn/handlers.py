@@ -39,8 +39,7 @@ class SdnHandlers:
     async def list_objects(self, request: requests.SdnList) -> list[requests.ObjectRow]:
         kind, configs = request.kind, self._configs(request.view)
         if request.vnet:
-            permissions.demand_read(self.rights, request.user, vnet_path(request.vnet, *configs))
-            edits.existing(_having("vnets", request.vnet, configs), "vnets", request.vnet)
+            self._check_readable_vnet(request.user, request.vnet, configs)
         names = [
             name
             for name in sorted({name for each in configs for name in each.of(kind)})
@@ -52,10 +51,25 @@ class SdnHandlers:
     @handles(requests.SdnRead, require.active_user)
     async def read(self, request: requests.SdnRead) -> requests.ObjectRow:
         kind, name, configs = request.kind, request.name, self._configs(request.view)
-        path = vnet_path(request.vnet, *configs) if request.vnet else path_of(kind, name, *configs)
-        permissions.demand_read(self.rights, request.user, path)
+        if request.vnet:
+            self._check_readable_vnet(request.user, request.vnet, configs)
+        else:
+            permissions.demand_read(self.rights, request.user, path_of(kind, name, *configs))
         edits.existing(_having(kind, name, configs), kind, name, request.vnet)
         return self._rows(kind, [name], request.view, configs)[0]
+
+    def _check_readable_vnet(self, user: str, vnet: str, configs: list[Config]) -> None:
+        """A VNet that is not applied yet exists in every view."""
+        known = [*configs, self.changes.pending()]
+        permissions.demand_read(self.rights, user, vnet_path(vnet, *known))
+        edits.existing(_having("vnets", vnet, known), "vnets", vnet)
+
+    def _check_changeable(self, user: str, kind: Kind, name: str, vnet: str, config: Config) -> None:
+        """`vnet` is the VNet in the path of a subnet."""
+        is_missing = vnet and name not in config.of(kind)
+        self.rights.demand(user, vnet_path(vnet, config) if is_missing else path_of(kind, name, config), ALLOCATE)
+        if vnet:
+            edits.existing(config, "vnets", vnet)
 
     def _configs(self, view: requests.View) -> list[Config]:
         """The pending config comes first."""
@@ -99,8 +113,9 @@ class SdnHandlers:
         kind, name = request.kind, request.name
 
         def edit(config: Config) -> str:
-            self.rights.demand(request.user, path_of(kind, name, config), ALLOCATE)
-            parent = _parent_path(kind, edits.existing(config, kind, name), config)
+            vnet = request.settings.get("vnet", "") if kind == "subnets" else ""
+            self._check_changeable(request.user, kind, name, vnet, config)
+            parent = _parent_path(kind, edits.existing(config, kind, name, vnet), config)
             edits.update(config, kind, name, request.settings, request.delete)
             if (new_parent := _parent_path(kind, config.of(kind)[name], config)) != parent:
                 self.rights.demand(request.user, new_parent, ALLOCATE)
@@ -111,7 +126,7 @@ class SdnHandlers:
     @handles(requests.SdnDelete, require.active_user)
     async def delete(self, request: requests.SdnDelete) -> None:
         def edit(config: Config) -> str:
-            self.rights.demand(request.user, path_of(request.kind, request.name, config), ALLOCATE)
+            self._check_changeable(request.user, request.kind, request.name, request.vnet, config)
             if request.purge:
                 edits.empty_vnet(config, request.name)
             edits.delete(config, request.kind, request.name, request.vnet)

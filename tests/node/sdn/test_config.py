@@ -91,7 +91,6 @@ async def test_bad_input_is_refused_with_its_field(root):
     subnets = f"{VNETS}/office/subnets"
     for method, path, given, field, words in (
         ("POST", ZONES, {"zone": "evpn1", "type": "evpn"}, "type", "not supported"),
-        ("POST", ZONES, {"zone": "lab", "type": "simple"}, "zone", "already defined"),
         ("POST", ZONES, {"zone": "toolongname", "type": "simple"}, "zone", "2 to 8"),
         ("PUT", f"{ZONES}/lab", {"dns": "pdns"}, "dns", "DNS servers"),
         ("PUT", f"{ZONES}/lab", {"ipam": "netbox"}, "ipam", "only the value pve"),
