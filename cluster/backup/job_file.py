@@ -15,7 +15,7 @@ from urllib.parse import quote, unquote
 
 from cluster.backup import options
 from cluster.backup.calendar import CalendarEvent, read_event
-from cluster.errors import InvalidInput, wrong_field
+from cluster.errors import Conflict, InvalidInput, wrong_field
 from cluster.formats import sections
 from cluster.formats.sections import Section, is_true
 from cluster.formats.text import read_text
@@ -97,7 +97,7 @@ class JobFile:
     def check_unused(self, name: str) -> None:
         """Proxmox VE reads only one of two sections with the same ID, whatever their types."""
         if name in self.jobs or name in self.realm_syncs:
-            raise wrong_field("id", Message("is already used by another job"))
+            raise Conflict(Message("Job '{name}' already exists", name=name))  # API clients match this text
 
 
 @lru_cache(maxsize=2)
@@ -155,7 +155,7 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
         raise wrong_field(ways[0], f"cannot be combined with {[*ways, 'exclude'][1]}")
     gone = {*delete, *(SELECTIONS if ways else ()), *(("exclude",) if ways in (["vmid"], ["pool"], ["tag"]) else ())}
     if given.get("exclude") and not ways:
-        gone.add("vmid")
+        gone |= {"vmid", "pool"}
     values = {key: value for key, value in before.items() if key not in gone} | given
     values = {key: value for key, value in values.items() if value or key not in given}
     if "exclude" in values and not values.keys() & {"pool", "tag"}:

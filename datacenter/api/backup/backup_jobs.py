@@ -7,13 +7,14 @@ from __future__ import annotations
 
 import contextlib
 import time
+from collections.abc import Mapping
 from typing import Annotated, Any, Literal
 
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
 from cluster.control import job_requests as ask
-from cluster.errors import NotFound
+from cluster.errors import NotFound, wrong_field
 from cluster.formats.key_values import read_property_string
 from cluster.formats.sections import is_true
 from datacenter import gateway
@@ -125,11 +126,13 @@ class IncludedVolume(Row):
     name: str
     included: Flag
     reason: str
+    leaf: Flag
 
 
 class IncludedGuest(Row, kw_only=True):
     id: int
     type: Literal["qemu", "lxc", "unknown"]
+    leaf: Flag
     name: str | UnsetType = UNSET
     children: list[IncludedVolume] | UnsetType = UNSET
 
@@ -187,9 +190,17 @@ def _row(job: ask.JobRow, kind: str, digest: str) -> dict[str, Any]:
 
 def _values(asked: JobParameters) -> dict[str, str]:
     """`starttime` and `dow` are the older words for a schedule."""
+    if asked.dow and not (asked.starttime or asked.schedule):
+        raise wrong_field("starttime", "is required with dow")
     values = values_of(asked) | texts(asked, OF_JOBS)
     older = f"{','.join(listed(asked.dow or ''))} {asked.starttime}".strip()
     return {"schedule": older, **values} if asked.starttime else values
+
+
+def _missing(job_id: str) -> NotFound:
+    """After a read, API clients match this text, and the status 400 that the field causes."""
+    reason = f"No such job '{job_id}'"
+    return NotFound(reason, fields={"id": reason})
 
 
 async def jobs(call: Call, _asked: Parameters) -> list[dict[str, Any]]:
@@ -199,7 +210,7 @@ async def jobs(call: Call, _asked: Parameters) -> list[dict[str, Any]]:
 
 async def job(call: Call, asked: OneJob) -> dict[str, Any]:
     if (found := next((each for each in await jobs(call, asked) if each["id"] == asked.job_id), None)) is None:
-        raise NotFound(f"No such job '{asked.job_id}'")
+        raise _missing(asked.job_id)
     return found
 
 
@@ -212,8 +223,17 @@ async def change(call: Call, asked: ChangedJob) -> None:
     await gateway.call(ask.ChangeBackupJob(asked.id, _values(asked), delete, asked.digest or "", call.user))
 
 
-async def included(call: Call, asked: OneJob) -> dict[str, list[ask.JobGuest]]:
-    return {"children": await gateway.call(ask.JobVolumes(asked.job_id, call.user))}
+async def included(call: Call, asked: OneJob) -> dict[str, list[dict[str, Any]]]:
+    try:
+        guests = await gateway.call(ask.JobVolumes(asked.job_id, call.user))
+    except NotFound:
+        raise _missing(asked.job_id) from None
+    return {"children": [_tree(each) for each in guests]}
+
+
+def _tree(node: Mapping[str, Any]) -> dict[str, Any]:
+    children = {"children": [_tree(each) for each in node["children"]]} if "children" in node else {}
+    return {**node, **children, "leaf": int(not node.get("children"))}
 
 
 async def not_backed_up(call: Call, _asked: Parameters) -> list[GuestWithoutBackup]:

@@ -2,14 +2,13 @@
 
 from __future__ import annotations
 
-import contextlib
 from typing import Annotated, Any, Literal
 
 from msgspec import Meta
 
 from cluster.control import replication_requests as ask
 from cluster.control.task_requests import LogLine
-from cluster.errors import Forbidden
+from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, Listed, NoParameters, OpenRow, Parameters
@@ -59,7 +58,7 @@ class ChangeParameters(Settings, kw_only=True):
 
 
 class RemoveParameters(OfJob, kw_only=True):
-    """Either leaves the copy on its node."""
+    """`keep` and `force` both leave the replica on its node. With `force`, deleting a missing job succeeds."""
 
     keep: bool = False
     force: bool = False
@@ -122,11 +121,16 @@ async def add(call: Call, asked: AddParameters) -> None:
 
 async def change(call: Call, asked: ChangeParameters) -> None:
     delete = (asked.delete or "").replace(",", " ").replace(";", " ").split()
-    await gateway.call(ask.ChangeReplication(asked.id, texts(asked, SETTINGS), delete, asked.digest or "", call.user))
+    values = {key: text for key, text in texts(asked, SETTINGS).items() if key not in delete}
+    await gateway.call(ask.ChangeReplication(asked.id, values, delete, asked.digest or "", call.user))
 
 
 async def remove(call: Call, asked: RemoveParameters) -> None:
-    await gateway.call(ask.RemoveReplication(asked.id, asked.keep or asked.force, call.user))
+    try:
+        await gateway.call(ask.RemoveReplication(asked.id, asked.keep or asked.force, call.user))
+    except NotFound:
+        if not asked.force:
+            raise
 
 
 async def of_node(call: Call, asked: OfGuests) -> Any:
@@ -135,8 +139,6 @@ async def of_node(call: Call, asked: OfGuests) -> Any:
 
 
 async def below(call: Call, asked: OfJobAtNode) -> Any:
-    with contextlib.suppress(Forbidden):  # only those who may see the job learn that it does not exist
-        await status(call, asked)
     return [{"name": name} for name in ("log", "schedule_now", "status")]
 
 

@@ -24,8 +24,8 @@ async def test_a_job_is_stored_beside_the_backup_jobs(site):
     await site.api("PUT", f"{JOBS}/people", enabled=0, delete="comment,enable-new")
     assert await site.api("GET", JOBS) == [{**NEW, "id": "people", "type": "realm-sync", "enabled": 0}]
     for method, path, values, error in (
-        ("POST", f"{JOBS}/nightly", NEW, "already used"),
-        ("POST", "/cluster/backup", {"id": "people", "schedule": "daily", "all": 1}, "already used"),
+        ("POST", f"{JOBS}/nightly", NEW, "already exists"),
+        ("POST", "/cluster/backup", {"id": "people", "schedule": "daily", "all": 1}, "already exists"),
         ("POST", f"{JOBS}/other", NEW | {"realm": "pve"}, "must be an LDAP"),
         ("PUT", f"{JOBS}/people", {"schedule": "now and then"}, "schedule"),
         ("PUT", f"{JOBS}/people", {"delete": "scope"}, "accepts only"),

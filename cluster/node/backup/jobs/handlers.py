@@ -13,7 +13,7 @@ from cluster.backup import age
 from cluster.backup.calendar import read_event
 from cluster.backup.job_file import RECIPIENTS
 from cluster.control import job_requests as requests
-from cluster.errors import QuireError, wrong_field
+from cluster.errors import NotFound, QuireError, wrong_field
 from cluster.health.releases import ENCRYPTS_CONFIG_BACKUPS, is_before
 from cluster.message import Message
 from cluster.model import ClusterState
@@ -49,6 +49,8 @@ class JobHandlers:
 
     @handles(requests.ChangeBackupJob, _MODIFY)
     async def change(self, request: requests.ChangeBackupJob) -> None:
+        if request.job_id not in self.jobs.files.read().jobs:  # here, API clients match other words than elsewhere
+            raise NotFound(f"no such vzdump job '{request.job_id}'")
         await self._check_encryption(request.values)
         await self.jobs.changes.change(request.job_id, request.values, request.delete, request.digest, request.user)
         self.jobs.look_soon()
