@@ -21,17 +21,24 @@ _REALM = (
 )
 _BACKUP = (f"POST {N}/vzdump", {"vmid": "100,101", "storage": "one"})
 _JOB = ("POST /cluster/backup", {"id": "blue", "schedule": "yearly", "storage": "one", "vmid": 100})
-_HA = ("POST /cluster/ha/resources", {"sid": "vm:100", "state": "ignored"})
+_HA = (
+    (f"POST {N}/qemu", _VM[1] | {"vmid": 101}),
+    ("POST /cluster/ha/resources", {"sid": "vm:100", "state": "ignored"}),
+    ("POST /cluster/ha/rules", {"rule": "blue", "type": "node-affinity", "resources": "vm:100", "nodes": "alpha"}),
+)
 _SDN = (
     ("POST /cluster/sdn/zones", {"zone": "blue", "type": "simple"}),
     ("POST /cluster/sdn/vnets", {"vnet": "blue", "zone": "blue"}),
+    ("POST /cluster/sdn/vnets/{vnet}/subnets", {"vnet": "blue", "subnet": "198.51.100.0/24", "type": "subnet"}),
 )
+_WITHOUT_EVPN = r"(?!advertise-|.*controller|disable-arp|dp-id|exitnodes|fabric|mac$|rt-import|vlan-protocol|vrf-).*"
 
 
 def _firewall(owner, **given):
     return (
         (f"POST {owner}/firewall/aliases", given | {"name": "blue", "cidr": "192.0.2.7"}),
         (f"POST {owner}/firewall/ipset", given | {"name": "blue"}),
+        (f"POST {owner}/firewall/ipset/{{name}}", given | {"name": "blue", "cidr": "192.0.2.7", "nomatch": 1}),
         (f"POST {owner}/firewall/rules", given | {"type": "in", "action": "ACCEPT"}),
     )
 
@@ -48,6 +55,7 @@ class Area:
     setup: tuple = ()
     often: str = "^$"
     parameters: str = ""
+    files: tuple = ()  # paths and texts to write after the setup, for objects that a standalone node cannot create
     usual: str = ""  # "METHOD /path name": the one optional parameter that this method nearly always gets
 
 
@@ -93,16 +101,21 @@ AREAS = {
         (_VM, _CT, _POOL, _BACKUP),
         f"POST {N}/qemu$",
         r"force|unique|storage|pool|name|memory|purge|ha-managed",
-        f"POST {N}/qemu archive",
+        usual=f"POST {N}/qemu archive",
     ),
     "jobs": Area(
-        r" /cluster/(backup|jobs/schedule-analyze|replication)|/replication", (_VM, _POOL, _JOB), "^(POST|PUT) "
+        r" /cluster/(backup|jobs/schedule-analyze|replication)|/replication",
+        (_VM, _POOL, _JOB),
+        "^PUT |POST /cluster/backup",
+        files=(("replication.cfg", "local: 100-0\n\ttarget beta\n\tschedule yearly\n\tsource alpha\n"),),
     ),
     "firewall": Area(rf" /cluster/firewall| {N}/firewall", _firewall("/cluster"), "^POST "),
     "vm-firewall": Area(rf" {VM}/firewall", (_VM, *_firewall(VM, vmid=100)), "^POST "),
     "ct-firewall": Area(rf" {CT}/firewall", (_CT, *_firewall(CT, vmid=101)), "^POST "),
-    "ha": Area(r" /cluster/ha($|/(resources|rules|groups))", (_VM, _HA), "^POST /cluster/ha/(resources|rules)$"),
-    "sdn": Area(r" /cluster/sdn/(zones|vnets)(?!.*/(firewall|ips))|GET /cluster/sdn$", _SDN, "^POST "),
+    "ha": Area(r" /cluster/ha($|/(resources|rules|groups))", (_VM, *_HA), "^(POST|PUT) /cluster/ha/(resources|rules)"),
+    "sdn": Area(
+        r" /cluster/sdn/(zones|vnets)(?!.*/(firewall|ips))|GET /cluster/sdn$", _SDN, "^(POST|PUT) ", _WITHOUT_EVPN
+    ),
     "mappings": Area(r" /cluster/mapping", often="^POST "),
     "metrics": Area(r" /cluster/metrics($|/server)", often="^POST "),
     "options": Area(
@@ -116,7 +129,7 @@ _NEVER += r"|POST .*/migrate$|/bulk-action/guest/migrate"
 _NEVER_GIVEN = (
     r"PUT /cluster/firewall/options enable|.* (check-connection|verify-certificate|live-restore|stdout|bwlimit|ionice)"
     r"|.*/qemu\S* (start|archive)|.*/lxc (restore|start)|.*/access/domains\S* tfa|.*/vzdump (dumpdir|tmpdir|lockwait)"
-    r"|.* (lock-token|confirmation-password|otel-.*)"
+    r"|PUT /cluster/replication/\S+ (source|remove_job)|.* (lock-token|confirmation-password|otel-.*)"
     r"|.*/status/\w+ (migrat\w+|stateuri|targetstorage|nets-host-mtu|machine|force-cpu)"
 )
 

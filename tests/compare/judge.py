@@ -20,7 +20,7 @@ _VOLATILE = {
 # Measurements and versions. Only their presence and type are compared.
 _MEASURED = re.compile(
     r"uptime|pid|cpu|mem\w*(?<!memory)(?<!members)|maxcpu|disk(read|write)?|net(in|out)|used\w*|avail|total|pressure\w+"
-    r"|version|release|repoid|qemu|ssl_fingerprint|next-run|running-\w+|ctime|timestamp|utc"
+    r"|version|release|repoid|qemu|ssl_fingerprint|next-run|running-\w+|ctime|timestamp|utc|fail_count|last_try|next_sync"
 )
 # The parts of an error that clients test.
 _PHRASES = re.compile(
@@ -124,9 +124,11 @@ def _in_data(theirs, ours, at):
         return
     if isinstance(theirs, dict) and isinstance(ours, dict):
         for key, value in theirs.items():
+            if value is None:
+                continue
             if key in ours:
                 yield from _in_data(value, ours[key], f"{at}.{_general(key)}")
-            elif value is not None:
+            else:
                 yield f"{at}.{_general(key)} is missing", repr(value)[:200]
     elif isinstance(theirs, list) and isinstance(ours, list):
         yield from _in_rows(theirs, ours, at)
@@ -179,13 +181,13 @@ def _settings(path, text):
         if re.fullmatch(r"[\w-]+: \S+|\w+" if has_sections else r"\[.*\].*", line):
             section = line + " again" * ((line, "section") in found)
             found[section, "section"] = [line]
-        elif setting := re.fullmatch(r"\t([\w.-]+) ?(.*)|([\w.-]+): (.*)|(\w+):(.*:)", line):
+        elif setting := re.fullmatch(r"\t([\w.-]+) *(.*)|([\w.-]+): (.*)|(\w+):(.*:)", line):
             key, value = (each for each in setting.groups() if each is not None)
             found.setdefault((section, key), []).append(value)
         elif line.startswith("#"):  # a description, whose characters may or may not be percent-encoded
             found.setdefault((section, "line"), []).append(unquote(line.rstrip()))
         elif line.strip():
-            found.setdefault((section, "line"), []).append(line.rstrip())
+            found.setdefault((section, "line"), []).append(re.sub("# +", "# ", line.rstrip()))
     return found
 
 

@@ -33,6 +33,9 @@ def run(theirs, ours, schema, baseline, area, seed):
     generator = Generator(random.Random(f"{area} {seed}"), AREAS[area], *schema)
     expected = actual = state.State(baseline, [], [])
     for number in range(LENGTH):
+        if number == len(AREAS[area].setup):
+            for node in (theirs, ours):
+                state.write(node, dict(AREAS[area].files), {})
         step = generator.next(expected)
         one, other = step.run(theirs), step.run(ours)
         found, has_diverged = list(judge.in_results(one, other, step)), False
@@ -47,6 +50,7 @@ def run(theirs, ours, schema, baseline, area, seed):
             has_diverged |= one.succeeded != other.succeeded and (
                 "/status/" in step.method or _volumes(expected) != _volumes(actual)
             )
+            state.finish_removals(theirs, expected)
             state.write(ours, expected.files, actual.files)
         sequence.steps.append(f"{step} -> {one.task or one.status}")
         sequence.methods.append(step.method)

@@ -69,6 +69,14 @@ def write(node, files, now):
         node.shell.output(re.sub(rf"\b{NODE}\b", node.name, "\n".join(script)))
 
 
+def finish_removals(node, now):
+    """Proxmox VE only marks a deleted replication job, and its scheduler removes the job later."""
+    if "\tremove_job " in (text := now.files.get("replication.cfg", "")):
+        kept = "".join(each for each in re.split(r"(?m)^(?=\S)", text) if "\tremove_job " not in each)
+        write(node, {"replication.cfg": kept}, {})
+        now.files["replication.cfg"] = kept
+
+
 def newest_backup(node, placeholder):
     prefix = placeholder.replace("newest", "vzdump")
     names = node.shell.output(f"ls {HOME}/one/dump").split()

@@ -78,7 +78,8 @@ class Generator:
             return self._waiting.pop(0)
         (self._method,), self._state = self._random.choices(self._choices, self._weights), state
         schema = self._random.choice(self._methods[self._method])
-        self._names = [name for name in schema if areas.may_give(self._area, self._method, name)]
+        settings = [name for name in schema if schema[name].get("optional") and name not in ("delete", "digest")]
+        self._names = [name for name in settings if areas.may_give(self._area, self._method, name)]
         parameters = {self._indexed(name): self._value(name, schema[name]) for name in self._chosen(schema, "")}
         if is_spoiled := self._chance(INVALID):
             self._spoil(parameters)

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Collection, Iterable, Mapping
 
-from cluster.errors import Conflict, wrong_field
+from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.guests.volume_ids import storage_of
 from cluster.message import Message
 from cluster.node.guests.config.files import Found, GuestFiles, Store
@@ -28,10 +28,19 @@ class Edits:
     def find(self, name: str) -> Job:
         return jobs.find(records.all_jobs(self._store.tree), name)
 
+    def _find_to_change(self, name: str) -> Job:
+        """API clients expect other words than after a read."""
+        try:
+            return self.find(name)
+        except NotFound:
+            raise NotFound(f"no such job '{name}'") from None
+
     async def add(self, name: str, target: str, values: Mapping[str, str], user: str) -> None:
         guest_id, number = jobs.read_id(name)
 
         def adding() -> list[AnyOperation]:
+            if guest_id not in self._files.ids():
+                raise NotFound(f"Guest '{guest_id}' does not exist.")
             tree, found = self._store.tree, self._files.find(guest_id)
             for other in records.jobs_of(tree, guest_id):
                 if other.number == number:
@@ -52,7 +61,7 @@ class Edits:
     async def change(self, name: str, values: Mapping[str, str], delete: Iterable[str], digest: str, user: str) -> None:
         def changing() -> list[AnyOperation]:
             check_digest(self._store.tree.read(jobs.PATH), digest)
-            job = self.find(name)
+            job = self._find_to_change(name)
             if "source" in delete or values.get("source", job.source) != job.source:
                 raise wrong_field("source", "is updated automatically when the guest moves")
             return moves.rewriting(self._store.tree, [jobs.changed(job, values, delete)])
@@ -60,14 +69,17 @@ class Edits:
         await propose(self._store, changing, user)
 
     async def remove(self, name: str, user: str, *, keep: bool) -> None:
-        await propose(self._store, lambda: moves.removed(self._store.tree, [self.find(name)], keep=keep), user)
+        await propose(
+            self._store, lambda: moves.removed(self._store.tree, [self._find_to_change(name)], keep=keep), user
+        )
 
     def _check_target(self, found: Found, target: str) -> None:
         tree = self._store.tree
         if target == found.node:
             raise wrong_field("target", Message("must not be the guest's own node"))
         if target not in self._nodes():
-            raise wrong_field("target", Message("is not a node of this cluster"))
+            fields = {"target": Message("is not a node of this cluster")}
+            raise Conflict(Message("Target '{name}' does not exist.", name=target), fields=fields)
         self._files.check_role(target)
         storages = {each.name: each for each in definition.storages(tree.read(definition.PATH) or b"")}
         if skipped := volumes.skipped_mounts(found.config):

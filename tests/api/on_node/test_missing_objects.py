@@ -59,3 +59,16 @@ async def test_jobs(site: RealNode) -> None:
         ("DELETE", "/cluster/replication/100-0", {"force": 1}, 200, ""),
         ("GET", f"{NODE}/replication/100-0", {}, 200, "schedule_now"),
     )
+
+
+async def test_replication_jobs(site: RealNode) -> None:
+    replication, replica = "/cluster/replication", {"id": "100-0", "type": "local", "target": "beta"}
+    assert not await mismatches(
+        site,
+        ("POST", replication, replica, 500, "Guest '100' does not exist"),
+        ("GET", f"{replication}/100-0", {}, 500, "no such replication job '100-0'"),
+        ("PUT", f"{replication}/100-0", {"rate": 1}, 500, "no such job '100-0'"),
+        ("DELETE", f"{replication}/100-0", {}, 500, "no such job '100-0'"),
+    )
+    await site.api("POST", f"{NODE}/qemu", vmid=100, memory=64)
+    assert not await mismatches(site, ("POST", replication, replica, 500, "Target 'beta' does not exist"))
