@@ -73,7 +73,7 @@ def _text(description: str, length_max: int, pattern: str | None = None, check: 
     )
 
 
-def _list(names: str, length_max: int, characters: str | None = None) -> Meta:
+def _list(names: str, length_max: int | None, characters: str | None = None) -> Meta:
     """A text of `names` with commas; clients may send the items one by one instead."""
     return Meta(
         description=f"a comma-separated list of {names}",
@@ -161,7 +161,8 @@ Count = Annotated[int, Meta(ge=0, le=2**31 - 1, description="a whole number of a
 Time = Annotated[int, Meta(ge=0, le=2**40, description="a Unix timestamp in seconds")]
 GuestId = Annotated[int, Meta(ge=100, le=999_999_999, description="a guest ID of at least 100")]
 OptionText = Annotated[str, _text("text of at most 64 KiB", 64 << 10, minimum=0)]
-TextList = Annotated[str, _list("values", 64 << 10)]
+TextList = Annotated[str, _list("values", None)]
+OptionList = Annotated[str, _list("values", 64 << 10)]
 TagList = Annotated[
     str, Meta(description="tags separated by semicolons", max_length=64 << 10, extra={"list": True, "separator": ";"})
 ]

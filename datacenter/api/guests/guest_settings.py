@@ -27,11 +27,11 @@ from datacenter.api.types import (
     Digest,
     GuestId,
     NodeName,
+    OptionList,
     OptionText,
     PoolId,
     StorageId,
     Text,
-    TextList,
     Upid,
     WordList,
 )
@@ -51,7 +51,7 @@ MAKE = Within(
 def _parameter_type(key: str, setting: schema.Setting) -> Any:
     """Clients send and read booleans and integers as numbers, and everything else as text."""
     if key in ("tags", "nameserver", "searchdomain"):
-        return TextList
+        return OptionList
     numbers = {schema.Type.BOOLEAN: bool, schema.Type.INTEGER: int}
     return numbers.get(setting.format.type) or (Text if setting.count > 1 else OptionText)
 
