@@ -46,10 +46,6 @@ class CreateContainer(Request[GuestCreated], tag="container.create"):
     pool: str = ""
     ha: bool = False
 
-    def settings(self) -> dict[str, str]:
-        root = self.values.get("rootfs", "4")
-        return self.values | {"rootfs": f"{self.storage}:{root}" if root[:1].isdecimal() else root}
-
 
 class ContainerInterfaces(Request[list[Interface] | None], tag="container.interfaces"):
     """None if the container is stopped."""

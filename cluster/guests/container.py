@@ -40,7 +40,8 @@ def checked(
             if key != "description" and not _is_printable(key, value):
                 raise ValueError(Message("has a character that cannot be printed"))
             if is_mount(key):
-                values[key] = _mount(key, value)
+                _check_mount(key, value)
+                values[key] = as_stored(mount_text(parse_properties(value, "volume")), before.get(key, ""))
             elif series_name(key) == "net":
                 address = parse_properties(before.get(key, "")).get("hwaddr") or creation.new_mac(random, mac_prefix)
                 values[key] = _card_text({"hwaddr": address, "type": "veth"} | parse_properties(value))
@@ -49,6 +50,25 @@ def checked(
     if faults:
         raise InvalidInput("Parameter verification failed.", fields=faults)
     return values
+
+
+def with_storage(values: Mapping[str, str], storage: str) -> Values:
+    """A new volume that is given only as a size goes on `storage`."""
+    return {
+        key: f"{storage}:{value}" if is_mount(key) and re.match(rf"{_NUMBER}(,|$)", value) else value
+        for key, value in values.items()
+    }
+
+
+def mount_text(mount: Properties) -> str:
+    """In Proxmox VE's order, which scripts rely on: the volume, `mp`, and the other options by name."""
+    names = sorted(mount.keys() - {"volume"}, key=lambda name: (name != "mp", name))
+    return ",".join([mount["volume"], *(f"{name}={mount[name]}" for name in names)])
+
+
+def as_stored(mount: str, stored: str) -> str:
+    """`stored` if it has the same options, because another order is not a change."""
+    return stored if parse_properties(mount, "volume") == parse_properties(stored, "volume") else mount
 
 
 def series(values: Values, name: str, default: str = "") -> dict[int, Properties]:
@@ -103,14 +123,13 @@ def _is_printable(key: str, value: str) -> bool:
     return value.translate(str.maketrans("", "", allowed)).isprintable()
 
 
-def _mount(key: str, value: str) -> str:
+def _check_mount(key: str, value: str) -> None:
     """Raises ValueError with the reason."""
     if is_memory(volume := volume_of(value)) or not (_MOUNTABLE.fullmatch(volume) or on_pool(volume)):
         raise ValueError("volume must be STORAGE:SIZE, a .raw or .subvol volume of a container, or a path without =")
     wish = wish_of(key, value)
     if wish.wish is Wish.NEW and wish.size < VOLUME_MIB_MIN << 20:
         raise ValueError(Message("must be at least {size} MiB", size=VOLUME_MIB_MIN))
-    return render_properties(parse_properties(value, "volume"), "volume")
 
 
 def _card_text(card: Properties) -> str:

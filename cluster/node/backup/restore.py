@@ -86,8 +86,8 @@ class Restores:
             self._rights.demand(user, f"/vms/{request.vmid}", "VM.Allocate", "VM.Backup", one_is_enough=True)
         else:
             permissions.create(self._rights, request)
-        backup = await self.open(request.volume, kind, [] if request.ignore_errors and kind is Kind.CONTAINER else None)
         old = await self._replaced(request.vmid, kind, request.force, lost) if request.vmid and is_there else None
+        backup = await self.open(request.volume, kind, [] if request.ignore_errors and kind is Kind.CONTAINER else None)
         before = {
             key: value for key, value in (old.config.main if old else {}).items() if volume_in(key, value) not in lost
         }

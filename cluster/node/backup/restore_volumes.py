@@ -11,6 +11,7 @@ from typing import Any
 from cluster.backup import contents
 from cluster.backup.contents import Restored
 from cluster.errors import InvalidInput
+from cluster.guests import container
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.drives import Wish
 from cluster.guests.keys import Kind
@@ -52,7 +53,7 @@ class RestoreVolumes:
         plan = contents.restored(
             backup.config,
             backup.sizes,
-            given,
+            container.with_storage(given, storage or "local"),
             storage_for,
             before,
             os.urandom,

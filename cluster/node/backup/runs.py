@@ -238,7 +238,8 @@ class Runs:
         await self._start(attempt, options)
         state = self._state()
         about = {"cluster": state and state.name or "standalone node", "node": found.node, "vmid": guest_id}
-        notes = notes_of(options.notes_template, guestname=found.config.main.get(found.kind.name_key, ""), **about)
+        guest_name = found.config.main.get(found.kind.name_key, f"VM {guest_id}")
+        notes = notes_of(options.notes_template, guestname=guest_name, **about)
         # Scripts take the last word of the only line that names the archive. `damage.py` reads this line and the size.
         task.log(f"creating vzdump archive '{archive.volid(name) if archive.is_restic else target}'")
         try:

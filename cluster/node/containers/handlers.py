@@ -8,6 +8,7 @@ from cluster.control import container_requests as requests
 from cluster.control.guest_requests import GuestCreated
 from cluster.control.storage_requests import CATALOG_PREFIX
 from cluster.errors import Conflict, InvalidInput
+from cluster.guests import container
 from cluster.hypervisor.containers.base import ContainerHost, Seed
 from cluster.message import Message
 from cluster.node.access import require
@@ -53,7 +54,7 @@ class ContainerHandlers:
             raise InvalidInput(Message("The volume is not a container template."), fields={"ostemplate": reason})
         seed = Seed(template, hashed(request.password.reveal()) if request.password else "", request.ssh_keys)
         upid, guest_id = await self.provisioning.create(
-            request.settings(),
+            container.with_storage({"rootfs": "4"} | request.values, request.storage),
             seed,
             request.user,
             request.vmid,

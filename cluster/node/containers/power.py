@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Awaitable, Callable
 
-from cluster.errors import Conflict, NoQuorum, TaskFailed
+from cluster.errors import Conflict, NoQuorum, QuireError, TaskFailed
 from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
 from cluster.guests.properties import is_true, parse_properties
@@ -71,8 +71,32 @@ class ContainerPower:
                 await self.soft_off(task, guest_id, timeout_s or down_s(self._files.here(guest_id).config), force)
             if how == "reboot":
                 await self.power_on(task, guest_id)
+            else:
+                await self._apply_after_stop(task, guest_id)
 
         return await self._of_running(f"vz{how}", guest_id, user, work, skip_lock and how != "reboot")
+
+    async def _apply_after_stop(self, task: Task, guest_id: int) -> None:
+        """The stop has succeeded in any case. What stays pending is applied at the next start."""
+
+        def edit(config: GuestConfig) -> None:
+            snapshots.check_unlocked(config)
+            self._apply_pending(guest_id, config)
+
+        try:
+            if not (config := self._files.here(guest_id).config).pending:
+                return
+            snapshots.check_unlocked(config)  # instead of waiting for the task that holds the lock
+            async with self._operations.mutex(guest_id):
+                if not await self.is_up(guest_id):
+                    await self._files.change(guest_id, edit, task.user)
+        except QuireError as error:
+            task.log(f"Pending changes are applied at the next start: {error.message}")
+
+    def _apply_pending(self, guest_id: int, config: GuestConfig) -> None:
+        before = config.copy()
+        changes.apply_pending(config)
+        removal.release(self._disks.ownership, guest_id, before, config)
 
     def stop_stray(self, guest_id: int, user: str) -> str:
         return self._operations.tasks.start("vzstop", str(guest_id), user, lambda _task: self.power_off(guest_id))
@@ -95,9 +119,7 @@ class ContainerPower:
             snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a CT if it's a template"))
-            before = config.copy()
-            changes.apply_pending(config)
-            removal.release(self._disks.ownership, guest_id, before, config)
+            self._apply_pending(guest_id, config)
 
         await self.launch(task, guest_id, lambda: self._rule.begin(task, guest_id, begin), despite=despite, debug=debug)
 

@@ -75,7 +75,8 @@ class ContainerSettings:
                 )
                 await afterwards.enter_async_context(lock)
             for wish in wishes:
-                values[wish.key] = await self._volumes.make(guest_id, found.config, wish, new.get(wish.key, ""))
+                made = await self._volumes.make(guest_id, found.config, wish, new.get(wish.key, ""))
+                values[wish.key] = container.as_stored(made, now.get(wish.key, ""))
             return await self._files.change(guest_id, edit, user, "" if is_locked else wanted.digest)
 
     async def _apply_live(self, guest_id: int, plan: changes.Plan, user: str, warn: Callable[[str], None]) -> list[str]:

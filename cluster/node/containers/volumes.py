@@ -9,11 +9,11 @@ from __future__ import annotations
 import contextlib
 from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iterable, Mapping
 
-from cluster.errors import Conflict, InvalidInput, NotFound, QuireError, TaskFailed
+from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import container, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import DriveWish, Wish, grown, owner_of
-from cluster.guests.properties import parse_properties, render_properties, size_text
+from cluster.guests.properties import parse_properties, size_text
 from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.hypervisor.base import Run
 from cluster.message import Message
@@ -41,7 +41,9 @@ class ContainerVolumes:
         )
 
     def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> str:
-        self._admitted(user, self._files.here(guest_id), disk)
+        self._admitted(user, current := self._files.here(guest_id), disk)
+        if digest and digest != current.digest:
+            raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
 
         async def work(task: Task) -> None:
             volume = self._admitted(user, found := self._files.here(guest_id), disk)
@@ -50,7 +52,7 @@ class ContainerVolumes:
                 await self._disks.act(volume, "resize", size=wanted)
                 size_now = size_text(await self._disks.size(volume)) if on_pool(volume) else size_text(wanted)
                 value = parse_properties(found.config.main[disk], "volume") | {"size": size_now}
-                await self.commit(task, guest_id, {disk: render_properties(value, "volume")})
+                await self.commit(task, guest_id, {disk: container.mount_text(value)})
                 try:
                     await self._host.grow(guest_id, (await self._disks.source(volume, device=True)).path)
                 except TaskFailed as error:
@@ -142,7 +144,7 @@ class ContainerVolumes:
         value = await self._disks.make(guest_id, wish, volume)
         if wish.wish is Wish.NEW:
             await self._host.format(config, (await self._disks.source(volume, device=True)).path)
-        return value
+        return container.mount_text(parse_properties(value, "volume"))
 
     async def planned(self, guest_id: int, volumes: Iterable[str], storage: str = "") -> dict[str, str]:
         """The name of this guest's copy of each volume."""

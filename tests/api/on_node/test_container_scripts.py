@@ -1,0 +1,56 @@
+"""Container requests that scripts for Proxmox VE send."""
+
+import pytest
+
+from tests.api.on_node.conftest import NODE
+from tests.security.populated import ROOT
+
+CT = f"{NODE}/lxc/100"
+DATA = "local:100/vm-100-disk-1.raw,mp=/data,backup=1,size=16M"
+
+
+@pytest.fixture
+async def site(site):
+    sizes = {"rootfs": "0.015625", "mp0": "0.015625,backup=1,mp=/data"}
+    await site.api("POST", f"{NODE}/lxc", vmid=100, ostemplate=__file__, storage="local", **sizes)
+    return site
+
+
+async def test_a_mount_point_follows_its_volume_and_a_stored_order_is_no_change(site):
+    assert (await site.api("GET", f"{CT}/config"))["mp0"] == DATA
+    await site.api("PUT", f"{CT}/resize", disk="mp0", size="32M")
+    assert (await site.api("GET", f"{CT}/config"))["mp0"] == DATA.replace("16M", "32M")
+
+    await site.node.write("nodes/alpha/lxc/101.conf", "rootfs: /srv/a\nmp0: /srv/b,backup=0,mp=/data\n")
+    await site.api("POST", f"{NODE}/lxc/101/status/start")
+    await site.api("PUT", f"{NODE}/lxc/101/config", mp0="/srv/b,mp=/data,backup=0")
+    assert not site.daemon.guests.files.here(101).config.pending
+
+
+@pytest.mark.parametrize("action", ["stop", "shutdown"])
+async def test_stopping_applies_pending_changes(site, action):
+    await site.api("POST", f"{CT}/status/start")
+    await site.api("PUT", f"{CT}/config", tty=3, delete="mp0")
+    await site.api("POST", f"{CT}/status/{action}")
+    config = await site.api("GET", f"{CT}/config", current=1)
+    assert (config.get("tty"), config.get("mp0"), config.get("unused0")) == (3, None, DATA.partition(",")[0])
+
+
+async def test_a_restore_checks_the_id_first_and_takes_a_size_without_a_storage(site):
+    await site.api("POST", f"{NODE}/vzdump", vmid=100, storage="local")
+    (backup,) = await site.api("GET", f"{NODE}/storage/local/content", content="backup")
+    assert "CT 100 already exists" in await site.failure("POST", f"{NODE}/qemu", vmid=100, archive=backup["volid"])
+    await site.api("POST", f"{NODE}/lxc", vmid=101, ostemplate=backup["volid"], restore=1, rootfs="0.03125")
+    assert (await site.api("GET", f"{NODE}/lxc/101/config"))["rootfs"].endswith(".raw,size=32M")
+
+
+async def test_backup_notes_name_a_vm_that_has_no_name(site):
+    await site.api("POST", f"{NODE}/qemu", vmid=101, memory=64)
+    await site.api("POST", f"{NODE}/vzdump", vmid=101, storage="local", **{"notes-template": "{{guestname}}"})
+    (backup,) = await site.api("GET", f"{NODE}/storage/local/content", content="backup")
+    assert backup.get("notes") == "VM 101"
+
+
+async def test_a_resize_with_an_old_digest_starts_no_task(site):
+    response = await site.call(ROOT, "PUT", f"{CT}/resize", {"disk": "rootfs", "size": "+1M", "digest": "0" * 40})
+    assert response.status_code == 500 and "detected modified configuration" in response.json()["message"]
