@@ -70,9 +70,7 @@ class ContainerVolumes:
         digest: str = "",
         limit_kib_s: int | None = None,
     ) -> str:
-        source = self._admitted(user, self._files.here(guest_id), disk, storage)
-        if (storage_of(source), owner_of(source)) == (storage, guest_id):
-            raise Conflict(Message("you can't move to the same storage with same format"))
+        self._admitted(user, self._files.here(guest_id), disk, storage)
 
         async def work(task: Task) -> None:
             volume = self._admitted(user, found := self._files.here(guest_id), disk, storage)

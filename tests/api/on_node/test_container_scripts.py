@@ -51,6 +51,12 @@ async def test_backup_notes_name_a_vm_that_has_no_name(site):
     assert backup.get("notes") == "VM 101"
 
 
+async def test_a_volume_moves_within_its_storage(site):
+    await site.api("POST", f"{CT}/move_volume", volume="mp0", storage="local")
+    config = await site.api("GET", f"{CT}/config")
+    assert (config["mp0"], config["unused0"]) == (DATA.replace("disk-1", "disk-2"), DATA.partition(",")[0])
+
+
 async def test_a_resize_with_an_old_digest_starts_no_task(site):
     response = await site.call(ROOT, "PUT", f"{CT}/resize", {"disk": "rootfs", "size": "+1M", "digest": "0" * 40})
     assert response.status_code == 500 and "detected modified configuration" in response.json()["message"]
