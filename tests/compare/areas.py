@@ -1,7 +1,7 @@
 """What the sequences cover. A sequence stays in one area, and begins by creating that area's usual objects."""
 
 import re
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
 N = "/nodes/{node}"
 VM, CT = f"{N}/qemu/{{vmid}}", f"{N}/lxc/{{vmid}}"
@@ -55,8 +55,8 @@ class Area:
     setup: tuple = ()
     often: str = "^$"
     parameters: str = ""
+    usual: dict = field(default_factory=dict)  # by method: the parameters that it nearly always gets, and their values
     files: tuple = ()  # paths and texts to write after the setup, for objects that a standalone node cannot create
-    usual: str = ""  # "METHOD /path name": the one optional parameter that this method nearly always gets
 
 
 AREAS = {
@@ -97,11 +97,18 @@ AREAS = {
         f"POST {N}/vzdump",
     ),
     "restores": Area(
-        rf"POST {N}/qemu$| {VM}(/config)?$",
+        rf"POST {N}/(qemu|lxc)$| ({VM}|{CT})(/config)?$",
         (_VM, _CT, _POOL, _BACKUP),
-        f"POST {N}/qemu$",
-        r"force|unique|storage|pool|name|memory|purge|ha-managed",
-        usual=f"POST {N}/qemu archive",
+        f"POST {N}/(qemu|lxc)$",
+        r"force|unique|storage|pool|name|memory|purge|ha-managed|hostname|unprivileged|rootfs|mp\[n\]|net\[n\]",
+        {
+            f"POST {N}/qemu": {"archive": ("newest-qemu",) * 5 + ("newest-lxc",)},
+            f"POST {N}/lxc": {
+                "ostemplate": ("newest-lxc",) * 5 + ("newest-qemu",),
+                "restore": (1,),
+                "storage": ("one", "two"),
+            },
+        },
     ),
     "jobs": Area(
         r" /cluster/(backup|jobs/schedule-analyze|replication)|/replication",

@@ -143,6 +143,7 @@ PARAMETERS = {
     r"POST .*/content size": ("1M", "1024"),
     r"POST .*/content filename": ("vm-100-disk-5.raw", "vm-100-disk-6.qcow2", "vm-101-disk-0.raw", "vm-100-extra"),
     r".*/sendkey key": ("ret",),
+    r".*/lxc/\S+ timeout": (10,),  # unlike the VMs, a container does shut down
     r".* (timeout|force-stop-timeout)": (1,),
     r".*/firewall/\S+ pos|.* moveto": (0, 0, 1, 2),
     r".*/firewall/\S+ action": ("ACCEPT", "DROP", "REJECT", "blue"),

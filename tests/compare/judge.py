@@ -15,6 +15,7 @@ _VOLATILE = {
     r"(?<![\d.])[12]\d{9}\b(?![.\d])": "TIME",
     r"\$[56y]\$[\w./$]+": "HASH",
     r"\bbackup-[0-9a-f]{8}-[0-9a-f]{4}\b": "UUID",
+    r"(?<=DATE)\.(disks|vma(\.(zst|gz|lzo))?)": "",  # a VM's backup has another format in Quire
     r"(?<=active)( +\d+){3} +[\d.]+%": " USAGE",
 }
 # Measurements and versions. Only their presence and type are compared.

@@ -1,7 +1,6 @@
 """Runs one sequence on both nodes."""
 
 import random
-import re
 from collections import Counter
 from dataclasses import dataclass, field
 
@@ -61,8 +60,7 @@ def run(theirs, ours, schema, baseline, area, seed):
 
 
 def _volumes(found):
-    """A VM's backup has another format in Quire, and so another suffix."""
-    return Counter(re.sub(r"\.(disks|vma(\.(zst|gz|lzo))?)", "", judge.masked(each)) for each in found.volumes)
+    return Counter(map(judge.masked, found.volumes))
 
 
 def _changes(before, after):

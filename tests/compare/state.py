@@ -45,8 +45,9 @@ class State:
 
 
 def read(node):
-    """Also empties the log of the hook scripts."""
+    """Also empties the log of the hook scripts, and deletes the empty config of a restore that failed on Proxmox VE."""
     output = node.shell.output(
+        "find /etc/pve/nodes -mindepth 3 -name '[0-9]*.conf' -empty -delete\n"
         f"cd /etc/pve; grep -asH '' {FILES} || true; echo ==; cd {HOME}\n"
         "ls -d */images/*/vm-* */images/*/base-* */images/*/subvol-* */dump/vzdump-* 2>/dev/null || true\n"
         "echo ==; cat hooks.log; : >hooks.log"

@@ -110,7 +110,7 @@ class Generator:
             if not schema[name].get("optional")
             or f"{{{name}}}" in self._method
             or schema[name].get("default_key")
-            or (self._is_usual(f"{self._method} {prefix}{name}") and self._chance(0.95))
+            or (self._is_usual(prefix + name) and self._chance(0.95))
         ]
         others = [each for each in names if each not in needed]
         others = [each for each in others if prefix or areas.may_give(self._area, self._method, each)]
@@ -118,10 +118,10 @@ class Generator:
         count = self._random.choice((1, 1, 2) if self._method.startswith("PUT") and not prefix else (0, 1, 1, 2, 3))
         return needed + self._random.sample(others, min(count, len(others)))
 
-    def _is_usual(self, key):
-        if self._area.usual.startswith(f"{self._method} "):
-            return key == self._area.usual
-        return re.fullmatch(examples.USUAL, key)
+    def _is_usual(self, name):
+        if self._method in self._area.usual and "." not in name:
+            return name in self._area.usual[self._method]
+        return re.fullmatch(examples.USUAL, f"{self._method} {name}")
 
     def _spoil(self, parameters):
         names = [name for name in parameters if f"{{{name}}}" not in self._method and name not in ("timeout", "path")]
@@ -160,7 +160,7 @@ class Generator:
         return ",".join(parts)
 
     def _single(self, name, format_, schema):
-        if found := self._from_state(name):
+        if found := self._area.usual.get(self._method, {}).get(name) or self._from_state(name):
             return self._random.choice(found)
         key = f"{self._method} {name}"
         if listed := next((each for pattern, each in examples.PARAMETERS.items() if re.fullmatch(pattern, key)), None):

@@ -152,6 +152,8 @@ async def move(call: Call, params: VolumeMove) -> str:
 
 
 async def planned(call: Call, params: migration.PlanParameters) -> dict[str, Any]:
+    if params.target == params.node:  # refused only for VMs
+        params = msgspec.structs.replace(params, target=None)
     found = await migration.planned(call, params)
     return found | {"allowed-nodes": found["allowed_nodes"], "not-allowed-nodes": found["not_allowed_nodes"]}
 
