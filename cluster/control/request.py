@@ -23,6 +23,7 @@ else:  # Python 3.11 has no defaults for type variables
 SECRET_FIELDS = frozenset(
     {
         "password",
+        "vnc_password",
         "keyring",
         "eab_hmac_key",
         "confirmation_password",

@@ -12,6 +12,7 @@ from hypothesis import given
 from hypothesis import strategies as st
 
 from cluster.control import membership_requests, node_requests, protocol, session_requests, store_requests
+from cluster.control.bulk_requests import GuestOperation
 from cluster.control.ceph_operation_requests import AddDisks, Change
 from cluster.control.framing import HEADER
 from cluster.control.membership_requests import Plan
@@ -37,6 +38,7 @@ def test_every_request_arrives_as_it_was_sent(kind: type[Request]) -> None:
         msgspec.structs.fields(Plan)[0].type: membership_requests.JoinCluster("alpha", "AB", Secret(SECRET)),
         list[NodeChange]: [NodeChange("alpha", "apply")], list[Secret]: [Secret("x")],
         dict[str, str] | None: {"a": "b"}, Change: AddDisks(disks=("x",)),
+        GuestOperation: GuestOperation("start"),
         list[int]: [7], list[tuple[int, str]]: [(7, "x")], list[tuple[int, str, int | None]]: [(7, "x", None)],
     }
     # fmt: on

@@ -25,6 +25,7 @@ COMPUTED = (
     # Paths that a user chose, or that are in a store already
     "store.", "node.store.", "membership.join.import_content", "membership.removal.tombstone",
     "membership.rename.changes", "node.guests.config.files", "node.guests.lifecycle.deleted", "node.firewall.trials",
+    "node.guests.lifecycle.trashed_volumes",
     # Paths from the catalog, or from a table that it is built from
     "store_files.", "node.access.acl_handlers", "node.storage.pool_handlers", "node.storage.drafts",
     "node.storage.handlers", "membership.removal.archived_guests",
