@@ -6,16 +6,23 @@ from collections import defaultdict
 from docgen.differences import intended
 
 
+def listed():
+    """A function that tells whether the list covers a difference in a step."""
+    entries = [
+        (re.compile(pattern), re.compile(entry.get("steps", "")))
+        for entry in intended()
+        for pattern in entry.get("matches", ())
+    ]
+    return lambda difference, step: any(pattern.search(difference) and steps.search(step) for pattern, steps in entries)
+
+
 def show(sequences):
     """Returns the exit code."""
-    listed = re.compile("|".join(f"(?:{pattern})" for entry in intended() for pattern in entry.get("matches", ())))
-    cases = defaultdict(list)
+    is_listed, cases = listed(), defaultdict(list)
     for sequence in sequences:
         for number, difference, values in sequence["differences"]:
-            if not listed.search(difference):
-                cases[difference].append(
-                    (number, sequence["area"], sequence["seed"], sequence["steps"][number], values)
-                )
+            if not is_listed(difference, step := sequence["steps"][number]):
+                cases[difference].append((number, sequence["area"], sequence["seed"], step, values))
     for difference, found in sorted(cases.items()):
         number, area, seed, step, values = min(found)
         print(f"{difference}\n    {len(found)} times; step {number + 1} of {area} {seed}: {step[:400]}")

@@ -82,6 +82,12 @@ def test_only_an_unlisted_difference_fails_the_run(capsys):
     assert "step 1 of a 1: s" in capsys.readouterr().out
 
 
+def test_other_volume_names_are_accepted_only_for_a_restore_over_a_guest():
+    is_listed, difference = report.listed(), "POST /nodes/{node}/qemu: qemu-server/N.conf: scsiN differs"
+    assert is_listed(difference, 'POST /nodes/alpha/qemu {"archive": "newest-qemu", "force": 1}')
+    assert not is_listed(difference, 'POST /nodes/alpha/qemu {"scsi0": "one:1"}')
+
+
 def test_a_node_with_a_guest_is_refused(tmp_path):
     class Node:
         name, shell = "pve", Shell(["env"])
