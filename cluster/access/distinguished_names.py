@@ -6,8 +6,9 @@ Besides RFC 4514 it reads the older forms of RFC 1779: spaces around separators,
 from __future__ import annotations
 
 import re
+from collections.abc import Mapping
 
-_PAIR = re.compile(r'([^=]*)=\s*(?:"((?:\\.|[^"\\])*)"\s*|((?:\\.|[^,;+\\])*))([,;+]|\Z)', re.DOTALL)
+_PAIR = re.compile(r'([^=]*)= *+(?:"((?:\\.|[^"\\])*)"|((?: *+(?:\\.|[^ ,;+\\]))*+)) *([,;+]|\Z)', re.DOTALL)
 _ESCAPE = re.compile(rb"\\(?:([0-9A-Fa-f]{2})|(.))", re.DOTALL)
 _UNIQUE_ID = re.compile(r"(?<!\\)#'[01]*'B\Z")  # uniqueMember may end with one
 
@@ -15,10 +16,26 @@ Rdn = list[tuple[str, str]]
 Comparable = tuple[frozenset[tuple[str, str]], ...] | str
 
 
-def comparable(dn: str) -> Comparable:
-    """Equal for two spellings of one name. A malformed name equals only itself."""
+class Index:
+    """Finds an entry's value by its exact name, or else by another spelling that fits no other entry."""
+
+    def __init__(self, values: Mapping[str, str]) -> None:
+        self._exact, self._similar = values, dict[Comparable, str]()
+        for dn, value in values.items():
+            key = _comparable(dn)
+            self._similar[key] = "" if key in self._similar else value
+
+    def get(self, dn: str) -> str:
+        """Empty if there is none."""
+        return self._exact[dn] if dn in self._exact else self._similar.get(_comparable(dn), "")
+
+
+def _comparable(dn: str) -> Comparable:
+    """Equal for two spellings of one name. A malformed name equals only itself.
+
+    Spaces within a value count, because some directories have entries that differ only in them."""
     rdns = _parsed(_UNIQUE_ID.sub("", dn))
-    folded = (frozenset((name.casefold(), " ".join(value.casefold().split())) for name, value in rdn) for rdn in rdns)
+    folded = (frozenset((name.casefold(), value.casefold()) for name, value in rdn) for rdn in rdns)
     return tuple(folded) or dn.casefold()
 
 
@@ -36,7 +53,7 @@ def _parsed(dn: str) -> list[Rdn]:
             return []
         if separator != "+":
             rdns.append([])
-        rdns[-1].append((pair[1].strip(), _unescaped(pair[2] or pair[3] or "").strip()))
+        rdns[-1].append((pair[1].strip(), _unescaped(pair[2] or pair[3] or "")))
         position, separator = pair.end(), pair[4]
     return rdns
 

@@ -10,7 +10,7 @@ from dataclasses import dataclass, field
 from typing import TYPE_CHECKING, Any
 
 from cluster.access import names
-from cluster.access.distinguished_names import Comparable, comparable, first_value
+from cluster.access.distinguished_names import Index, first_value
 from cluster.access.realm_sync import NUMBERS, TEXTS, Entries
 from cluster.errors import Unavailable
 from cluster.node.access import ldap
@@ -59,20 +59,19 @@ class Reader:
         attribute = self.settings.get("user_attr") or ("sAMAccountName" if self.kind == "ad" else "uid")
         fields = {name: name for name in (*TEXTS, *NUMBERS)} | _mapped(self.settings.get("sync_attributes", ""))
         users: dict[str, dict[str, str]] = {}
-        by_dn: dict[Comparable, str] = {}
+        by_dn: dict[str, str] = {}
         query = _filter(self.settings.get("user_classes") or USER_CLASSES, self.settings.get("filter", ""))
         for dn, values in _entries(connection, base, query, [attribute, *fields.values()], until_s):
             name = f"{_first(values, attribute)}@{self.realm}"
             if not names.is_user(name):
+                by_dn[dn] = ""  # or its groups could go to a user with a similar DN
                 self.skipped.append(name)
                 continue
             users[name] = {ours: _first(values, theirs) for ours, theirs in fields.items() if theirs.lower() in values}
-            by_dn[comparable(dn)] = name
-        return Entries(users, self._groups(connection, base, by_dn, until_s))
+            by_dn[dn] = name
+        return Entries(users, self._groups(connection, base, Index(by_dn), until_s))
 
-    def _groups(
-        self, connection: ldap3.Connection, base: str, by_dn: dict[Comparable, str], until_s: float
-    ) -> dict[str, set[str]]:
+    def _groups(self, connection: ldap3.Connection, base: str, by_dn: Index, until_s: float) -> dict[str, set[str]]:
         name_attribute = self.settings.get("group_name_attr", "")
         query = _filter(self.settings.get("group_classes") or GROUP_CLASSES, self.settings.get("group_filter", ""))
         attributes = [*MEMBERS, MEMBERS_BY_NAME, *([name_attribute] if name_attribute else [])]
@@ -82,7 +81,7 @@ class Reader:
             if not names.is_name(name):
                 self.skipped.append(name)
                 continue
-            members = {by_dn.get(comparable(each), "") for key in MEMBERS for each in values.get(key.lower(), ())}
+            members = {by_dn.get(each) for key in MEMBERS for each in values.get(key.lower(), ())}
             members |= {f"{each}@{self.realm}" for each in values.get(MEMBERS_BY_NAME.lower(), ())}
             groups[name] = members - {""}
         return groups

@@ -6,7 +6,8 @@ from functools import partial
 import ldap3
 import pytest
 
-from cluster.node.access import ldap
+from cluster.access.distinguished_names import first_value
+from cluster.node.access import ldap, ldap_reader
 from cluster.node.access.ldap_reader import Reader
 
 REALM = {"base_dn": "dc=x", "user_attr": "uid", "bind_dn": "cn=reader,dc=x"}
@@ -54,6 +55,31 @@ def test_a_sync_follows_the_realms_filters_and_its_type(directory):
     assert (list(found.users), found.groups) == (["ann@corp"], {"crew-corp": {"ann@corp"}})
     found = Reader("corp", "ad", REALM | {"user_attr": "", "group_filter": "(cn=ops)"}).read(SECRET, None)
     assert (list(found.users), list(found.groups)) == (["benny@corp"], ["ops-corp"])
+
+
+@pytest.mark.parametrize(
+    ("member", "expected"),
+    [
+        ("CN=Ann  Lee,dc=x", {"wide@corp"}), ("cn=ann  lee, dc=x", {"wide@corp"}), ("CN=Ann Lee,dc=x", {"ann@corp"}),
+        ("CN=Ann   Lee,dc=x", set()), ("cn=Weiß,dc=x", {"sharp@corp"}), ("cn=Weiss,dc=x", {"plain@corp"}),
+        ("CN=WEISS,dc=x", set()), ("cn=Groß,dc=x", set()),
+    ],
+)  # fmt: skip
+def test_a_member_is_never_taken_for_a_user_with_a_similar_dn(directory, monkeypatch, member, expected):
+    """The directory in memory cannot hold such entries."""
+    people = {"CN=Ann  Lee": "wide", "CN=Ann Lee": "ann", "cn=Weiß": "sharp", "cn=Weiss": "plain"}
+    people |= {"cn=Groß": "not:valid", "cn=Gross": "gross"}
+    results = [[(f"{dn},dc=x", {"uid": [uid]}) for dn, uid in people.items()], [("cn=a,dc=x", {"member": [member]})]]
+    monkeypatch.setattr(ldap_reader, "_entries", lambda *_: results.pop(0))
+    assert Reader("corp", "ldap", REALM).read(SECRET, None).groups == {"a-corp": expected}
+
+
+def test_only_spaces_that_are_not_escaped_or_quoted_are_stripped_from_a_groups_name():
+    for value, expected in (
+        (" a b ", "a b"), (r"\20a", " a"), (r"a\20", "a "), (r"\ a\  ", " a "), (r"a\\ ", "a\\"), (' " a" ', " a"),
+        ("\xa0a\t", "\xa0a\t"),
+    ):  # fmt: skip
+        assert first_value(f"cn={value},dc=x") == expected
 
 
 def test_active_directory_adds_the_domain_only_to_a_plain_name():
