@@ -11,6 +11,7 @@ import logging
 import secrets
 from collections import deque
 from collections.abc import AsyncGenerator, AsyncIterator, Awaitable, Callable, Mapping
+from contextvars import ContextVar
 from dataclasses import dataclass, field
 from typing import Any
 
@@ -33,6 +34,9 @@ StreamHandler = Callable[[Any], AsyncIterator[Any]]
 LineHandler = Callable[[Any], Awaitable[Line]]
 # Verifies the user that a request names: (request, ticket or token, whether the client is trusted without one)
 Admission = Callable[[Request, Secret, bool], None]
+
+# The ticket or API token of the current request, for a handler that rechecks it later. Root's own programs send none.
+credential: ContextVar[Secret | None] = ContextVar("credential", default=None)
 
 UNDER_WAY_MAX = 64
 FRAME_TIMEOUT_S = 30.0  # for the rest of a frame that has begun, and for a client to read what it is sent
@@ -153,6 +157,7 @@ class Conversation:
             request = protocol.read_request(raw)
             method = str(request.__struct_config__.tag)
             self._handlers.admit(request, by, self._trusted)
+            credential.set(by)
             if stream := self._handlers.streams.get(type(request)):
                 await self._stream(number, stream(request))
                 return

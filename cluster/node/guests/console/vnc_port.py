@@ -13,6 +13,7 @@ import ipaddress
 import secrets
 import socket
 from collections.abc import Callable
+from functools import partial
 
 from cluster.control.line import Line, StreamLine, join
 from cluster.deadline import time_limit
@@ -23,7 +24,8 @@ from cluster.secret import Secret
 VERSION = b"RFB 003.008\n"
 NO_AUTH, VNC_AUTH = b"\x01", b"\x02"
 SUCCESS, FAILURE, REASON = bytes(4), b"\0\0\0\1", b"Authentication failed"
-ATTEMPTS_MAX = 3
+ATTEMPTS_MAX = 3  # wrong passwords
+HANDSHAKES_MAX = 8
 RECHECK_S = 2.0
 
 
@@ -33,6 +35,9 @@ class VncPort:
     def __init__(self, address: str, password: Secret, is_allowed: Callable[[], bool]) -> None:
         self._address, self._password, self._is_allowed = address, password, is_allowed
         self._socket: socket.socket | None = None
+        self._handshakes: list[asyncio.Task[None]] = []
+        self._client: StreamLine | None = None
+        self._failures, self._decided = 0, asyncio.Event()
 
     def bind(self, port: int) -> bool:
         """False if another program uses the port. Raises Unavailable."""
@@ -54,44 +59,55 @@ class VncPort:
 
     async def serve(self, take: Callable[[], Line], taken: asyncio.Event) -> None:
         """`taken` is set when a client has the console, which may be one that came by WebSocket."""
-        accepting, lost = asyncio.create_task(self._accept()), asyncio.create_task(taken.wait())
+        waits = [asyncio.create_task(each) for each in (self._accept(), self._decided.wait(), taken.wait())]
         try:
-            await asyncio.wait((accepting, lost), timeout=WAIT_S, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait(waits, timeout=WAIT_S, return_when=asyncio.FIRST_COMPLETED)
         finally:
-            accepting.cancel()
-            lost.cancel()
-            client, _ = await asyncio.gather(accepting, lost, return_exceptions=True)
+            for task in (tasks := [*waits, *self._handshakes]):
+                task.cancel()
+            await asyncio.gather(*tasks, return_exceptions=True)
             self.close()
-        if isinstance(client, StreamLine):
-            with contextlib.closing(client), contextlib.suppress(OSError, QuireError):
-                await self._relay(client, take())
+        if self._client is not None:
+            with contextlib.closing(self._client), contextlib.suppress(OSError, QuireError):
+                await self._relay(self._client, take())
 
-    async def _accept(self) -> StreamLine | None:
+    async def _accept(self) -> None:
+        """A new connection replaces the oldest, so that silent ones cannot keep the client out."""
         assert self._socket is not None
-        for _ in range(ATTEMPTS_MAX):
+        while True:
             connection, _ = await asyncio.get_running_loop().sock_accept(self._socket)
-            reader, writer = await asyncio.open_connection(sock=connection)
-            with contextlib.ExitStack() as cleanup, contextlib.suppress(OSError, asyncio.IncompleteReadError):
-                cleanup.callback(writer.close)
-                if await self._authenticate(reader, writer):
-                    cleanup.pop_all()
-                    return StreamLine(reader, writer)
-        return None
+            line = StreamLine(*(streams := await asyncio.open_connection(sock=connection)))
+            self._handshakes = [each for each in self._handshakes if not each.done()]
+            if len(self._handshakes) >= HANDSHAKES_MAX:
+                self._handshakes.pop(0).cancel()
+            self._handshakes.append(handshake := asyncio.create_task(self._handshake(line, *streams)))
+            handshake.add_done_callback(partial(self._close_unless_client, line))
 
-    async def _authenticate(self, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> bool:
-        writer.write(VERSION)
-        version = await reader.readexactly(len(VERSION))
-        if version in (VERSION, b"RFB 003.007\n"):
-            writer.write(b"\x01" + VNC_AUTH)
-            if await reader.readexactly(1) != VNC_AUTH:
-                return False
-        else:
-            writer.write(bytes(3) + VNC_AUTH)
-        writer.write(challenge := secrets.token_bytes(16))
-        if hmac.compare_digest(await reader.readexactly(16), _response(self._password.reveal(), challenge)):
-            return True
-        writer.write(FAILURE + (len(REASON).to_bytes(4, "big") + REASON if version == VERSION else b""))
-        return False
+    def _close_unless_client(self, line: StreamLine, _handshake: object) -> None:
+        if line is not self._client:
+            line.close()
+
+    async def _handshake(self, line: StreamLine, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
+        with contextlib.suppress(OSError, asyncio.IncompleteReadError):
+            writer.write(VERSION)
+            version = await reader.readexactly(len(VERSION))
+            if version in (VERSION, b"RFB 003.007\n"):
+                writer.write(b"\x01" + VNC_AUTH)
+                if await reader.readexactly(1) != VNC_AUTH:
+                    return
+            else:
+                writer.write(bytes(3) + VNC_AUTH)
+            writer.write(challenge := secrets.token_bytes(16))
+            response = await reader.readexactly(16)
+            if self._decided.is_set():
+                return
+            if hmac.compare_digest(response, _response(self._password.reveal(), challenge)):
+                self._client = line
+            else:
+                self._failures += 1
+                writer.write(FAILURE + (len(REASON).to_bytes(4, "big") + REASON if version == VERSION else b""))
+            if self._client is not None or self._failures >= ATTEMPTS_MAX:
+                self._decided.set()
 
     async def _relay(self, client: Line, screen: Line) -> None:
         with contextlib.closing(screen):

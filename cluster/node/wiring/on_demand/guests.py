@@ -82,7 +82,7 @@ def build_handlers(node: Services) -> list[object]:
         catalog,
         AgentHandlers(guests.agent),
         InspectionHandlers(files, guests.tasks, guests.disks, guests.power, guests.hypervisor, node.storages),
-        ConsoleHandlers(guests.consoles, node.keys, node.served, rights, node.options.address),
+        ConsoleHandlers(guests.consoles, node.keys, node.served, rights, node.access.callers, node.options.address),
         BulkHandlers(
             files, guest_steps(node), node.ha_files.manages, node.tasks, node.forwarding, node.peer_lines.open, rights
         ),
