@@ -3,13 +3,15 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from datetime import datetime
 from functools import lru_cache
+from itertools import accumulate, chain
 
 from cluster.alerts import lists, patterns
 from cluster.alerts.condition import Condition
+from cluster.errors import wrong_field
 from cluster.events import task_text
 from cluster.formats.sections import Section
 from cluster.message import Message
@@ -18,6 +20,7 @@ RULES = ("match-field", "match-severity", "match-calendar")
 SEVERITIES = ("info", "notice", "warning", "error", "unknown")
 # Proxmox VE's names for the same events, which are errors there. Any other alert's type is its kind.
 TYPES = {"backup-failed": "vzdump", "replication-failed": "replication", "node-gone": "fencing"}
+PATTERNS_SIZE_MAX = 4000
 _DAYS = ("monday", "tuesday", "wednesday", "thursday", "friday", "saturday", "sunday")
 _FIELD = re.compile(r"(exact|regex):(\w[\w.-]*)=(.*)", re.ASCII)
 _TIME = r"([0-9]{1,2})(?::([0-5]?[0-9]))?"
@@ -63,9 +66,25 @@ def fault(key: str, value: str) -> str | None:
     if key == "match-calendar":
         return Message("must be a time range within one day, after optional weekdays, like mon..fri 9:00-17:00")
     return Message(
-        "must be exact:FIELD=VALUES or regex:FIELD=PATTERN; a pattern may have three repetitions, but no repeated "
-        "groups, lookarounds or backreferences"
+        "must be exact:FIELD=VALUES or regex:FIELD=PATTERN; a pattern may have about {count} characters with its "
+        "repetitions written out, and no lookarounds or backreferences",
+        count=patterns.SIZE_MAX,
     )
+
+
+def check_total_size(changed: Section, stored: Iterable[Section]) -> None:
+    """Every alert is tested against the patterns of all matchers. Raises InvalidInput."""
+    if not (own := _patterns(changed)):
+        return
+    others = (each for each in stored if (each.kind, each.name) != (changed.kind, changed.name))
+    sizes = map(patterns.size, chain(own, *map(_patterns, others)))
+    if any(total > PATTERNS_SIZE_MAX for total in accumulate(sizes)):
+        raise wrong_field("match-field", Message("exceeds the size limit for the patterns of all matchers"))
+
+
+def _patterns(matcher: Section) -> list[str]:
+    rules = map(_FIELD.fullmatch, lists.items(matcher, "match-field"))
+    return [each[3] for each in rules if each and each[1] == "regex"]
 
 
 @lru_cache(maxsize=1024)

@@ -202,6 +202,8 @@ def _fault(kind: str, key: str, value: str) -> str | None:
     if kind == "webhook" and key in ("url", "template", "method", "header", "body"):
         return _webhook_fault(key, value)
     if kind == "sendmail" and key in ("from", "to"):  # the host's mail server also knows local accounts
+        if is_program_or_file(value):
+            return Message("must not contain | or /")
         value = ",".join(f"{each}@localhost" if _ACCOUNT.fullmatch(each) else each for each in recipients(value))
     if (kind, key) == (MATCHER, "mode"):
         return None if value in ("all", "any") else _one_of(("all", "any"))
@@ -288,6 +290,11 @@ def addresses(target: Section) -> Addresses:
 
 def is_address(text: str) -> bool:
     return bool(EMAIL.fullmatch(text))
+
+
+def is_program_or_file(address: str) -> bool:
+    """Whether sendmail could run it or write to it, also after removing a route such as `localhost!`."""
+    return "|" in address or "/" in address
 
 
 def recipients(text: str) -> list[str]:

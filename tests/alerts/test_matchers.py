@@ -59,9 +59,9 @@ def test_a_resolution_at_night_follows_its_alert_of_the_day():
 
 
 def test_rules_that_cannot_be_applied_are_refused():
-    slow = ("(a+)+$", "(a|aa)*b", ".*.*.*.*x", "((a{0}){64}){64}", "(a+){999999}")
+    patterns = ("(", r"(a)\1", "(?=a)", "a*+", "[[:digit:]]", "(?a)(?u)", "(a+){9999}")
     for key, texts in {
-        "match-field": ("type=a", *(f"regex:type={each}" for each in ("(", r"(a)\1", "[[:digit:]]", *slow))),
+        "match-field": ("type=a", *(f"regex:type={each}" for each in patterns)),
         "match-severity": ("critical", "error,"),
         "match-calendar": ("22-6", "mon", "9-25", "9:60-10", "noon 9-10"),
     }.items():

@@ -1,9 +1,11 @@
 """/cluster/notifications, from the API of a real daemon to real mail and HTTP servers."""
 
+import asyncio
 import email
 import email.policy
 import json
 import os
+import socket
 from dataclasses import replace
 from urllib.parse import urlencode
 
@@ -186,6 +188,47 @@ async def test_sendmail_receives_the_mail_for_root(api, tmp_path, monkeypatch):
     assert arguments == "-i -f dc@b.example -- root@b.example" and "it broke" in mail
     await api.ok("PUT", "endpoints/sendmail/mail-to-root", {"mailto-user": EVE})
     assert await api.status("POST", "targets/mail-to-root/test") == 500
+
+
+async def test_sendmail_gets_no_program_or_file_as_an_address(api, tmp_path, monkeypatch):
+    program = tmp_path / "sendmail"
+    program.write_text('#!/bin/sh\ncat > /dev/null; echo "$@" > "$0.out"\n')
+    program.chmod(0o755)
+    monkeypatch.setenv("PATH", f"{tmp_path}:{os.environ['PATH']}")
+    path = "endpoints/sendmail/mail-to-root"
+    await api.ok("PUT", path, {"mailto-user": [ROOT, EVE]})
+    for address in ("|id@localhost", "/tmp/x@localhost", "localhost!|id@localhost"):
+        await api.node.write("user.cfg", USERS.replace(f"{EVE}:1:0:::", f"{EVE}:1:0:::{address}"))
+        await api.node.write("datacenter.cfg", f"email_from: {address}\n")
+        await api.ok("POST", "targets/mail-to-root/test")
+        assert program.with_suffix(".out").read_text() == "-i -f root@alpha -- root@b.example\n"
+        for key in ("mailto", "from-address"):
+            assert await api.refused("PUT", path, {key: address}) == [key]
+
+
+async def test_only_two_tests_run_at_once_even_if_their_callers_leave(api):
+    alerting, loop = api.daemon.alerting, asyncio.get_running_loop()
+    with socket.create_server(("127.0.0.1", 0)) as silent:
+        silent.setblocking(False)
+        await api.ok("PUT", f"{OWN}/webhook/slow", {"url": f"http://127.0.0.1:{silent.getsockname()[1]}", "local": 1})
+        callers = [asyncio.create_task(alerting.test(alerting.settings.find("webhook", "slow"))) for _ in range(2)]
+        with (await loop.sock_accept(silent))[0], (await loop.sock_accept(silent))[0]:
+            silent.close()
+            for each in callers:
+                each.cancel()
+            assert b"tests are running" in (await api.send("POST", "targets/slow/test", user=AUDITOR)).content
+
+    async def is_tested():
+        return b"cannot be reached" in (await api.send("POST", "targets/slow/test")).content
+
+    await until(is_tested)
+
+
+async def test_the_patterns_of_all_matchers_share_one_limit(api):
+    rules = {"match-field": [f"regex:type={number}a{{400}}" for number in range(6)]}
+    await api.ok("POST", "matchers", {"name": "first", **rules})
+    await api.ok("PUT", "matchers/first", rules)
+    assert await api.refused("POST", "matchers", {"name": "second", **rules}) == ["match-field"]
 
 
 async def test_each_api_and_the_page_keep_what_only_the_other_can_set(api, target):

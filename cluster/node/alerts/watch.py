@@ -12,7 +12,7 @@ from dataclasses import dataclass, replace
 from functools import lru_cache
 
 from cluster.access import user_cfg
-from cluster.alerts import conditions, edits, resolution, routing, settings, templates
+from cluster.alerts import conditions, edits, matchers, resolution, routing, settings, templates
 from cluster.alerts.condition import Condition
 from cluster.alerts.dispatch import Dispatcher, Mark
 from cluster.alerts.link_conditions import folded
@@ -22,7 +22,7 @@ from cluster.alerts.retries import Retries, Retry
 from cluster.alerts.sender import Sender, has_quorum
 from cluster.alerts.usage_conditions import UsageConditions
 from cluster.control.alert_requests import AlertOverview, AlertRule
-from cluster.errors import Forbidden, wrong_field
+from cluster.errors import Busy, Forbidden, wrong_field
 from cluster.events import task_text
 from cluster.events.recorded import Recorded
 from cluster.formats.key_values import before_comment, read_key_values
@@ -50,6 +50,7 @@ LOOK_EVERY_S = 1.0
 FACTS_EVERY_S, USAGE_EVERY_S = 60.0, 5.0
 LATE_S = 120.0  # how long a one-time condition stays available for sending
 SHARED_MAX = 100
+TESTS_MAX = 2  # each holds a thread of the default executor until its target responds
 MATCHERS_RELEASE = "0.5.0"
 
 _settings_of = lru_cache(maxsize=2)(settings.read)  # read often, and rarely changed
@@ -99,6 +100,7 @@ class Alerting(NodeService):
         self._of_usage: list[Condition] = []
         self.sources: Sequence[Callable[[], Iterable[Condition]]] = (*sources, lambda: self._of_usage)
         self.sending: set[asyncio.Task[None]] = set()
+        self._tests: set[asyncio.Task[Delivery]] = set()
         self.current: tuple[AlertState, ...] = ()
         board.subscribe(AlertsSaid, self._received)
         board.member_joined.connect(lambda: self._share(own=True, marks=tuple(self.dispatcher.marks.values())))
@@ -126,9 +128,9 @@ class Alerting(NodeService):
             await asyncio.sleep(LOOK_EVERY_S)
 
     async def close(self) -> None:
-        for job in self.sending:
+        for job in (*self.sending, *self._tests):
             job.cancel()
-        await asyncio.gather(*self.sending, return_exceptions=True)
+        await asyncio.gather(*self.sending, *self._tests, return_exceptions=True)
 
     def task(self, state: TaskState) -> None:
         if not state.failed:
@@ -319,10 +321,13 @@ class Alerting(NodeService):
         of_users = filter(
             settings.is_address, (users[each].email for each in target.listed("to-user") if each in users)
         )
-        to = dict.fromkeys(filter(None, [*settings.recipients(given.get("to", "")), *of_users]))
+        to = list(dict.fromkeys(filter(None, [*settings.recipients(given.get("to", "")), *of_users])))
         option = before_comment(read_key_values(read("datacenter.cfg") or b"").values.get("email_from", "")).strip()
-        sender = {"from": option or f"root@{self._options.name}"} if target.kind == "sendmail" else {}
-        return replace(target, properties=sender | given | {"to": ",".join(to)})
+        if target.kind == "sendmail":  # bounces go to the sender, so it is a recipient too
+            to = [each for each in to if not settings.is_program_or_file(each)]
+            senders = (each for each in (given.get("from"), option) if each and not settings.is_program_or_file(each))
+            given = given | {"from": next(senders, f"root@{self._options.name}")}
+        return replace(target, properties=given | {"to": ",".join(to)})
 
     def _values(self, notification: Notification) -> dict[str, str]:
         one, state = notification.first, self._state()
@@ -367,8 +372,8 @@ class Alerting(NodeService):
                 listed.append(
                     {"type": each.kind, "id": each.name, **each.properties, "secret": bool(self._secret(each))}
                 )
-            if each in masked.targets and (matchers := masked.matchers_of(each)):
-                listed[-1]["matchers"] = ",".join(matcher.name for matcher in matchers)
+            if each in masked.targets and (naming := masked.matchers_of(each)):
+                listed[-1]["matchers"] = ",".join(matcher.name for matcher in naming)
         current, unrouted = [], []
         for one in self._states(time.time()):
             subject = self._subjects.of(condition := self.dispatcher.current[one.key].condition)
@@ -391,6 +396,7 @@ class Alerting(NodeService):
 
     def _check(self, edit: edits.Edit, user: str) -> None:
         settings.check(section := edit.section)
+        matchers.check_total_size(section, self.settings.sections)
         if settings.needs_routing_release(section):
             releases.require(self._state(), releases.ROUTES_ALERTS)
         if settings.needs_matcher_release(section) or edit.named:
@@ -405,10 +411,16 @@ class Alerting(NodeService):
             raise Forbidden(Message("Only root@pam can allow loopback and link-local addresses for a target."))
 
     async def test(self, target: Section) -> Delivery:
+        """Raises Busy."""
+        if len(self._tests) >= TESTS_MAX:
+            raise Busy(Message("Other notification tests are running. Try again in a few seconds."))
         text = f"This is a test notification for the target {target.name}, sent by {self._options.name}."
         values = dict.fromkeys(templates.OWN_VALUES, "") | {"title": "Test notification", "text": text, "message": text}
         values |= {"status": "test", "word": "test", "severity": "info", "matcher-severity": "info"}
-        return await self.deliver(target, values | {"timestamp": str(int(time.time()))})
+        job = asyncio.create_task(self.deliver(target, values | {"timestamp": str(int(time.time()))}))
+        self._tests.add(job)
+        job.add_done_callback(self._tests.discard)
+        return await asyncio.shield(job)  # the thread runs on if the caller disconnects
 
     async def put(self, make: Callable[[edits.Read], edits.Edit], user: str) -> None:
         """Creates or replaces a setting. Raises InvalidInput, Forbidden."""
