@@ -228,7 +228,7 @@ def test_a_vm_is_created_and_configured(node: Services, visitor: Visitor) -> Non
     go(page, f"{node.url}/machines/102/options")
     keyed.open(action(page, "Edit: boot"), "boot order")
     expect(keyed.dialog.locator("[data-order=ready]")).to_be_visible()
-    for key in ("Space", "Alt+ArrowDown", "Shift+Tab", "Shift+Tab", "Shift+Tab", "Space"):
+    for key in ("Alt+ArrowDown", "Shift+Tab", "Shift+Tab", "Shift+Tab", "Space"):  # the new drive is selected
         page.keyboard.press(key)
     assert keyed.send() == 200
     assert api.get("/nodes/alpha/qemu/102/config")["boot"] == "order=net0;ide0"

@@ -20,7 +20,8 @@ def qemus(hosts: Visit, vmid: int) -> dict[str, int]:
 
 def images(hosts: Visit, vmid: int) -> dict[str, Path]:
     folders = {name: lab_of(hosts).path(name, LOCAL) for name in hosts.nodes} | {"shared": hosts.state / "shared"}
-    return {name: path for name, folder in folders.items() for path in folder.glob(f"images/{vmid}/*.qcow2")}
+    found = ((name, path) for name, folder in folders.items() for path in folder.glob(f"images/{vmid}/*.qcow2"))
+    return {name: path for name, path in found if "cloudinit" not in path.name}
 
 
 def settled(hosts: Visit, vmid: int) -> Machine:
