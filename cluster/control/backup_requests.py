@@ -71,7 +71,7 @@ class BackupRecords(Request[list[BackupRecord]], tag="backup.records"):
 
 
 class BackupSettings(Request[str], tag="backup.settings"):
-    """The guest config stored in a backup."""
+    """The guest config stored in a backup. Its secrets are masked for everyone but root@pam."""
 
     volume: str
     user: str = "root@pam"

@@ -30,7 +30,7 @@ _generated = partial(_record, stays_with_cluster=True)
 _key = partial(_generated, restore=Restore.CREDENTIALS)
 _state = partial(_record, rescue=Rescue.SET_ASIDE)  # only meaningful in the cluster that wrote it
 
-_GUEST_SECRETS = Secrets((masks.value("cipassword"),))
+GUEST_SECRETS = Secrets((masks.value("cipassword"),))
 _KEY = Secrets((masks.value("key"),))
 GUEST_FIREWALL = "firewall/{guest}.fw"
 ARCHIVED_GUESTS = "priv/removed/{node}/guests"
@@ -40,7 +40,7 @@ TRASH_RIGHTS = _record(f"nodes/{{node}}/deleted-guests/*.conf{guest_rights.TRASH
 _GUESTS = (
     *(
         StoreFile(
-            pattern, Readers.GUEST, Join.GUEST, Rescue.GUEST, Restore.GUEST, _GUEST_SECRETS, deletion=Deletion.CONFIG
+            pattern, Readers.GUEST, Join.GUEST, Rescue.GUEST, Restore.GUEST, GUEST_SECRETS, deletion=Deletion.CONFIG
         )
         for pattern in ("nodes/{node}/qemu-server/{guest}.conf", "nodes/{node}/lxc/{guest}.conf")
     ),
@@ -56,7 +56,7 @@ _GUESTS = (
     _state("nodes/{node}/stale-disks/{guest}", readers=Readers.GUEST, deletion=Deletion.KEEP),
     _state("nodes/{node}/migration-leftovers/{guest}", readers=Readers.GUEST, deletion=Deletion.KEEP),
     # The ID of a guest in the trash may belong to someone else by now.
-    _record("nodes/{node}/deleted-guests/*.conf", readers=Readers.ALL_GUESTS, join=Join.TRASH, secrets=_GUEST_SECRETS),
+    _record("nodes/{node}/deleted-guests/*.conf", readers=Readers.ALL_GUESTS, join=Join.TRASH, secrets=GUEST_SECRETS),
     _record("nodes/{node}/deleted-guests/*.conf.fw", readers=Readers.ALL_GUESTS, join=Join.COPY),
     TRASH_RIGHTS,
 )

@@ -30,6 +30,7 @@ READERS = {
     "dnsname": [{"VM.Audit"}, {"SDN.Audit"}],  # IPAM has the host names of a VNet's guests
     "deletedname": [{"VM.Audit"}],
 }
+WINDOWS_VM = 107  # its password is in plain text, also in its backup
 PRIVATE_KEYS = ("priv/authkey.key", "priv/pve-root-ca.key", "pve-www.key", "nodes/alpha/pve-ssl.key")
 MARKER = re.compile(r"marker7([a-z]+)7")
 BASE64 = re.compile(r"[A-Za-z0-9+/]{16,}")
@@ -83,6 +84,9 @@ async def _plant_in_guests(site: Site) -> None:
     running = {"name": mark("runningname"), "net0": "virtio,bridge=vmbr0", "start": "1"}
     await site.as_root("POST", "/nodes/alpha/qemu", {"vmid": "105", "memory": "64", **running})
     await site.back_up(105)
+    windows = {"vmid": str(WINDOWS_VM), "memory": "64", "ostype": "win10", "cipassword": mark("windowspassword")}
+    await site.as_root("POST", "/nodes/alpha/qemu", windows)
+    await site.back_up(WINDOWS_VM)
     in_vnet = {"vmid": "106", "name": mark("dnsname"), "net0": "virtio,bridge=vnet1"}
     await site.as_root("POST", "/nodes/alpha/qemu", in_vnet)
     await site.as_root("DELETE", "/nodes/alpha/qemu/104", {})

@@ -49,15 +49,18 @@ async def site(tmp_path: Path, settings: Any) -> AsyncIterator[Site]:
 def api_urls(site: Site) -> Iterator[str]:
     """Every GET endpoint, for each object that holds a marker."""
     others = {
-        "vmid": ["102"],
+        "vmid": ["102", str(markers.WINDOWS_VM)],
         "realm": ["openid", "ldap", "ad"],
         "storage": ["share", "ceph", "restic"],
         "volume": [DISK],
         "upid": [each.upid for each in site.daemon.tasks.list()],
     }
+    windows_backup = site.daemon.backups.records.of(markers.WINDOWS_VM).good.volid
     for endpoint in (each for each in ENDPOINTS if each.method == "GET"):
         values = site.parameters(endpoint)
         yield api_url(endpoint.path, values)
+        if "volume" in values and "filepath" not in values:  # it has no disk to browse
+            yield api_url(endpoint.path, values | {"volume": windows_backup})
         for name in endpoint.parameters.__struct_encode_fields__:
             for value in others.get(name, []) if name in values else ["1"] if name in ("full", "current") else []:
                 yield api_url(endpoint.path, values | {name: value})
@@ -130,6 +133,7 @@ async def test_no_role_sees_a_marker_without_the_privileges_for_it(site: Site, e
     seen = await crawl(site, generated)
     stored = markers.markers_in("\n".join([site.text(path) async for path in store_files(site)]), generated)
     assert set().union(*seen.values()) >= stored | markers.READERS.keys()
+    assert any("windowspassword" in names for url, names in seen.items() if "/extractconfig" in url)
 
     lines = [f"user:{user}@pve:1:0::::::\n" for user in ACL]
     lines += [f"acl:1:{path}:{user}@pve:{role}:\n" for user, roles in ACL.items() for path, role in roles.items()]

@@ -6,6 +6,7 @@ from collections.abc import Mapping
 from dataclasses import dataclass
 from typing import Protocol
 
+from cluster.access.names import ROOT
 from cluster.backup import retention
 from cluster.backup.options import RETENTION, ROOT_ONLY, TUNING
 from cluster.control import backup_requests as requests
@@ -29,6 +30,7 @@ from cluster.node.storage.handlers import VIEW, may_view
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskRunner
 from cluster.storage.names import place_of
+from cluster.store_files.catalog import GUEST_SECRETS
 
 HOST_OPTIONS = ("script", "tmpdir", "dumpdir", "mailto")  # shown only with Sys.Audit
 
@@ -107,7 +109,8 @@ class BackupHandlers:
     @handles(requests.BackupSettings, _may_read)
     async def config(self, request: requests.BackupSettings) -> str:
         storage, name = self.backups.archives.locate(request.volume)
-        return str((await self.backups.archives.look(storage, "settings", name=name, disks=[]))["config"])
+        text = str((await self.backups.archives.look(storage, "settings", name=name, disks=[]))["config"])
+        return text if request.user == ROOT else GUEST_SECRETS.masked(text.encode()).decode()
 
     @handles(requests.PlanPruning, may_view)
     async def plan_pruning(self, request: requests.PlanPruning) -> list[requests.PruneMark]:

@@ -54,7 +54,8 @@ class Edits:
             self._check_target(found, target)
             job = jobs.changed(Job(f"{guest_id}-{number}", guest_id, number, {"target": target}), values)
             forgotten = Remove(records.outcome_path(job), missing_ok=True)  # of a job that was removed with its target
-            return [Expect(found.path, found.digest), *moves.rewriting(tree, [job.with_(source=found.node)]), forgotten]
+            unchanged = Expect(found.path, found.file_digest)
+            return [unchanged, *moves.rewriting(tree, [job.with_(source=found.node)]), forgotten]
 
         await propose(self._store, adding, user)
 

@@ -138,7 +138,7 @@ class Run:
         if not is_wanted or records.copy_on(tree, job.target, job.guest_id) != self._before:
             raise Changed("The job was changed during the run.")
         return [
-            Expect(found.path, found.digest),
+            Expect(found.path, found.file_digest),
             *records.backdating(tree, job, copy.time_s),
             *records.writing(records.copy_path(job.target, job.guest_id), copy),
             *records.writing(records.outcome_path(job), outcome),

@@ -10,7 +10,7 @@ from typing import TypeVar
 from cluster.availability import status, store_copies
 from cluster.conflicts import CONTENDED, SHARED_PAUSE_S, SHARED_TRIES, read_modify_write
 from cluster.errors import Changed, Conflict, NotFound, StoreRefusal
-from cluster.guests import adoption, creation
+from cluster.guests import adoption, cloud_init, creation
 from cluster.guests.config import GuestConfig, Values, parse, render
 from cluster.guests.identifiers import Identifiers, allowed
 from cluster.guests.keys import Kind
@@ -26,6 +26,7 @@ from cluster.replica.tree import Tree
 from cluster.replication import orphans
 from cluster.storage import definition
 from cluster.store_files import guest_lifecycle
+from cluster.store_files.catalog import GUEST_SECRETS
 from cluster.store_files.guest_lifecycle import Change
 
 T = TypeVar("T")
@@ -35,7 +36,7 @@ OPTIONS = "datacenter.cfg"
 
 @dataclass(frozen=True, slots=True)
 class Found:
-    """A guest's current config file."""
+    """A guest's current config file. `digest` may be shown to clients, and `file_digest` must not be."""
 
     guest_id: int
     node: str
@@ -43,6 +44,7 @@ class Found:
     path: str
     config: GuestConfig
     digest: str
+    file_digest: str
 
 
 class GuestFiles:
@@ -168,7 +170,12 @@ class GuestFiles:
     def find(self, guest_id: int) -> Found:
         """Raises NotFound with the text that API clients match."""
         node, kind, path, data = self._read(guest_id)
-        return Found(guest_id, node, kind, path, parse(data, kind), digest_of(data))
+        digest = file_digest = digest_of(data)
+        if _has_plain_password(data):
+            # The file's digest would confirm a guessed password. The version reveals a change of the password alone.
+            version = self._store.tree.entries[self._store.tree.guests[guest_id].inode].version
+            digest = digest_of(b"%d\n%b" % (version, GUEST_SECRETS.masked(data)))
+        return Found(guest_id, node, kind, path, parse(data, kind), digest, file_digest)
 
     def settings(self, guest_id: int) -> Values:
         """Cached and shared: do not change the result. Raises NotFound."""
@@ -248,11 +255,11 @@ class GuestFiles:
             # A task that holds the lock must be able to finish.
             refuse = NOTHING if any("lock" in each.config.main for each in found) else ANY
             result = edit([each.config for each in found])
-            changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.digest]
+            changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.file_digest]
             if changed:
                 await self.addresses.commit(
                     [
-                        *(Expect(each.path, each.digest) for each in found),
+                        *(Expect(each.path, each.file_digest) for each in found),
                         *(Write(each.path, data) for each, data in changed),
                     ],
                     user,
@@ -299,6 +306,12 @@ class GuestFiles:
         return await read_modify_write(attempt, Changed(CONTENDED), SHARED_TRIES, SHARED_PAUSE_S)
 
 
+def _has_plain_password(data: bytes) -> bool:
+    """In any section or comment. A hash needs no protection, because its salt is hidden with it."""
+    is_mentioned = b"cipassword" in data.replace(b"\0", b"").lower()  # a quick test, also for UTF-16
+    return is_mentioned and not all(map(cloud_init.is_hash, GUEST_SECRETS.values(data)))
+
+
 def path_of(node: str, kind: Kind, guest_id: int) -> str:
     return f"nodes/{node}/{kind.folder}/{guest_id}.conf"
 
@@ -311,4 +324,5 @@ def written(found: Found, node: str) -> list[AnyOperation]:
     """The operations that store the edited config on `node`, unless the file has changed since it was read."""
     path = path_of(node, found.kind, found.guest_id)
     moved: list[AnyOperation] = [Mkdir(path.rpartition("/")[0], parents=True), Rename(found.path, path)]
-    return [Expect(found.path, found.digest), *(moved if node != found.node else ()), Write(path, render(found.config))]
+    unchanged = Expect(found.path, found.file_digest)
+    return [unchanged, *(moved if node != found.node else ()), Write(path, render(found.config))]
