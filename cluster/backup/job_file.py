@@ -155,7 +155,7 @@ def changed(before: Mapping[str, str], given: Mapping[str, str], delete: Collect
         raise wrong_field(ways[0], f"cannot be combined with {[*ways, 'exclude'][1]}")
     gone = {*delete, *(SELECTIONS if ways else ()), *(("exclude",) if ways in (["vmid"], ["pool"], ["tag"]) else ())}
     if given.get("exclude") and not ways:
-        gone |= {"vmid", "pool"}
+        gone.add("vmid")
     values = {key: value for key, value in before.items() if key not in gone} | given
     values = {key: value for key, value in values.items() if value or key not in given}
     if "exclude" in values and not values.keys() & {"pool", "tag"}:

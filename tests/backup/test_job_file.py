@@ -54,7 +54,7 @@ def test_a_change_touches_nothing_else_in_the_file() -> None:
         ({"all": "1", "exclude": "100"}, {"vmid": "101"}, {"vmid": "101"}),
         ({"vmid": "101"}, {"exclude": "100"}, {"all": "1", "exclude": "100"}),
         ({"all": "1"}, {"tag": "gold", "all": "0"}, {"tag": "gold", "all": "0"}),
-        ({"pool": "lab", "node": "beta"}, {"exclude": "100", "node": ""}, {"all": "1", "exclude": "100"}),
+        ({"pool": "lab", "node": "beta"}, {"exclude": "100", "node": ""}, {"pool": "lab", "exclude": "100"}),
         ({"tag": "gold"}, {"exclude": "100"}, {"tag": "gold", "exclude": "100"}),
     ],
 )

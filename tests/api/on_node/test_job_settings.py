@@ -7,13 +7,13 @@ from tests.api.on_node.conftest import NODE, RealNode
 JOB = "/cluster/backup/nightly"
 
 
-async def test_exclude_on_its_own_replaces_a_pool(site: RealNode) -> None:
+async def test_exclude_on_its_own_keeps_the_pool(site: RealNode) -> None:
     for vmid in (100, 101, 102):
         await site.api("POST", f"{NODE}/qemu", vmid=vmid, memory=64)
     await site.api("POST", "/pools", poolid="lab")
     await site.api("PUT", "/pools", poolid="lab", vms="100,101")
     await site.api("POST", "/cluster/backup", id="nightly", schedule="yearly", pool="lab")
-    for values, included in (({"pool": "lab", "exclude": 100}, [101]), ({"exclude": 100}, [101, 102])):
+    for values, included in (({"pool": "lab", "exclude": 100}, [101]), ({"exclude": 101}, [100])):
         await site.api("PUT", JOB, **values)
         assert [each["id"] for each in (await site.api("GET", f"{JOB}/included_volumes"))["children"]] == included
 
