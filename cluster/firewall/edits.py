@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Mapping
+from collections.abc import Mapping, Sequence
 from dataclasses import dataclass
+from ipaddress import IPv4Network, IPv6Network, ip_network
 
 from cluster.errors import Conflict, InvalidInput, NotFound, wrong_field
 from cluster.firewall.file import NAME, FirewallFile, Row, Section
@@ -80,19 +81,19 @@ def _rules(rules: list[Row], edit: Edit, values: Row) -> None:
 
 
 def _named(rows: list[Row], by: str, edit: Edit, values: Row) -> None:
-    """Aliases or the entries of an IP set. As in Proxmox VE, they are sorted, an update replaces the whole row, and
-    deleting a missing one succeeds."""
-    names = [same(row[by]) for row in rows]
-    at = names.index(same(edit.key)) if edit.act != "add" and same(edit.key) in names else len(rows)
+    """Aliases or the entries of an IP set. As in Proxmox VE, they are sorted, and deleting a missing one succeeds.
+
+    An update keeps the values that it omits: dropping `nomatch` would add the excluded addresses to the set."""
+    found = [] if edit.act == "add" else _positions([row[by] for row in rows], edit.key)
     if edit.act == "remove":
-        del rows[at : at + 1]
+        rows[:] = [row for at, row in enumerate(rows) if at not in found]
         return
-    if edit.act == "change" and at == len(rows):
+    if edit.act == "change" and not found:
         raise _missing(edit.part, edit.key)
-    if same(values.get(by, "")) in names[:at] + names[at + 1 :]:
+    at = found[0] if found else len(rows)
+    if same(values.get(by, "")) in (same(row[by]) for row in rows[:at] + rows[at + 1 :]):
         raise _exists(edit.part, values[by])
-    identity = {by: rows[at][by]} if edit.act == "change" else {}
-    rows[at : at + 1] = [_whole(edit.part, identity | values)]
+    rows[at : at + 1] = [_whole(edit.part, (rows[at] if found else {}) | values)]
     rows.sort(key=lambda row: row[by].lower())
 
 
@@ -143,6 +144,21 @@ def _exists(part: str, name: str) -> InvalidInput:
 
 def same(name: str) -> str:
     return name.lower().removesuffix("/128" if ":" in name else "/32")
+
+
+def _positions(names: Sequence[str], key: str) -> list[int]:
+    """Where `key` is among the names or addresses. Without an exact match, every spelling of its network counts."""
+    if exact := [at for at, name in enumerate(names) if same(name) == same(key)]:
+        return exact
+    network = _network(key)
+    return [at for at, name in enumerate(names) if network is not None and _network(name) == network]
+
+
+def _network(text: str) -> IPv4Network | IPv6Network | None:
+    try:
+        return ip_network(text, strict=False)
+    except ValueError:
+        return None
 
 
 def _section(sections: Mapping[str, Section], name: str, title: str) -> Section:

@@ -43,16 +43,32 @@ async def test_missing_and_existing_objects_have_the_status_and_text_that_client
     )
 
 
-async def test_an_update_replaces_an_alias_or_an_entry_and_both_are_sorted(site: RealNode) -> None:
+async def test_an_update_keeps_omitted_values_and_sorts_aliases_and_entries(site: RealNode) -> None:
     await site.api("PUT", f"{ALIASES}/web", cidr="192.0.2.8")
     await site.api("PUT", f"{SET}/192.0.2.9", comment="new")
     await site.api("POST", ALIASES, name="db", cidr="::1")
     await site.api("POST", SET, cidr="192.0.2.1")
     assert list(filter(None, site.text("firewall/cluster.fw").splitlines())) == [
-        *("[ALIASES]", "db ::1", "web 192.0.2.8"),
-        *("[IPSET office]", "192.0.2.1", "192.0.2.9 # new"),
+        *("[ALIASES]", "db ::1", "web 192.0.2.8 # old"),
+        *("[IPSET office]", "192.0.2.1", "!192.0.2.9 # new"),
         "[group mail]",
     ]
+
+
+async def test_an_entry_is_deleted_and_updated_in_any_spelling(site: RealNode) -> None:
+    async def entries() -> list[tuple[str, str]]:
+        return [(row["cidr"], row.get("comment", "")) for row in await site.api("GET", SET) if ":" in row["cidr"]]
+
+    for cidr in ("2001:db8::1", "2001:db8::0:1", "2001:0db8::1"):
+        await site.api("POST", SET, cidr=cidr)
+    await site.api("DELETE", f"{SET}/2001:db8::0:1")  # an exact match is the only one
+    assert await entries() == [("2001:0db8::1", ""), ("2001:db8::1", "")]
+    await site.api("DELETE", f"{SET}/2001:db8:0::1")
+    assert await entries() == []
+
+    await site.api("POST", SET, cidr="2001:db8::1")
+    await site.api("PUT", f"{SET}/2001:db8:0::1", comment="new")
+    assert await entries() == [("2001:db8:0::1", "new")]
 
 
 async def test_updates_of_a_rule(site: RealNode) -> None:
