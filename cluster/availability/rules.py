@@ -46,7 +46,7 @@ def parse(data: bytes) -> tuple[tuple[Rule, ...], list[str]]:
     parsed = sections.parse(data)
     found, notes = [], [str(note) for note in parsed.notes]
     for section in parsed.sections:
-        if is_group(section) and not section.listed("resources"):
+        if _is_empty_group(section):
             continue
         if invalid := _invalid_key(section):
             notes.append(
@@ -88,6 +88,18 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
     if invalid := _invalid_key(section):
         raise wrong_field(*invalid)
     return sections.replaced(data, type_, name, section, REQUIRED)
+
+
+def without_invalid(data: bytes, name: str) -> bytes:
+    """The file without the rule of this name that `parse` ignores as invalid."""
+    for section in sections.parse(data).sections:
+        if section.name == name and not _is_empty_group(section) and _invalid_key(section):
+            data = sections.replaced(data, section.kind, name, None)
+    return data
+
+
+def _is_empty_group(section: Section) -> bool:
+    return is_group(section) and not section.listed("resources")
 
 
 def without_resource(data: bytes, sid: str) -> bytes:

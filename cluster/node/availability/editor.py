@@ -143,7 +143,8 @@ class Editor:
             if verb == "add" and self._is_defined(name):
                 raise Conflict(f"HA rule '{name}' already defined")
             if old is None and verb == "remove":
-                return []
+                stored = self._files.read(rules.PATH)
+                return [] if (data := rules.without_invalid(stored, name)) == stored else self._with_rules(data)
             if old is None and verb == "change":
                 raise NotFound(f"HA rule '{name}' does not exist")
             if old is not None and type_ not in ("", old.type):

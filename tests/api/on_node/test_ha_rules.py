@@ -44,3 +44,11 @@ async def test_the_default_state_is_returned_but_not_stored(site: RealNode) -> N
     await site.api("POST", "/cluster/ha/resources", sid=101)
     assert "started" not in site.text("ha/resources.cfg")
     assert (await site.api("GET", "/cluster/ha/resources/101"))["state"] == "started"
+
+
+async def test_an_invalid_rule_can_be_deleted(site: RealNode) -> None:
+    kept = "node-affinity: kept\n\tresources vm:100\n"
+    await site.node.write("ha/rules.cfg", f"node-affinity: one\n\tresources vm:100\n\n{kept}\nfuture: two\n\tkey 1\n")
+    for name in ("one", "two"):
+        await site.api("DELETE", f"/cluster/ha/rules/{name}")
+    assert site.text("ha/rules.cfg") == kept
