@@ -48,7 +48,8 @@ class LocateNode(Request[NodeLocation], tag="node.locate"):
 class ForwardCall(Request[ForwardedResponse], tag="node.forward"):
     """Forwards an API call to another member, over TLS pinned to the certificate that it announced.
 
-    `target` is the path and query below /api2/, `credentials` the caller's authentication headers.
+    `target` is the path and query below /api2/, `credentials` the caller's authentication headers. An `optional`
+    call is one whose caller can do without the answer. It has a separate, smaller quota and a short deadline.
     Raises NotFound, PeerError, FingerprintMismatch, Busy."""
 
     node: str
@@ -57,6 +58,7 @@ class ForwardCall(Request[ForwardedResponse], tag="node.forward"):
     credentials: dict[str, Secret]
     content_type: str = ""
     body: bytes = b""
+    optional: bool = False
 
 
 class NodeHistory(Request[list[dict[str, float]]], tag="node.history"):

@@ -28,6 +28,10 @@ DEADLINE_S = 30.0
 ANSWER_BYTES_MAX = 3 << 20
 AT_ONCE_MAX = 24
 AT_ONCE_PER_NODE_MAX = 8
+# Optional calls are counted separately, so that status polls cannot keep out a start or a stop.
+OPTIONAL_DEADLINE_S = 3.0
+OPTIONAL_MAX = 12
+OPTIONAL_PER_NODE_MAX = 4
 HOPS_HEADER = "PVEDisableProxy"  # marks a call that was already forwarded
 
 METHODS = frozenset({"GET", "POST", "PUT", "DELETE"})
@@ -46,8 +50,9 @@ class Forwarding:
         redated: Callable[[dict[str, str], int], dict[str, str]],
     ) -> None:
         self._state, self._announced, self._redated = state, announced, redated
-        self._threads = ThreadPoolExecutor(AT_ONCE_MAX, "forward")
+        self._threads = ThreadPoolExecutor(AT_ONCE_MAX + OPTIONAL_MAX, "forward")
         self._pending: Counter[str] = Counter()
+        self._optional: Counter[str] = Counter()
 
     def locate(self, name: str) -> NodeState:
         """Raises NotFound."""
@@ -89,20 +94,25 @@ class Forwarding:
             announcement.address,
             announcement.port,
             announcement.fingerprint,
-            deadline_s=deadline_s,
+            deadline_s=OPTIONAL_DEADLINE_S if request.optional else deadline_s,
             size_max=ANSWER_BYTES_MAX,
             connect_s=CONNECT_S,
         )
         headers = self._redated(_headers(request), node.clock_apart_s)
         if file is not None:
             headers |= {"Content-Type": request.content_type, "Content-Length": str(file.stat().st_size)}
-        if self._pending[node.name] >= AT_ONCE_PER_NODE_MAX or self._pending.total() >= AT_ONCE_MAX:
-            raise Busy(f"{self._pending[node.name]} requests to node '{node.name}' wait for an answer already.")
-        self._pending[node.name] += 1
+        pending, node_max, total_max = (
+            (self._optional, OPTIONAL_PER_NODE_MAX, OPTIONAL_MAX)
+            if request.optional
+            else (self._pending, AT_ONCE_PER_NODE_MAX, AT_ONCE_MAX)
+        )
+        if pending[node.name] >= node_max or pending.total() >= total_max:
+            raise Busy(f"{pending[node.name]} requests to node '{node.name}' wait for an answer already.")
+        pending[node.name] += 1
         loop = asyncio.get_running_loop()
         path, body = f"/api2/{request.target}", request.body or None if file is None else file.open("rb")
         run = loop.run_in_executor(self._threads, exchange.run, request.http_method, path, headers, body)
-        run.add_done_callback(lambda ended: self._arrived(node.name, ended))
+        run.add_done_callback(lambda ended: _arrived(pending, node.name, ended))
         if isinstance(body, BufferedReader):
             run.add_done_callback(lambda ended: body.close())
         try:
@@ -130,12 +140,13 @@ class Forwarding:
             raise PeerError(Message("node '{node}' has not announced its address yet", node=node.name))
         return announcement
 
-    def _arrived(self, name: str, ended: asyncio.Future[Answer]) -> None:
-        if not ended.cancelled():
-            ended.exception()  # retrieved here, because the caller may be gone
-        self._pending[name] -= 1
-        if not self._pending[name]:
-            del self._pending[name]
+
+def _arrived(pending: Counter[str], name: str, ended: asyncio.Future[Answer]) -> None:
+    if not ended.cancelled():
+        ended.exception()  # retrieved here, because the caller may be gone
+    pending[name] -= 1
+    if not pending[name]:
+        del pending[name]
 
 
 def _headers(request: ForwardCall) -> dict[str, str]:

@@ -7,7 +7,6 @@ said about what there is. Knows no endpoint by name.
 from __future__ import annotations
 
 import asyncio
-import contextlib
 import logging
 import traceback
 from typing import Any
@@ -16,7 +15,7 @@ from django.http import HttpResponse, HttpResponseBase
 from django.utils import translation
 from django.views.decorators.csrf import csrf_exempt
 
-from cluster.errors import Busy, PeerError, QuireError
+from cluster.errors import QuireError
 from datacenter.access import reverse_proxy, tickets
 from datacenter.access.middleware import CSRF_HEADER, is_from_our_page
 from datacenter.api import attachments, envelope, forward, not_implemented, parameters
@@ -103,9 +102,9 @@ async def _answer(request: Any, form: str, endpoint: Endpoint, in_path: dict[str
             return envelope.success(form, await upload, None, endpoint.secret)
         if elsewhere and endpoint.on_node:
             return await forward.to_node(request, form, endpoint, in_path)
-        if elsewhere and endpoint.prefers_node and endpoint.prefers_node(request.GET):
-            with contextlib.suppress(PeerError, Busy):
-                return await forward.to_node(request, form, endpoint, in_path)
+        prefers_node = elsewhere and endpoint.prefers_node and endpoint.prefers_node(request.GET)
+        if prefers_node and (response := await forward.try_node(request, form, endpoint, in_path)) is not None:
+            return response
         wanted = parameters.read(endpoint.parameters, parameters.given(request, in_path))
         if (node := request.GET.get(endpoint.node_parameter)) and await forward.resolve(named := {"node": node}):
             return await forward.to_node(request, form, endpoint, named)

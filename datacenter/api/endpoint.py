@@ -82,7 +82,7 @@ class Endpoint:
     secret: bool = False
     deep: bool = False
     node_parameter: str = ""  # a query parameter that names the node that must respond
-    # Given the query, whether the node in the path knows more. If it cannot be reached, any node responds.
+    # Given the query, whether the node in the path knows more. If it fails or is slow, any node responds.
     prefers_node: Callable[[Mapping[str, str]], bool] | None = None
 
     def match(self, segments: list[str]) -> dict[str, str] | None:

@@ -9,10 +9,11 @@ from __future__ import annotations
 from typing import Any
 from urllib.parse import quote
 
+import msgspec
 from django.http import HttpRequest, HttpResponse
 
 from cluster.control.node_requests import ForwardCall, LocateNode
-from cluster.errors import PeerError
+from cluster.errors import PeerError, QuireError
 from cluster.secret import Secret
 from datacenter import gateway
 from datacenter.access.middleware import CSRF_HEADER
@@ -22,6 +23,7 @@ from datacenter.api.endpoint import Endpoint
 
 HOPS_HEADER = "PVEDisableProxy"
 TIMEOUT_S = 35.0
+OPTIONAL_TIMEOUT_S = 4.0  # just above the daemon's deadline
 
 
 async def resolve(in_path: dict[str, str]) -> bool:
@@ -31,7 +33,27 @@ async def resolve(in_path: dict[str, str]) -> bool:
     return not found["local"]
 
 
-async def to_node(request: HttpRequest, form: str, endpoint: Endpoint, in_path: dict[str, str]) -> HttpResponse:
+async def try_node(request: HttpRequest, form: str, endpoint: Endpoint, in_path: dict[str, str]) -> HttpResponse | None:
+    """The other node's response, or None unless it succeeds promptly."""
+    try:
+        response = await to_node(request, form, endpoint, in_path, optional=True)
+    except QuireError:
+        return None
+    # In the extjs format, a failure has the status 200.
+    is_success = response.status_code == 200 and (form != "extjs" or _is_extjs_success(response.content))
+    return response if is_success else None
+
+
+def _is_extjs_success(body: bytes) -> bool:
+    try:
+        return bool(msgspec.json.decode(body, type=dict[str, Any]).get("success"))
+    except msgspec.DecodeError:
+        return False
+
+
+async def to_node(
+    request: HttpRequest, form: str, endpoint: Endpoint, in_path: dict[str, str], *, optional: bool = False
+) -> HttpResponse:
     """What the other node answers, as it came. Raises QuireError where it cannot be asked."""
     if request.headers.get(HOPS_HEADER):
         raise PeerError(f"node '{in_path['node']}' is not where another node took it to be")
@@ -44,8 +66,9 @@ async def to_node(request: HttpRequest, form: str, endpoint: Endpoint, in_path: 
             credentials=credentials(request),
             content_type=(request.content_type or "") if body else "",
             body=body,
+            optional=optional,
         ),
-        timeout_s=TIMEOUT_S,
+        timeout_s=OPTIONAL_TIMEOUT_S if optional else TIMEOUT_S,
     )
     return envelope.carried(answer, endpoint.secret)
 

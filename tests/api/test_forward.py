@@ -7,7 +7,7 @@ from urllib.parse import quote
 import pytest
 
 from cluster.control.node_requests import ForwardCall
-from cluster.errors import FingerprintMismatch
+from cluster.errors import FingerprintMismatch, Unavailable
 from cluster.secret import Secret
 from datacenter.api import envelope
 from tests.api.conftest import Api, body
@@ -98,5 +98,26 @@ async def test_a_vms_status_comes_from_its_node_if_that_is_online(path: str, api
     path, _, query = path.partition("?")
     values = {"full": 1} if query else {}
     assert (await api.get(path, **values)).status_code != 595
-    node.carried = {**ANSWER, "status": 500, "body": b'{"data":null,"message":"from beta"}'}
-    assert body(await api.get(path, **values))["message"] == "from beta"
+    row = b'{"vmid":100,"status":"running","name":"from beta"}'
+    node.carried = {**ANSWER, "body": b'{"data":%b}' % (b"[%b]" % row if query else row)}
+    assert b"from beta" in (await api.get(path, **values)).content
+    assert node.last(ForwardCall).optional
+
+
+async def test_a_vms_status_is_answered_locally_after_any_failure(api: Api, node: FakeNode) -> None:
+    path = "/nodes/beta/qemu"
+    local = body(await api.get(path, full=1))
+    for failure in ({"status": 401, "body": b""}, {"status": 500}, {"content_type": "text/html"}):
+        node.carried = {**ANSWER, "body": b'{"data":"from beta"}', **failure}
+        response = await api.get(path, full=1)
+        assert response.status_code == 200 and body(response) == local, failure
+    node.refusals[ForwardCall] = Unavailable("no answer in time")
+    assert body(await api.get(path, full=1)) == local
+
+
+@pytest.mark.parametrize("success", [0, 1])
+async def test_a_failure_in_the_extjs_format_is_recognized(success: int, api: Api, node: FakeNode) -> None:
+    node.carried = {**ANSWER, "body": b'{"success":%d,"data":[],"beta":1}' % success}
+    api.form = "extjs"
+    answer = body(await api.get("/nodes/beta/qemu", full=1))
+    assert answer["success"] == 1 and ("beta" in answer) == success

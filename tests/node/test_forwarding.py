@@ -128,3 +128,18 @@ async def test_a_node_that_hangs_has_a_bounded_queue_and_leaving_callers_free_it
             task.cancel()
         await asyncio.gather(*waiting, return_exceptions=True)
     await until(lambda: not to_silent._pending)
+
+
+async def test_optional_calls_have_their_own_quota_and_deadline(monkeypatch: pytest.MonkeyPatch) -> None:
+    with socket.create_server(("127.0.0.1", 0), backlog=32) as silent:
+        to_silent = carrier(said(silent.getsockname()[1], certificate()[1]))
+        monkeypatch.setattr(forwarding, "OPTIONAL_DEADLINE_S", 0.05)
+        polls = [asyncio.create_task(to_silent.carry(to(optional=True))) for _ in range(20)]
+        starts = [asyncio.create_task(to_silent.carry(to())) for _ in range(forwarding.AT_ONCE_PER_NODE_MAX)]
+        errors = await asyncio.gather(*polls, return_exceptions=True)
+        timed_out = [each for each in errors if not isinstance(each, Busy)]
+        assert len(timed_out) == forwarding.OPTIONAL_PER_NODE_MAX and all("0.05" in str(each) for each in timed_out)
+        for task in starts:
+            task.cancel()
+        assert not any(isinstance(each, Busy) for each in await asyncio.gather(*starts, return_exceptions=True))
+    await until(lambda: not to_silent._pending and not to_silent._optional)
