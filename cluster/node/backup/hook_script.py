@@ -30,8 +30,7 @@ class HookScript:
         """Raises a QuireError if the script fails."""
         if not self.path:
             return
-        environment = {name: value for name, value in self.variables.items() if value}
-        environment["PATH"] = os.environ.get("PATH", os.defpath)
+        environment = {**self.variables, "PATH": os.environ.get("PATH", os.defpath)}  # empty ones too, for `set -u`
         try:
             ran = await self.pool.run(self.path, phase, *self.words, timeout_s=PHASE_S, environment=environment)
         except TimedOut:

@@ -84,7 +84,9 @@ class Runs:
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> str:
         """Returns the errors of the guests that failed. Raises a QuireError if the job itself fails."""
         log, waiting, unpruned, failures = RunLog(task), deque(guest_ids), list[str](), list[str]()
-        hook = HookScript(options.script, self._hooks, log, {"STOREID": options.storage, "DUMPDIR": options.dumpdir})
+        hook = HookScript(options.script, self._hooks, log, {"STOREID": options.storage})
+        if options.dumpdir:
+            hook.variables["DUMPDIR"] = options.dumpdir
         try:
             async with self._in_turn(task, options), self._job_phases(hook, options):
                 for number, guest_id in enumerate(guest_ids):

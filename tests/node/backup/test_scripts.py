@@ -157,10 +157,12 @@ async def test_a_guest_that_cannot_be_backed_up_reaches_log_end(office: Office, 
 
 
 async def test_variables_and_log_files(office: Office, tmp_path: Path) -> None:
+    await office.done(guests.ChangeGuest(100, delete=["name"], background=True))
     await office.done((hook := Hook(tmp_path)).request(100, dumpdir=str(tmp_path)))
-    assert hook.call("job-init") == hook.call("job-end") == ("", {"DUMPDIR": str(tmp_path)})
+    assert hook.call("job-init") == hook.call("job-end") == ("", {"DUMPDIR": str(tmp_path), "STOREID": ""})
     variables = hook.call("log-end")[1]
-    assert sorted(variables) == ["DUMPDIR", "HOSTNAME", "LOGFILE", "TARGET", "VMTYPE"]
+    assert sorted(variables) == ["DUMPDIR", "HOSTNAME", "LOGFILE", "STOREID", "TARGET", "VMTYPE"]
+    assert variables["HOSTNAME"] == ""  # a script with `set -u` needs the empty ones too
     latest = (office.daemon.options.state_dir / "log/vzdump/qemu-100.log").read_text()
     assert latest == Path(variables["LOGFILE"]).read_text() and "INFO: Finished Backup of VM 100" in latest
 
