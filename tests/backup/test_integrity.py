@@ -15,6 +15,7 @@ from cluster.backup.archives.directory import DirectoryArchives, version_of
 from cluster.errors import TaskFailed
 from cluster.process.blocking import output
 from cluster.storage import images
+from cluster.storage.backups.damage import damage_of, log_path
 from cluster.storage.definition import Storage
 
 CONFIG = "scsi0: local:100/vm-100-disk-0.qcow2,size=4M\nscsi1: local:100/vm-100-disk-1.raw,backup=0\n"
@@ -215,3 +216,21 @@ def test_a_truncated_container_backup_is_marked_and_refused(tmp_path: Path, comp
     assert dump.archives.list()[0].get("damaged")
     with pytest.raises(TaskFailed, match="The backup is damaged"):
         dump.archives.settings(name)
+
+
+@pytest.mark.parametrize("own", ["", "nas:backup/{name}: "])
+@pytest.mark.parametrize("hook", ["tape: 734.2 MiB written", "734.2 MiB written", "tape: 0.0 MiB written"])
+@pytest.mark.parametrize("is_vm", [False, True])
+def test_a_size_that_a_hook_script_logs_changes_no_verdict(tmp_path: Path, is_vm: bool, own: str, hook: str) -> None:
+    backup = file = tmp_path / "vzdump-lxc-101-2026_01_03-21_00_00.tar.zst"
+    if is_vm:
+        (backup := tmp_path / "vzdump-qemu-100-2026_01_03-21_00_00.disks").mkdir()
+        (backup / "qemu-server.conf").write_text(CONFIG)
+        images.create(file := backup / "scsi0.0.qcow2", "qcow2", 4 << 20)
+    with file.open("ab") as opened:
+        opened.truncate(2 << 20)
+    lines = f"creating vzdump archive '{backup}'", f"{own.format(name=backup.name)}2.0 MiB written", hook
+    log_path(backup).write_text("".join(f"2026-01-03 21:00:00 INFO: {line}\n" for line in lines))
+    assert not damage_of(backup, thorough=False)
+    os.truncate(file, 1 << 20)
+    assert "its size differs" in damage_of(backup, thorough=False)

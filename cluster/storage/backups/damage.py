@@ -18,7 +18,6 @@ from cluster.storage import names
 from cluster.storage.backups import chains, manifest
 
 CONFIG, FIREWALL = "qemu-server.conf", "qemu-server.fw"
-_WRITTEN = re.compile(r"(?m)^\S+ \S+ INFO: (?:\S+: )?([0-9]{1,12}\.[0-9]) MiB written$")
 _INCREMENTAL = re.compile(r"(?m)^\S+ \S+ INFO: ([a-z]+[0-9]+): incremental backup$")
 _TAR_END = bytes(2 * tarfile.BLOCKSIZE)
 
@@ -55,7 +54,7 @@ def check(backup: Path, disks: Collection[str] | None = None, *, thorough: bool 
     found = {key: chains.checked(backup, key, heights[key], listed, thorough=thorough) for key in wanted}
     if listed is None and found and len(found) == len(heights):
         written = sum(layers[-1].stat().st_size for layers in found.values())
-        if (logged := _WRITTEN.findall(log)) and logged[-1] != _mib(written):
+        if (logged := _logged_sizes(backup, log)) and _mib(written) not in logged:
             raise _unlike_log()
     return found
 
@@ -73,7 +72,7 @@ def _check_file(archive: Path, thorough: bool) -> None:
     """Truncation of a compressed stream shows only at its end, so the restore may be the first to notice it."""
     if not (size := archive.stat().st_size) or (thorough and _lacks_tar_end(archive, size)):
         raise manifest.truncated(archive.name)
-    if (logged := _WRITTEN.findall(_log_of(archive))) and float(_mib(size)) < float(logged[-1]):
+    if (logged := _logged_sizes(archive, _log_of(archive))) and float(_mib(size)) < min(map(float, logged)):
         raise _unlike_log()
 
 
@@ -95,6 +94,13 @@ def _log_of(backup: Path) -> str:
     log = log_path(backup)
     text = "" if log.is_symlink() or not os.access(log, os.R_OK) else manifest.read_text(log) or ""
     return text if re.search(rf"(?m)/{re.escape(backup.name)}('$|: \S+ MiB written$)", text) else ""
+
+
+def _logged_sizes(backup: Path, log: str) -> list[str]:
+    """In MiB. Older logs name the backup on that line. A hook script's output may look the same, so any size counts."""
+    return re.findall(
+        rf"(?m)^\S+ \S+ INFO: (?:\S*/{re.escape(backup.name)}: )?([0-9]{{1,12}}\.[0-9]) MiB written$", log
+    )
 
 
 def _mib(size: int) -> str:
