@@ -15,7 +15,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iter
 from weakref import WeakValueDictionary
 
 from cluster.deadline import time_limit
-from cluster.errors import Conflict, QuireError
+from cluster.errors import Changed, Conflict, QuireError
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
@@ -76,6 +76,10 @@ class Operations:
         """Whether an operation that may end soon has locked the guest, or is about to."""
         return bool(self.brief_lock(guest_id)) or (self._queues.is_held(guest_id) and not self._lock_of(guest_id))
 
+    def identity(self, guest_id: int) -> int | None:
+        """Differs for a later guest with the same ID. None unless the guest is on this node."""
+        return self._disks.ownership.store.tree.guests[guest_id].inode if self._files.is_here(guest_id) else None
+
     def _lock_of(self, guest_id: int) -> str:
         return self._files.settings(guest_id).get("lock", "") if self._files.is_here(guest_id) else ""
 
@@ -109,11 +113,14 @@ class Operations:
         subject: str = "",
     ) -> str:
         """Queue `work` on the guest, on those that it `also` locks, and on those that it `reads`. Returns the UPID."""
+        identity = self.identity(guest_id)
 
         async def queued(task: Task) -> None:
             async with self.turn(task, guest_id, *also, reads=reads):
                 async with self.mutex(guest_id):
                     pass  # a short change that was running has ended
+                if identity is not None and self.identity(guest_id) not in (None, identity):
+                    raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
                 await work(task)
 
         return self.tasks.start(type_, subject or str(guest_id), user, queued, guest_id)

@@ -22,11 +22,18 @@ _REQUESTS = (
 
 def with_retry(operations: Operations, kind: type[Request], handler: Handler) -> Handler:
     async def handle(request: Any) -> Any:
-        was_busy = operations.is_busy(request.vmid)  # not by this request's own work
+        identity = operations.identity(request.vmid)
+        was_busy = identity is not None and operations.is_busy(request.vmid)  # not by this request's own work
+
+        def is_same() -> bool:
+            """A script may reuse the ID as soon as a deletion has removed the config."""
+            return operations.identity(request.vmid) == identity
+
         try:
             return await handler(request)
         except (Conflict, InvalidInput, NotFound):  # a guest that is being created has no disks yet
-            if not was_busy or not await wait_briefly(lambda: operations.is_busy(request.vmid)):
+            has_ended = was_busy and await wait_briefly(lambda: is_same() and operations.is_busy(request.vmid))
+            if not has_ended or not is_same():
                 raise
         return await handler(request)
 
