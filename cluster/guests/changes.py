@@ -85,6 +85,12 @@ def change(
     return plan
 
 
+def cancel_deletion(config: GuestConfig, key: str) -> None:
+    """For an operation that puts another disk under `key`: the deletion was requested for the former one."""
+    if key in pending_deletions(config.pending):
+        change(config, {}, revert=[key])
+
+
 def postpone(config: GuestConfig, plan: Plan, key: str) -> None:
     """Make a key pending after its hotplug has failed."""
     before, value = plan.live.pop(key)

@@ -19,7 +19,7 @@ from cluster.control.backup_requests import RestoreBackup, RestoreDisk
 from cluster.errors import Busy, Conflict, InvalidInput, NotFound
 from cluster.formats.bounds import is_whole
 from cluster.guests import adoption, snapshots, unfinished
-from cluster.guests.changes import check_protected
+from cluster.guests.changes import cancel_deletion, check_protected
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.drives import Wish, owner_of, volume_in
 from cluster.guests.keys import Kind, is_drive
@@ -350,6 +350,7 @@ class Restores:
                 unused = volumes[key]
                 if request.replace:
                     unused = dict(snapshots.volumes(config, config.main)).get(key, "")
+                    cancel_deletion(config, key)
                     config.main[key] = plan.config.main[key]
                 if unused:
                     config.main[snapshots.free_unused(config.main)] = unused

@@ -194,6 +194,8 @@ class ContainerPower:
 
     async def _shut_down(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         run = (await self.host.running()).get(guest_id)
+        if run is None:
+            self._check_not_starting(guest_id)
         if run is Run.PAUSED:
             try:
                 await self._resume(guest_id)
@@ -214,9 +216,12 @@ class ContainerPower:
         task.log(f"The container did not shut down within {wait_s:g} s. Stopping it.")
         await self.power_off(guest_id)
 
-    async def power_off(self, guest_id: int) -> None:
+    def _check_not_starting(self, guest_id: int) -> None:
         if guest_id in self._starting:
             raise Conflict(Message("CT {guest_id} is still starting. Try again.", guest_id=guest_id))
+
+    async def power_off(self, guest_id: int) -> None:
+        self._check_not_starting(guest_id)
         if guest_id in await self.host.running():
             await self.host.stop(guest_id)
         if not await self.host.ended(guest_id, GONE_S):

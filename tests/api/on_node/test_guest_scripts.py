@@ -4,6 +4,7 @@ import asyncio
 
 import pytest
 
+from cluster.node.guests import operations
 from tests.api.on_node.conftest import NODE
 from tests.waiting import until
 
@@ -90,6 +91,70 @@ async def test_a_power_action_waits_for_the_one_before_it(site, monkeypatch, fir
     gate = Gate(monkeypatch, site.daemon.guests.hypervisor, held)
     assert await gate.overlap(site, *(("POST", f"{VM}/status/{each}", {}) for each in (first, second))) == "OK"
     assert bool(await status(site)) == is_running
+
+
+@pytest.mark.parametrize("is_new", [False, True])
+async def test_a_stop_fails_if_the_start_before_it_takes_too_long(site, monkeypatch, is_new):
+    monkeypatch.setattr(operations, "BRIEF_S", 0.01)
+    request = ("POST", f"{NODE}/qemu", {"vmid": 100, "memory": 64, "scsi0": "local:0.001", "start": int(is_new)})
+    if not is_new:
+        await site.api(*request[:2], **request[2])
+        request = ("POST", f"{VM}/status/start", {})
+    gate = Gate(monkeypatch, *((site.daemon.volumes, "work") if is_new else (site.daemon.guests.power, "guard")))
+    upid = (await site.call(ROOT, *request)).json()["data"]
+    await until(gate.reached.is_set)
+    results = {await site.failure("POST", f"{VM}/status/{action}") for action in ("stop", "shutdown")}
+    gate.opened.set()
+    assert (await site.daemon.tasks.wait(upid, 100)).status == "OK"
+    assert results == {"VM is locked (create)" if is_new else "VM 100 is still starting. Try again."}
+
+
+async def test_a_vm_can_be_stopped_during_its_post_start_hook(site, monkeypatch):
+    monkeypatch.setattr(operations, "BRIEF_S", 0.01)
+    await site.api("POST", f"{NODE}/qemu", vmid=100, memory=64)
+    gate = Gate(monkeypatch, site.daemon.guests.power.hooks, "_notify")
+    upid = (await site.call(ROOT, "POST", f"{VM}/status/start", {})).json()["data"]
+    await until(gate.reached.is_set)
+    results = {await site.failure("POST", f"{VM}/status/{action}") for action in ("stop", "shutdown", "stop")}
+    gate.opened.set()
+    await site.daemon.tasks.wait(upid, 100)
+    assert results == {"OK"} and await status(site) is None
+
+
+@pytest.mark.parametrize(("kind", "folder", "key"), [("qemu", "qemu-server", "scsi0"), ("lxc", "lxc", "rootfs")])
+async def test_stopping_all_guests_reports_one_that_is_still_starting(site, monkeypatch, kind, folder, key):
+    disk = await site.api("POST", f"{NODE}/storage/local/content", vmid=100, filename="vm-100-disk-0.raw", size="1M")
+    await site.node.write(f"nodes/alpha/{folder}/100.conf", f"{key}: {disk}\nmemory: 64\n")
+    guests = site.daemon.guests
+    gate = Gate(monkeypatch, (guests.power if kind == "qemu" else guests.containers.power).hooks, "before_start")
+    upid = (await site.call(ROOT, "POST", f"{NODE}/{kind}/100/status/start", {})).json()["data"]
+    await until(gate.reached.is_set)
+    result = await site.failure("POST", f"{NODE}/stopall")
+    gate.opened.set()
+    await site.daemon.tasks.wait(upid, 100)
+    assert result != "OK"
+
+
+@pytest.mark.parametrize("is_gone", [False, True])
+async def test_a_repeated_deletion_spares_a_new_guest_with_the_same_id(site, monkeypatch, is_gone):
+    await site.api("POST", f"{NODE}/qemu", vmid=100, scsi0="local:0.001")
+    guests = site.daemon.guests
+    removal = Gate(monkeypatch, guests.files, "commit")
+    cleanup = Gate(monkeypatch, guests.deleted.volumes, "release")
+    upid = (await site.call(ROOT, "DELETE", VM, {})).json()["data"]
+    if is_gone:
+        removal.opened.set()
+    await until((cleanup if is_gone else removal).reached.is_set)
+    repeated = asyncio.create_task(site.call(ROOT, "DELETE", VM, {}))
+    await asyncio.wait([repeated], timeout=0.2)  # a request that waits gives no sign of it
+    removal.opened.set()
+    await until(cleanup.reached.is_set)
+    await site.node.write("nodes/alpha/qemu-server/100.conf", "name: new\n")
+    cleanup.opened.set()
+    await site.daemon.tasks.wait(upid, 100)
+    if own := (await repeated).json()["data"]:
+        await site.daemon.tasks.wait(own, 100)
+    assert guests.files.settings(100) == {"name": "new"}
 
 
 async def test_a_container_starts_after_the_operation_that_holds_it(site, monkeypatch):

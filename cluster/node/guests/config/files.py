@@ -21,6 +21,7 @@ from cluster.network.sdn.address_book import Cause
 from cluster.node.guests.config import trash
 from cluster.node.guests.config.address_changes import ANY, FULL, NOTHING, AddressChanges
 from cluster.node.guests.config.address_changes import Store as Store
+from cluster.node.guests.config.forced_deletions import ForcedDeletions
 from cluster.replica.operations import AnyOperation, Expect, Mkdir, Rename, Write, digest_of
 from cluster.replica.tree import Tree
 from cluster.replication import orphans
@@ -51,6 +52,7 @@ class GuestFiles:
     def __init__(self, node: str, store: Store) -> None:
         self._node, self._store = node, store
         self.addresses = AddressChanges(store)
+        self.forced = ForcedDeletions(store)
         self._listed: dict[int, tuple[bytes, Values]] = {}
         self._ids, self._own_ids = self.cached(self._scan_ids), self.cached(self._scan_own_ids)
         self._adopted = self.cached(self._scan_adopted)
@@ -257,6 +259,7 @@ class GuestFiles:
             result = edit([each.config for each in found])
             changed = [(each, data) for each in found if digest_of(data := render(each.config)) != each.file_digest]
             if changed:
+                forced = {each.guest_id: self.forced.volumes(each.guest_id) for each in found}
                 await self.addresses.commit(
                     [
                         *(Expect(each.path, each.file_digest) for each in found),
@@ -266,6 +269,8 @@ class GuestFiles:
                     {each.guest_id: each.config for each, _ in changed},
                     refuse,
                 )
+                for each, data in changed:
+                    self.forced.note(each.guest_id, forced[each.guest_id], data)
             return result
 
         exhausted = Changed(Message("The guest's config keeps being changed concurrently. Try again."))

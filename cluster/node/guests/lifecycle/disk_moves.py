@@ -12,6 +12,7 @@ from dataclasses import replace
 
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError
 from cluster.guests import boot_order, cloud_init, schema, snapshots, unfinished
+from cluster.guests.changes import cancel_deletion
 from cluster.guests.config import GuestConfig
 from cluster.guests.config_volumes import check_has_disk
 from cluster.guests.drives import is_base, owner_of, volume_in
@@ -203,6 +204,7 @@ class DiskMoves:
                     raise Changed(f"{key} of VM {other} was changed concurrently. The disk was not moved.")
                 value = giving.main.pop(disk)
                 boot_order.remove(giving.main, {disk})
+                cancel_deletion(taking, key)
                 if key.startswith("unused"):
                     taking.main[key] = renamed
                 else:

@@ -164,7 +164,7 @@ class Settings:
 
     async def _doomed(self, found: Found, wanted: Wanted) -> list[str]:
         """The volumes to delete. Raises Unavailable now, because a failed deletion would leave the VM locked."""
-        volumes = [*removal.unused_volumes(found.config, wanted.delete), *_forced(found.config, wanted)]
+        volumes = [*removal.unused_volumes(found.config, wanted.delete), *_forced(found.config, wanted).values()]
         for volume in (each for each in volumes if owner_of(each) == found.guest_id):
             with contextlib.suppress(NotFound):
                 await self._disks.on_storage(storage_of(volume), "list", content="images", guest=found.guest_id)
@@ -195,7 +195,9 @@ class Settings:
             await self._files.change(guest_id, postpone, user)
         # Only now, because the unused entry protects a volume until QEMU has closed it.
         released = removal.released(self._disks.ownership, guest_id, before, self._files.here(guest_id).config)
-        if detached := [*_forced(before, wanted), *released]:
+        if forced := _forced(before, wanted):
+            self._files.forced.note(guest_id, self._files.forced.volumes(guest_id) | forced)
+        if detached := [*forced.values(), *released]:
             drop = partial(removal.drop_unused, self._disks.ownership, guest_id, detached)
             await self._files.change(guest_id, drop, user)
         return sorted([*plan.pending, *refused])
@@ -240,6 +242,6 @@ class Settings:
         await self._files.change(guest_id, note, task.user)
 
 
-def _forced(config: GuestConfig, wanted: Wanted) -> list[str]:
-    """The attached disks that are deleted instead of kept as unused disks."""
-    return [volume for key, volume in snapshots.volumes(config, config.main) if key in wanted.forced]
+def _forced(config: GuestConfig, wanted: Wanted) -> dict[str, str]:
+    """The attached disks that are deleted instead of kept as unused disks, by key."""
+    return {key: volume for key, volume in snapshots.volumes(config, config.main) if key in wanted.forced}

@@ -79,6 +79,7 @@ class PowerControl:
         self.devices = HostDevices(files, hypervisor, folder)
         self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
         self._starting: set[int] = set()
+        self._launching: set[int] = set()  # those of them that have not yet reached the `post-start` hook
         self.firmware = FirmwareState(files, hypervisor, disks, self._starting.__contains__)
         self._ended: dict[int, list[asyncio.Future[None]]] = {}
         self._actions: dict[object, tuple[int, str]] = {}  # the guest and type of each running task, oldest first
@@ -111,6 +112,7 @@ class PowerControl:
         self._files.here(guest_id)
 
         async def work(task: Task) -> None:
+            await self._run_to_end(guest_id)
             async with self.hooks.stopping(task, guest_id):
                 await self.power_off(guest_id)
                 await self.devices.release_stopped(guest_id)
@@ -186,12 +188,14 @@ class PowerControl:
         if guest_id in self._starting:
             raise TaskFailed(Message("VM {guest_id} already running", guest_id=guest_id))
         self._starting.add(guest_id)
+        self._launching.add(guest_id)
         try:
             has_hook = "hookscript" in self._files.settings(guest_id)  # which may change the VM itself
             async with contextlib.nullcontext() if has_hook else self._operations.mutex(guest_id):
                 await self._power_on(task, guest_id, memory, paused, despite, options)
         finally:
             self._starting.remove(guest_id)
+            self._launching.discard(guest_id)
 
     def make_folder(self, guest_id: int) -> Path:
         folder = self._folder / str(guest_id)
@@ -211,11 +215,13 @@ class PowerControl:
 
         await self.firmware.save(guest_id, before_start=True)  # pending changes may replace the volumes or the UUID
 
+        doomed: list[str] = []
+
         def begin(config: GuestConfig) -> None:
             snapshots.check_unlocked(config, despite)
             if config.main.get("template") == "1":
                 raise Conflict(Message("you can't start a vm if it's a template"))
-            before = config.copy()
+            before, doomed[:] = config.copy(), self._files.forced.volumes(guest_id).values()
             changes.apply_pending(config)
             removal.release(self._disks.ownership, guest_id, before, config)
             record(config)
@@ -237,7 +243,7 @@ class PowerControl:
         async with self._operations.mutex(guest_id):
             before = self._files.here(guest_id).config
             await self._rule.begin(task, guest_id, begin, record)
-            await self._delete_forced(task, guest_id, before)
+            await self._delete_forced(task, guest_id, before, doomed)
         if abilities.problem:
             raise TaskFailed(abilities.problem)
         async with self.hooks.starting(task, guest_id), self._operations.mutex(guest_id):
@@ -249,17 +255,19 @@ class PowerControl:
                 await self._launch(
                     task, guest_id, config, node, memory=memory, paused=paused, timeout_s=options.timeout_s
                 )
+            self._launching.discard(guest_id)
         needs_kvm = is_true(config.main.get("kvm"), True) and not memory and not adoption.is_adopted(config)
         if needs_kvm and not abilities.kvm and not abilities.expects_emulation:
             task.warn(f"KVM is not available on {self._files.node}. Run pvecm check there, then reboot the VM.")
 
-    async def _delete_forced(self, task: Task, guest_id: int, before: GuestConfig) -> None:
+    async def _delete_forced(self, task: Task, guest_id: int, before: GuestConfig, doomed: list[str]) -> None:
         """A pending deletion has left these volumes as unused disks, which they remain after a failure."""
         forced, now = forced_deletions(before.pending), self._files.here(guest_id).config
         unused = removal.unused_volumes(now, now.main)
-        if volumes := [
-            each for key, each in snapshots.volumes(before, before.main) if key in forced and each in unused
-        ]:
+        detached = [each for key, each in snapshots.volumes(before, before.main) if key in forced and each in unused]
+        for volume in (each for each in detached if each not in doomed):
+            task.log(f"{volume} is kept as an unused disk: the deletion may have been requested for another volume.")
+        if volumes := [each for each in detached if each in doomed]:
             try:
                 changes.check_removable(now, volumes[0])
                 async with self._operations.locked(task, guest_id, images=volumes):
@@ -283,6 +291,7 @@ class PowerControl:
                 for volume in filter(on_pool, opened_volumes(config)):
                     await self._disks.for_vm(volume)
                 await self.hibernation.leave(task, guest_id)
+            self._launching.discard(guest_id)
 
     async def _launch(
         self, task: Task, guest_id: int, config: GuestConfig, node: Node, *, memory: str, paused: bool, timeout_s: int
@@ -326,9 +335,19 @@ class PowerControl:
         """Whether the VM is running or being started."""
         return guest_id in self._starting or guest_id in await self._hypervisor.running()
 
+    async def _run_to_end(self, guest_id: int) -> Run | None:
+        """None for a stopped VM. Raises a QuireError if it is about to run, so that no stop reports a false success."""
+        is_launching, is_new = guest_id in self._launching, self._operations.brief_lock(guest_id) == "create"
+        run = (await self._hypervisor.running()).get(guest_id)
+        if run is None and is_new:
+            snapshots.check_unlocked(self._files.here(guest_id).config)
+        if run is None and (is_launching or guest_id in self._launching):
+            raise Conflict(Message("VM {guest_id} is still starting. Try again.", guest_id=guest_id))
+        return run
+
     async def soft_off(self, task: Task, guest_id: int, wait_s: float, force: bool) -> None:
         """A stopped VM is no error."""
-        if (run := (await self._hypervisor.running()).get(guest_id)) is None:
+        if (run := await self._run_to_end(guest_id)) is None:
             task.log(f"VM {guest_id} is not running.")
             return
         async with self.hooks.stopping(task, guest_id):
