@@ -14,7 +14,6 @@ import pytest
 from cluster.errors import TaskFailed
 from cluster.guests.config import parse
 from cluster.guests.source import Source
-from cluster.node.guests.runtime import cloud_init
 from cluster.node.guests.runtime.ballooning import Ballooning
 from cluster.node.guests.runtime.tagged_nics import restore_paused
 from cluster.node.guests.status.details import VmDetails
@@ -270,7 +269,7 @@ async def test_a_qcow2_cloud_init_drive_is_written_at_the_start_and_while_the_vm
 
     assert b"CD001\x01" in content() and b"first" in content()
     await host.set(name="second")
-    await cloud_init.renew(host.office.files, host.office.disks, 100, "root@pam")
+    await host.office.power.cloud_init.renew(100, "root@pam")
     assert b"second" in content()
 
 
