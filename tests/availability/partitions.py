@@ -118,7 +118,7 @@ class PartitionScenario(FaultScenario):
             config = daemon.files.tree.read(path := conf_path(daemon.machine.name, sid))
             if config is None or sid in daemon.busy:
                 return
-            found = Found(guest_of(sid), daemon.machine.name, Kind.MACHINE, path, parse(config), "")
+            found = Found(guest_of(sid), daemon.machine.name, Kind.MACHINE, path, parse(config), "", "")
             uncommitted = StoreQuorum(daemon.process, None, None, None).uncommitted()
             in_doubt = any(start_rule.puts_in_doubt(each, found) for each in uncommitted)
             guest = without_quorum.Guest(found.config, has_ha=False, has_replica=False, is_in_doubt=in_doubt)

@@ -34,7 +34,7 @@ async def test_the_api_creates_a_vm_for_a_pools_administrator(node: Alone) -> No
     assert (await created(node, 100))["name"] == "mine" and members(node) == "100"
 
 
-@pytest.mark.parametrize(("pool", "status"), [("other", 403), ("lab/missing", 500)])
+@pytest.mark.parametrize(("pool", "status"), [("other", 403), ("lab/missing", 403)])
 async def test_the_api_creates_nothing_if_the_pool_is_refused(node: Alone, pool: str, status: int) -> None:
     bob = await bob_with(node, "/vms:bob@pve:PVEVMAdmin", "/pool/lab:bob@pve:PVEPoolAdmin")
     assert await post(bob, "qemu", vmid=100, pool=pool) == status

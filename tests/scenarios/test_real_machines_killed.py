@@ -69,7 +69,7 @@ def test_guests_run_on_nothing_stays_locked_and_each_outcome_is_told(host: Visit
     for what, outcome in told.items():
         assert done[what] == (outcome == "OK") or "No cleanup was needed" in outcome, told
         assert "unexpected" not in outcome, told
-    owners = {row["vmid"] for row in alpha.get("/nodes/alpha/storage/local/content", content="images")}
+    owners = {row["vmid"] for row in alpha.get("/nodes/alpha/storage/local/content", content="images", references=1)}
     assert owners == there | {row["vmid"] for row in alpha.get("/nodes/alpha/deleted-guests")}
     assert libvirt.machines(lab, "alpha") == running
     assert kept.ask() == copied.ask() == ("mine", 1)

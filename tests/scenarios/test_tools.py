@@ -161,7 +161,7 @@ def test_replication_jobs_and_ha_rules_are_listed_as_in_proxmox_ve(sh):
     sh("pvesr enable 600-0")
     sh("pvesr update 600-0 --rate 5")
     sh("pvesr update 600-0 --rate '' --delete disable")
-    assert '"comment": "nightly"' in (job := sh("pvesr read 600-0")) and '"rate"' not in job
+    assert '"comment" : "nightly"' in (job := sh("pvesr read 600-0")) and '"rate"' not in job
     assert sh("pvesr status --guest 600").splitlines()[1].split()[:3] == ["600-0", "Yes", "local/beta"]
     assert sh("pvesr run --id 600-0 --verbose") == sh("pvesr log 600-0") != ""
     assert json.loads(sh("pvesr status --output json"))[0]["last_sync"] and sh("pvesr run") == ""

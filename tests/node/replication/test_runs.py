@@ -170,8 +170,8 @@ async def test_failures_in_a_row_are_tried_ever_later_and_are_an_alert(hall: Cop
 async def test_a_job_needs_another_node_of_the_cluster_that_has_no_copy_yet(hall: CopyHall) -> None:
     await hall.alpha.make(runs=False)
     await hall.add()
-    for target in ("alpha", "beta", "delta"):
-        with pytest.raises(InvalidInput) as refused:
+    for target, error in (("alpha", InvalidInput), ("beta", InvalidInput), ("delta", Conflict)):
+        with pytest.raises(error) as refused:
             await hall.add(target, "100-1")
         assert [*refused.value.fields] == ["target"]
     with pytest.raises(Conflict, match="already exists"):
