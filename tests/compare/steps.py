@@ -13,6 +13,7 @@ from tests.compare.state import BACKUPS, USERS, newest_backup
 
 # The share of steps, or of values, of each kind.
 INVALID, RESTRICTED, AS_JSON, AS_COMMAND, TWICE, EXISTING = 0.1, 0.15, 0.25, 0.05, 0.25, 0.8
+WITH_LIST = 0.25
 
 
 @dataclass(frozen=True)
@@ -115,6 +116,9 @@ class Generator:
         others = [each for each in names if each not in needed]
         others = [each for each in others if prefix or areas.may_give(self._area, self._method, each)]
         others = [each for each in others if not each.endswith("digest") or self._chance(0.1)]  # always a wrong one
+        lists = [each for each in others if str(schema[each].get("format")).endswith("-list")]
+        if lists and self._chance(WITH_LIST):  # lists have many spellings
+            needed.append(others.pop(others.index(self._random.choice(lists))))
         count = self._random.choice((1, 1, 2) if self._method.startswith("PUT") and not prefix else (0, 1, 1, 2, 3))
         return needed + self._random.sample(others, min(count, len(others)))
 
@@ -144,11 +148,11 @@ class Generator:
                 [self._existing([self._indexed(each) for each in self._names or ["none"]]) for _ in range(2)]
             )
         if format_.endswith("-list"):
-            return self._list([self._single(name, format_.removesuffix("-list"), {}) for _ in range(2)], "." in name)
+            return self._list([self._single(name, format_.removesuffix("-list"), {}) for _ in range(4)], "." in name)
         return self._single(name, format_, schema)
 
     def _list(self, items, is_property=False):
-        items = list(dict.fromkeys(map(str, items[: self._random.randint(1, 2)])))
+        items = list(dict.fromkeys(map(str, items)))[: self._random.choice((1, 2, 2))]
         separator = ";" if is_property else self._random.choice((",", ",", ";", " ", None, None))
         return items if separator is None else separator.join(items)
 
