@@ -9,10 +9,19 @@ from tests.cli.shell import Shell
 from tests.node.alone import alone
 
 LISTS = {
-    "tags", "nameserver", "searchdomain", "mailto", "targetstorage", "target-storage",
-    "registered-tags", "monhost", "content-dirs",
-    "user_classes", "group_classes", "pci-class-blacklist",
-}  # fmt: skip
+    "tags",
+    "nameserver",
+    "searchdomain",
+    "mailto",
+    "targetstorage",
+    "target-storage",
+    "registered-tags",
+    "monhost",
+    "content-dirs",
+    "user_classes",
+    "group_classes",
+    "pci-class-blacklist",
+}
 
 
 @pytest.mark.parametrize("name", sorted(LISTS))

@@ -43,8 +43,10 @@ def _firewall(owner, **given):
     )
 
 
-_OF_DIRECTORY = r"content.*|nodes|disable|shared|format|prune-backups|max-protected-backups|preallocation|create-.*"
-_OF_DIRECTORY += r"|is_mountpoint|delete|digest|server|enabled|storage|target|type"
+_OF_DIRECTORY = (
+    r"content.*|nodes|disable|shared|format|prune-backups|max-protected-backups|preallocation|create-.*"
+    r"|is_mountpoint|delete|digest|server|enabled|storage|target|type"
+)
 
 
 @dataclass(frozen=True)
@@ -131,8 +133,10 @@ AREAS = {
 }
 
 # These need other hardware or servers, or would stop the node, lock the test out, or wait for minutes.
-_NEVER = r"/rrd|websocket|proxy$|/log$|mtunnel|remote_migrate|/sync$|/ha/resources/{sid}/|schedule_now|[^T] .*/tfa/"
-_NEVER += r"|POST .*/migrate$|/bulk-action/guest/migrate"
+_NEVER = (
+    r"/rrd|websocket|proxy$|/log$|mtunnel|remote_migrate|/sync$|/ha/resources/{sid}/|schedule_now|[^T] .*/tfa/"
+    r"|POST .*/migrate$|/bulk-action/guest/migrate"
+)
 _NEVER_GIVEN = (
     r"PUT /cluster/firewall/options enable|.* (check-connection|verify-certificate|live-restore|stdout|bwlimit|ionice)"
     r"|.*/qemu\S* (start|archive)|.*/lxc (restore|start)|.*/access/domains\S* tfa|.*/vzdump (dumpdir|tmpdir|lockwait)"

@@ -47,8 +47,18 @@ _IDENTITIES = (
     "userid",
     "tokenid",
     "groupid",
+    "roleid",
+    "poolid",
+    "realm",
+    "storage",
+    "rule",
+    "subnet",
+    "vnet",
+    "zone",
+    "macro",
+    "group",
+    "severity",
 )
-_IDENTITIES += ("roleid", "poolid", "realm", "storage", "rule", "subnet", "vnet", "zone", "macro", "group", "severity")
 
 
 def masked(text):

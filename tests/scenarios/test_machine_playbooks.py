@@ -117,10 +117,12 @@ def test_a_playbook_sets_and_changes_the_lists_of_a_vm(ansible: Ansible) -> None
 def test_a_playbook_sets_and_changes_the_lists_of_a_container(ansible: Ansible) -> None:
     def lists(tag, feature, order, size, device):
         return {
-            "tags": ["web", tag], "features": ["nesting=1", feature], "startup": [order, "up=2"],
+            "tags": ["web", tag],
+            "features": ["nesting=1", feature],
+            "startup": [order, "up=2"],
             "mount_volumes": [{"id": "mp0", "storage": "local", "size": size, "mountpoint": "/data"}],
             "mount_devices": [{"id": "dev0", "path": device}],
-        }  # fmt: skip
+        }
 
     def run_twice(**given):
         return changed(*(ansible.run("proxmox", vmid=301, node="alpha", hostname="ct", **given) for _ in range(2)))

@@ -64,9 +64,15 @@ def of_storages(node: NodeState, defined: Iterable[Storage]) -> Iterator[Point]:
         if (state := node.storage(storage.name)) and state.active:
             tags = {"object": "storages", "nodename": node.name, "host": storage.name, "type": storage.kind}
             fields: Fields = {
-                "total": state.total, "used": state.used, "avail": state.available, "active": 1, "enabled": 1,
-                "shared": int(storage.shared), "type": storage.kind, "content": ",".join(sorted(storage.content)),
-            }  # fmt: skip
+                "total": state.total,
+                "used": state.used,
+                "avail": state.available,
+                "active": 1,
+                "enabled": 1,
+                "shared": int(storage.shared),
+                "type": storage.kind,
+                "content": ",".join(sorted(storage.content)),
+            }
             yield Point(f"storages.{node.name}.{storage.name}", tags, fields)
 
 
