@@ -130,6 +130,11 @@ AREAS = {
     "options": Area(
         rf" /cluster/(options|nextid)| {N}/config|GET (/version|/cluster|/nodes|{N}|{N}/version)$", often="^PUT"
     ),
+    "node": Area(
+        rf" {N}/dns|GET ({N}/(capabilities|hosts|time|status|subscription)|{CT}/interfaces|/access/ticket)"
+        r"|GET /cluster/(status|ha/status|config($|/(apiversion|nodes|totem)))",
+        (_CT,),
+    ),
 }
 
 # These need other hardware or servers, or would stop the node, lock the test out, or wait for minutes.

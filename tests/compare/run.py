@@ -1,4 +1,4 @@
-"""Runs one sequence on both nodes."""
+"""Records a sequence on Proxmox VE, and replays it on Quire."""
 
 import random
 from collections import Counter
@@ -6,13 +6,23 @@ from dataclasses import dataclass, field
 
 from tests.compare import judge, state
 from tests.compare.areas import AREAS
-from tests.compare.steps import Generator
+from tests.compare.nodes import Result
+from tests.compare.steps import Generator, Step
 
 LENGTH = 40
 
 
 @dataclass
-class Sequence:
+class Recorded:
+    """What Proxmox VE answered to a step, and its state afterwards, unless the step only reads."""
+
+    step: Step
+    result: Result
+    after: state.State | None
+
+
+@dataclass
+class Outcome:
     """`differences` holds the number of the step, the difference, and the values behind it."""
 
     area: str
@@ -22,24 +32,36 @@ class Sequence:
     differences: list = field(default_factory=list)
 
 
-def run(theirs, ours, schema, baseline, area, seed):
+def record(theirs, schema, setup, area, seed):
+    state.reset(theirs, setup)
+    generator = Generator(random.Random(f"{area} {seed}"), AREAS[area], *schema)
+    now, recording = state.State(setup.files, [], []), []
+    for number in range(LENGTH):
+        _add_files(theirs, area, number)
+        step = generator.next(now)
+        result = step.run(theirs)
+        after = None if step.verb == "GET" else state.read(theirs)
+        recording.append(Recorded(step, result, after))
+        if after:
+            now = state.settled(after)
+            state.write(theirs, now.files, after.files)
+    return recording
+
+
+def replay(ours, recording, setup, area, seed):
     """After a difference in a file, Quire gets Proxmox VE's version, so that the difference has no sequels.
 
     That is not possible for volumes and running guests, so such a difference ends the sequence."""
-    for node in (theirs, ours):
-        state.reset(node, baseline)
-    sequence = Sequence(area, seed)
-    generator = Generator(random.Random(f"{area} {seed}"), AREAS[area], *schema)
-    expected = actual = state.State(baseline, [], [])
-    for number in range(LENGTH):
-        if number == len(AREAS[area].setup):
-            for node in (theirs, ours):
-                state.write(node, dict(AREAS[area].files), {})
-        step = generator.next(expected)
-        one, other = step.run(theirs), step.run(ours)
+    state.reset(ours, setup)
+    outcome = Outcome(area, seed)
+    expected = actual = state.State(setup.files, [], [])
+    for number, recorded in enumerate(recording):
+        _add_files(ours, area, number)
+        step, one = recorded.step, recorded.result
+        other = step.run(ours)
         found, has_diverged = list(judge.in_results(one, other, step)), False
-        if step.verb != "GET":
-            before, expected, actual = (expected, actual), state.read(theirs), state.read(ours)
+        if recorded.after:
+            before, expected, actual = (expected, actual), recorded.after, state.read(ours)
             if one.succeeded == other.succeeded:
                 found += judge.in_files(expected.files, actual.files)
                 found += judge.in_lines("volumes", _changes(before[0], expected), _changes(before[1], actual))
@@ -49,14 +71,18 @@ def run(theirs, ours, schema, baseline, area, seed):
             has_diverged |= one.succeeded != other.succeeded and (
                 "/status/" in step.method or _volumes(expected) != _volumes(actual)
             )
-            state.finish_removals(theirs, expected)
-            state.write(ours, expected.files, actual.files)
-        sequence.steps.append(f"{step} -> {one.task or one.status}")
-        sequence.methods.append(step.method)
-        sequence.differences += [(number, f"{step.name}: {text}", values) for text, values in dict(found).items()]
+            state.write(ours, state.settled(expected).files, actual.files)
+        outcome.steps.append(f"{step} -> {one.task or one.status}")
+        outcome.methods.append(step.method)
+        outcome.differences += [(number, f"{step.name}: {text}", values) for text, values in dict(found).items()]
         if has_diverged:
             break
-    return sequence
+    return outcome
+
+
+def _add_files(node, area, number):
+    if number == len(AREAS[area].setup):
+        state.write(node, dict(AREAS[area].files), {})
 
 
 def _volumes(found):

@@ -1,9 +1,8 @@
 """What a node stores: reading it after each change, preparing it, and resetting it between sequences."""
 
-import base64
 import re
 import shlex
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 
 from tests.compare.nodes import NODE, Broken
 
@@ -30,6 +29,15 @@ echo "$*" "$VMTYPE" "$STOREID" "$DUMPDIR" "${{TARGET:+target}}" "${{LOGFILE:+log
 """
 BACKUPS = ("newest-qemu", "newest-lxc")  # in a step, these stand for a backup, whose name differs between the nodes
 HOOKS = ("hook", "fail-job-start", "fail-backup-start", "fail-backup-end", "fail-log-end", "fail-job-end")
+
+
+@dataclass
+class Setup:
+    """What every sequence begins with: a container template as tar.gz in Base64, the DNS settings, and the files."""
+
+    template: str
+    dns: dict
+    files: dict[str, str]
 
 
 @dataclass
@@ -70,12 +78,12 @@ def write(node, files, now):
         node.shell.output(re.sub(rf"\b{NODE}\b", node.name, "\n".join(script)))
 
 
-def finish_removals(node, now):
+def settled(state):
     """Proxmox VE only marks a deleted replication job, and its scheduler removes the job later."""
-    if "\tremove_job " in (text := now.files.get("replication.cfg", "")):
-        kept = "".join(each for each in re.split(r"(?m)^(?=\S)", text) if "\tremove_job " not in each)
-        write(node, {"replication.cfg": kept}, {})
-        now.files["replication.cfg"] = kept
+    if "\tremove_job " not in (text := state.files.get("replication.cfg", "")):
+        return state
+    kept = "".join(each for each in re.split(r"(?m)^(?=\S)", text) if "\tremove_job " not in each)
+    return replace(state, files=state.files | {"replication.cfg": kept})
 
 
 def newest_backup(node, placeholder):
@@ -93,7 +101,7 @@ def refuse_guests(node, root="/etc/pve"):
 
 
 def prepare(node, template):
-    """Add the storages, their content, and the restricted users. `template` is a container template in tar.gz."""
+    """Add the storages, their content, and the restricted users."""
     folders = " ".join(f"{each}/images {each}/dump" for each in STORAGES)
     node.shell.output(
         f"mkdir -p {HOME}; cd {HOME}; mkdir -p {folders} one/snippets one/import one/template/iso one/template/cache\n"
@@ -102,9 +110,8 @@ def prepare(node, template):
         f"for name in {' '.join(HOOKS)}; do printf %s {shlex.quote(HOOK)} >one/snippets/$name.sh; done\n"
         "chmod +x one/snippets/*.sh"
     )
-    encoded = base64.b64encode(template).decode()
-    for start in range(0, len(encoded), 100_000):  # the limit of one argument is 128 KiB
-        node.shell.output(f"printf %s {encoded[start : start + 100_000]} >>{HOME}/template.base64")
+    for start in range(0, len(template), 100_000):  # the limit of one argument is 128 KiB
+        node.shell.output(f"printf %s {template[start : start + 100_000]} >>{HOME}/template.base64")
     node.shell.output(f"base64 -d {HOME}/template.base64 >{HOME}/one/template/cache/small.tar.gz")
     storages = "".join(f"dir: {each}\n\tpath {HOME}/{each}\n\tcontent {CONTENT}\n\n" for each in STORAGES)
     local = "dir: local\n\tdisable\n\tpath /var/lib/vz\n\tcontent backup,iso\n\n"
@@ -118,9 +125,9 @@ def prepare(node, template):
             node.must("PUT", "/access/acl", path=path, users=user, roles=role)
 
 
-def reset(node, files):
-    """Delete all guests and volumes, and return to `files`."""
-    now = read(node)
+def reset(node, setup):
+    """Delete all guests and volumes, and return to the setup."""
+    files, now = setup.files, read(node)
     if now.guests():  # a lock or a script could keep a guest running
         unprotected = {
             path: re.sub(r"(?m)^(lock|protection|hookscript): .*\n", "", text)
@@ -136,6 +143,7 @@ def reset(node, files):
     for entry in node.call("GET", f"/nodes/{NODE}/deleted-guests", {}).data or ():  # Quire's trash
         node.call("DELETE", f"/nodes/{NODE}/deleted-guests/{entry['vmid']}", {})
     write(node, files, read(node).files)
+    node.must("PUT", f"/nodes/{NODE}/dns", **setup.dns)
     node.shell.output(
         f"cd {HOME}; chattr -i */images/*/base-* 2>/dev/null || true; find */images */dump -mindepth 1 -delete"
     )

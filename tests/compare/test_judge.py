@@ -6,8 +6,10 @@ import re
 import pytest
 
 from tests.compare import judge, report, state
+from tests.compare.archive import Archive
 from tests.compare.areas import Area
 from tests.compare.nodes import Broken, Result, Shell
+from tests.compare.run import Outcome, Recorded
 from tests.compare.steps import Generator, Step
 
 CONFIG = "nodes/alpha/qemu-server/100.conf"
@@ -75,11 +77,24 @@ def test_a_seed_gives_the_same_steps_in_every_form():
 
 def test_only_an_unlisted_difference_fails_the_run(capsys):
     def run(difference):
-        return [{"area": "a", "seed": 1, "steps": ["s"], "methods": ["m"], "differences": [[0, difference, ""]]}]
+        return [Outcome("a", 1, ["s"], ["m"], [[0, difference, ""]])]
 
     assert report.show(run("PUT /x: fails with 400, not 500")) == 0
     assert report.show(run("PUT /x: fails with 400, not 500, for does not exist")) == 1
     assert "step 1 of a 1: s" in capsys.readouterr().out
+
+
+def test_a_new_recording_is_read_back_and_discards_the_last_outcome(tmp_path):
+    archive, sequences = Archive(tmp_path), [("a", 1), ("a", 2)]
+    recording = [
+        Recorded(Step("GET /x", {"tags": ["a", 1]}), Result(200, {"a": "1"}), None),
+        Recorded(Step("PUT /x", {}, form="json"), Result(200, task="OK"), state.State({CONFIG: "a: b"}, ["v"], [])),
+    ]
+    archive.save_outcome(outcome := Outcome("a", 1))
+    assert archive.outcomes(sequences) == [outcome]
+    archive.save_recording("a", 1, recording)
+    assert (archive.recorded(sequences), archive.outcomes(sequences)) == ([("a", 1)], [])
+    assert archive.recording("a", 1) == recording
 
 
 def test_other_volume_names_are_accepted_only_for_a_restore_over_a_guest():
