@@ -53,6 +53,11 @@ def read_options(given: Mapping[str, str], defaults: str) -> SyncOptions:
     return SyncOptions(scope, frozenset(remove), is_true(values.get("enable-new", "1")))
 
 
+def read_defaults(text: str) -> SyncOptions:
+    """The options of a sync that sets none, with both scopes if the realm names none. Raises InvalidInput."""
+    return read_options({} if "scope=" in text else {"scope": "both"}, text)
+
+
 def are_defaults(text: str) -> bool:
     """Whether the text is valid as a realm's `sync-defaults-options`."""
     try:

@@ -14,7 +14,7 @@ from cluster.errors import NotFound
 from cluster.formats import sections
 from datacenter import gateway
 from datacenter.api import internal_call
-from datacenter.permissions.sync_jobs import MAY_SYNC, OPTIONS, SCHEDULE, sync_parameters
+from datacenter.permissions.sync_jobs import MAY_SYNC, OPTIONS, SCHEDULE, load_options, sync_parameters
 from datacenter.sheets.actions import Action, ApiCall, Button, Dialog, Guard
 from datacenter.sheets.fields import INLINE, Field, Values
 from datacenter.sheets.privileges import Privileges
@@ -168,7 +168,7 @@ REALMS = TableView(
             "sync", _("Sync"), ApiCall("POST", f"{_ONE}/sync", convert=sync_parameters), _SYNC,
             ("realm",), title=_("Sync users and groups"), applies=lambda row: row["type"] in ("ldap", "ad"),
             guard=MAY_SYNC,
-            dialog=Dialog(intro=_("The realm name is appended to synced group names.")),
+            dialog=Dialog(intro=_("The realm name is appended to synced group names."), load=load_options),
         ),
         *(_edit(kind) for kind in _FIELDS),
         SCHEDULE,

@@ -2,10 +2,15 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from typing import Any
+from urllib.parse import parse_qsl, urlencode
 
 from django.utils.translation import gettext_noop as _
 
+from cluster.access import realm_sync
+from cluster.errors import Forbidden, InvalidInput, NotFound
+from cluster.formats.sections import is_true
 from datacenter.api import internal_call
 from datacenter.api.access.realm_sync_jobs import ALL, ONE
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog, Guard
@@ -14,15 +19,17 @@ from datacenter.sheets.privileges import Privileges
 from datacenter.sheets.tables import Column, TableView
 
 SCOPES = {"both": _("Users and groups"), "users": _("Users"), "groups": _("Groups")}
+_INHERITED = "inherited"  # the options that the dialog opened with, where they came from the realm
 OPTIONS = (
     Field("scope", _("Scope"), "choice", choices=tuple(SCOPES.items())),
-    Field("enable-new", _("Enable new users"), "check", value=True),
+    Field("enable-new", _("Enable new users"), "check"),
     Field(
         "remove-vanished",
         _("Remove when deleted from the directory"),
         "multiple",
         choices=(("entry", _("Users and groups")), ("acl", _("Permissions")), ("properties", _("User properties"))),
     ),
+    Field(_INHERITED, "", "hidden"),
 )
 _TIMES = (("hourly", _("Every hour")), ("daily", _("Daily at midnight")))
 _FIELDS = (
@@ -41,8 +48,32 @@ def _may_sync(privs: Privileges, row: Values) -> bool:
 MAY_SYNC = Guard(_may_sync, _("Requires Realm.AllocateUser on the realm and User.Modify on /access/groups."))
 
 
+async def load_options(request: Any, row: Values) -> Values:
+    """The options that a sync uses: those of the job, if the row is one, and otherwise the realm's defaults."""
+    try:
+        realm = await internal_call.ask(request, "GET", "/access/domains/{realm}", {"realm": row["realm"]})
+        defaults = realm_sync.read_defaults(realm.get("sync-defaults-options", ""))
+    except (Forbidden, NotFound, InvalidInput):  # unchanged options are not sent, so the defaults still apply
+        defaults = realm_sync.read_defaults("")
+    of_realm = {"enable-new": str(int(defaults.enable_new)), "remove-vanished": _joined(defaults.remove)}
+    shown = {"scope": defaults.scope, **of_realm, **row}
+    return {
+        "scope": shown["scope"],
+        "enable-new": is_true(str(shown["enable-new"])),
+        "remove-vanished": shown["remove-vanished"].split(";"),
+        _INHERITED: urlencode({name: value for name, value in of_realm.items() if name not in row}),
+    }
+
+
 def sync_parameters(values: dict[str, Any]) -> dict[str, Any]:
-    return {**values, "remove-vanished": values["remove-vanished"].replace(",", ";") or "none"}
+    """Omits each inherited option that the user did not change, so that it keeps following the realm."""
+    given = {**values, "remove-vanished": _joined(values["remove-vanished"].split(","))}
+    inherited = parse_qsl(given.pop(_INHERITED))
+    return {name: value for name, value in given.items() if (name, value) not in inherited}
+
+
+def _joined(removed: Iterable[str]) -> str:
+    return ";".join(sorted(removed)) or "none"
 
 
 async def _rows(request: Any) -> list[dict[str, Any]]:
@@ -57,7 +88,6 @@ def _row(job: Values) -> dict[str, Any]:
     is_good = status == "OK" or status.startswith("WARNINGS")
     return {
         **job,
-        "remove-vanished": [each for each in job.get("remove-vanished", "").split(";") if each not in ("", "none")],
         "named": {"template": "backups/_named.html", "name": job["id"], "comment": job.get("comment", "")},
         "covers": SCOPES.get(job.get("scope", ""), ""),
         "when": {
@@ -83,7 +113,7 @@ SCHEDULE = Action(
     title=_("Add sync job"),
     applies=lambda row: row["type"] in ("ldap", "ad"),
     guard=MAY_SYNC,
-    dialog=Dialog(submit=_("Add")),
+    dialog=Dialog(submit=_("Add"), load=load_options),
 )
 SYNC_JOBS = TableView(
     "sync-jobs",
@@ -105,6 +135,7 @@ SYNC_JOBS = TableView(
             ("id",),
             title=_("Edit sync job"),
             guard=MAY_SYNC,
+            dialog=Dialog(load=load_options),
         ),
         Action(
             "remove",

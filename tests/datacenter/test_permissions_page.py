@@ -18,7 +18,7 @@ from datacenter import gateway, sheets, urls
 from datacenter.permissions import people
 from datacenter.sheets.page import UNFILTERED_ROWS_MAX, TablePage
 from tests.cast import ALICE, BOB
-from tests.datacenter.dialog_form import save
+from tests.datacenter.dialog_form import open_form, save
 from tests.datacenter.reader import Reader, text
 from tests.node.alone import Alone, alone
 
@@ -175,6 +175,26 @@ async def test_a_sync_job_is_added_to_a_realm_edited_and_removed(node: Alone, ro
     values = (await node.ask(realm_requests.RealmSyncJobs(ROOT)))[0]["values"]
     assert (values["enabled"], values["remove-vanished"]) == ("0", "none")
     assert "people" not in text(await root.post(f"{PLACE}/sync-jobs/remove", id="people"))
+
+
+async def test_the_sync_dialogs_show_the_realms_defaults_and_do_not_override_them(node: Alone, root: Reader) -> None:
+    async def options() -> dict[str, str]:
+        values = (await node.ask(realm_requests.RealmSyncJobs(ROOT)))[0]["values"]
+        return {name: values[name] for name in ("enable-new", "remove-vanished") if name in values}
+
+    settings = {"server1": "127.0.0.1", "base_dn": "dc=test", "user_attr": "uid"}
+    defaults = {"sync-defaults-options": "enable-new=0,remove-vanished=acl;entry,scope=users"}
+    await node.ask(realm_requests.RealmAdd(ROOT, "office", "ldap", settings | defaults))
+    add, edit = f"{PLACE}/realms/schedule?realm=office", f"{PLACE}/sync-jobs/edit?id=people"
+    await save(root, add, id="people", schedule="2100-01-01")
+    await save(root, edit, schedule="2100-01-02")
+    assert await options() == {}
+    for url in (add, edit, f"{PLACE}/realms/sync?realm=office"):
+        form = await open_form(root, url)
+        assert (form["scope"], form["enable-new"], form["remove-vanished"]) == (["users"], [], ["entry", "acl"])
+    await save(root, edit, **{"enable-new": "1", "remove-vanished": []})
+    await save(root, edit, schedule="2100-01-03")
+    assert await options() == {"enable-new": "1", "remove-vanished": "none"}
 
 
 STRAY = """\
