@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Collection, Iterator
 from typing import TYPE_CHECKING, Any
 
 from cluster.cli.arguments import DRY_RUN, FORMAT, Commands, Values, argument, pick
@@ -19,13 +19,18 @@ TEST_S = 60.0
 @COMMANDS.add("alerts", "List active alerts.", exits=((0, "no active alerts"), (1, "active alerts")))
 def alerts(values: Values, daemon: BlockingClient) -> int:
     overview = daemon.call({"method": "alert.list"})
-    present(overview, values, _lines(overview["current"]))
+    present(overview, values, _lines(overview["current"], overview.get("unrouted", ())))
     return 1 if overview["current"] else 0
 
 
-def _lines(active: list[dict[str, Any]]) -> Iterator[str]:
+def _lines(active: list[dict[str, Any]], unrouted: Collection[str]) -> Iterator[str]:
     for alert in active:
-        state = "silenced" if alert["silenced"] else "notified" if alert["told"] else "not yet notified"
+        if alert["silenced"]:
+            state = "silenced"
+        elif alert["key"] in unrouted:
+            state = "no target"
+        else:
+            state = "notified" if alert["told"] else "not yet notified"
         yield f"{format_time(alert['since_s'])}  {alert['kind']:<16} {alert['sentence']} ({state})"
     if not active:
         yield "No active alerts."

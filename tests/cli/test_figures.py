@@ -108,8 +108,10 @@ def test_only_propagating_permissions_are_marked():
 
 
 def test_alerts_set_the_exit_code():
-    alert = {"since_s": 0, "kind": "disk", "sentence": "Full.", "silenced": False, "told": True}
-    assert [run("pvecm alerts", {"alert.list": {"current": each}}).code for each in ([], [alert])] == [0, 1]
+    alert = {"key": "a", "since_s": 0, "kind": "disk", "sentence": "Full.", "silenced": False, "told": True}
+    lists = ({"alert.list": {"current": each, "unrouted": []}} for each in ([], [alert]))
+    assert [run("pvecm alerts", each).code for each in lists] == [0, 1]
+    assert "Full. (no target)" in run("pvecm alerts", {"alert.list": {"current": [alert], "unrouted": ["a"]}}).lines[0]
     results = ({"alert.test": {"answer": "", "arrived": each}} for each in (True, False))
     assert [run("pvecm alerts test smtp ops", each).code for each in results] == [0, 1]
 
