@@ -1,7 +1,12 @@
 """What the node reads about a container from cgroup v1 and LXC's log, and how it mounts and writes its files."""
 
+import shutil
+
+import pytest
+
+from cluster.errors import TaskFailed
 from cluster.hypervisor.base import Run, Usage
-from cluster.hypervisor.containers import exits, inside, worker
+from cluster.hypervisor.containers import exits, inside, lxc, worker
 from cluster.hypervisor.containers.cgroups import Cgroups
 
 
@@ -26,6 +31,19 @@ def test_the_last_exit_is_a_crash_unless_it_was_a_shutdown_or_reboot(tmp_path):
     for ending, crashed in (("signal (2)", False), ("signal (1)", False), ("signal (9)", True), ("error (1)", True)):
         log.write_text(f"Child <5> ended on signal Killed(9)\nChild <6> ended on {ending}\n")
         assert exits.has_crashed(log) == crashed, ending
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not shutil.which("lxc-stop"), reason="needs LXC")
+async def test_stopping_a_container_that_has_just_ended_succeeds(tmp_path, monkeypatch):
+    monkeypatch.setattr(lxc, "FOLDER", tmp_path)
+    (tmp_path / "100").mkdir()
+    (tmp_path / "100/config").write_text("lxc.uts.name = ended\n")
+    host = lxc.LxcContainers()
+    await host.shut_down(100)
+    await host.stop(100)
+    with pytest.raises(TaskFailed):
+        await host.pause(100)
 
 
 def test_a_volume_is_always_mounted_without_devices():

@@ -43,6 +43,7 @@ FOLDER = Path("/var/lib/lxc")
 START_LOG_MAX = 256 * 1024
 MISSING = Message("LXC is missing on this node: install the package lxc.")
 CALL_S, START_S, WORK_S, LOOK_S = 30.0, 300.0, 3600.0, 0.02
+NOT_RUNNING = 2  # lxc-stop's exit status if the container has ended by itself in the meantime
 CALLS_AT_ONCE, WORKS_AT_ONCE = 16, 8
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin", "LC_ALL": "C.UTF-8", "TERM": "xterm-256color"}
 _WORKER = (sys.executable, "-S", "-P", "-m", "cluster.hypervisor.containers.worker")
@@ -130,11 +131,11 @@ class LxcContainers:
 
     async def shut_down(self, guest_id: int) -> None:
         self._expect_exit(guest_id)
-        await self._ask("lxc-stop", guest_id, "--nowait", "--nokill")
+        await self._ask("lxc-stop", guest_id, "--nowait", "--nokill", accepted=NOT_RUNNING)
 
     async def stop(self, guest_id: int) -> None:
         self._expect_exit(guest_id)
-        await self._ask("lxc-stop", guest_id, "--kill")
+        await self._ask("lxc-stop", guest_id, "--kill", accepted=NOT_RUNNING)
 
     async def ended(self, guest_id: int, timeout_s: float) -> bool:
         name = self._name(guest_id)
@@ -257,12 +258,12 @@ class LxcContainers:
             raise NotFound(Message("CT {guest_id} not running", guest_id=guest_id))
         return found
 
-    async def _ask(self, program: str, guest_id: int, *more: str) -> None:
-        await self._run(program, "-P", str(FOLDER), "-n", self._name(guest_id), *more)
+    async def _ask(self, program: str, guest_id: int, *more: str, accepted: int = 0) -> None:
+        await self._run(program, "-P", str(FOLDER), "-n", self._name(guest_id), *more, accepted=accepted)
 
-    async def _run(self, *command: str, timeout_s: float = CALL_S) -> bytes:
+    async def _run(self, *command: str, timeout_s: float = CALL_S, accepted: int = 0) -> bytes:
         ran = await self._calls.run(*command, timeout_s=timeout_s, environment=ENVIRONMENT)
-        if ran.status:
+        if ran.status not in (0, accepted):
             raise TaskFailed(ran.last_error or f"{command[0]} has failed.")
         return ran.output
 
