@@ -18,6 +18,7 @@ _PREFIXES = {"pc": "pc-i440fx", "q35": "pc-q35"}
 _VERSIONED = re.compile(r"(pc-i440fx|pc-q35)-([0-9]{1,4}\.[0-9]{1,4})")
 # Proxmox VE runs an unpinned Windows VM as 5.1, unless it was created with QEMU 9.1 or later.
 _OLD_WINDOWS_VERSION, _CREATION_COUNTS_FROM = (5, 1), (9, 1)
+_VMGENID_FROM = (2, 5)  # every new VM has this device
 
 Version = tuple[int, ...]
 
@@ -70,9 +71,10 @@ def pin(values: MutableMapping[str, str], qemu: str) -> None:
 
 
 def newest_first(names: Iterable[str]) -> list[str]:
-    """The versioned PC types among QEMU's machine types."""
+    """The versioned PC types among QEMU's machine types, as far as a new VM can use them."""
     versions = {name: _version(match[2]) for name in sorted(names) if (match := _VERSIONED.fullmatch(name))}
-    return sorted(versions, key=versions.__getitem__, reverse=True)
+    usable = [name for name, version in versions.items() if version >= _VMGENID_FROM]
+    return sorted(usable, key=versions.__getitem__, reverse=True)
 
 
 def _requested(values: Mapping[str, str], qemu: str) -> str:

@@ -77,6 +77,12 @@ async def test_a_vm_gets_the_flags_and_the_machine_type_that_the_node_lists(host
     assert all([await host.cpu("svm" if each == "nested-virt" else each) for each in flags])
 
 
+async def test_a_new_vm_starts_with_the_oldest_listed_machine_type(host):
+    rows = await CapabilityHandlers(host.office.files, host.hypervisor, None).machine_types(MachineTypes())
+    await host.start(f"{SMALL}machine: {rows[-1]['id']}\nvmgenid: 11111111-2222-3333-4444-555555555555\n")
+    assert 100 in await host.hypervisor.running()
+
+
 @pytest.mark.exhaustive
 @pytest.mark.timeout(1200)
 async def test_a_vm_starts_with_every_listed_model_and_machine_type(host):
