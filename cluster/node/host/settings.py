@@ -72,7 +72,8 @@ def checked_dns(search: str, servers: Mapping[str, str]) -> dict[str, str]:
                 raise ValueError
         except ValueError:
             raise wrong_field(key, Message("must be like {example}", example="192.0.2.53")) from None
-    numbered = {f"dns{number}": each for number, each in enumerate(addresses, 1)}
+    used = dict.fromkeys(each for each in addresses if each != "0.0.0.0")  # which means none in Proxmox VE
+    numbered = {f"dns{number}": each for number, each in enumerate(used, 1)}
     return ({"search": " ".join(domains)} if domains else {}) | numbered
 
 

@@ -80,3 +80,8 @@ def test_journalctl_gets_the_filters_and_its_entries_become_lines(tmp_path, monk
     assert found == {"lines": lines, "total": 3, "first": "a", "last": "b"}
     found, filters = read(before="c")
     assert (filters, found["first"], found["last"]) == ({"--after-cursor=c", "--reverse"}, "b", "a")
+
+
+def test_a_repeated_or_unspecified_name_server_is_left_out():
+    servers = {"dns1": "0.0.0.0", "dns2": "192.0.2.53", "dns3": "192.0.2.53"}
+    assert settings.checked_dns("", servers) == {"dns1": "192.0.2.53"}
