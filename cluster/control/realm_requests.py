@@ -8,7 +8,6 @@ from cluster.control.access_requests import Flag
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.control.session_requests import TicketRow
-from cluster.errors import InvalidInput
 from cluster.secret import Secret
 
 
@@ -99,11 +98,6 @@ class ChangeRealmSyncJob(Request[None], tag="access.sync-job-change"):
 class RemoveRealmSyncJob(Request[None], tag="access.sync-job-remove"):
     user: str
     id: str
-
-
-def no_such_job(job_id: str) -> InvalidInput:
-    """API clients match the text."""
-    return InvalidInput("Parameter verification failed.", fields={"id": f"No such job '{job_id}'"})
 
 
 class OpenIdAddress(Request[str], tag="access.openid-address"):

@@ -50,7 +50,8 @@ async def test_resources_are_nodes_storages_and_pools(api: Api, node: FakeNode) 
     node.stored = {"storage.cfg": "nfs: disks\n\tnodes alpha\n"}
     assert [row["id"] for row in data(await api.get("/cluster/resources"))] == [
         "node/alpha", "node/beta", "qemu/100",
-        "storage/alpha/local", "storage/alpha/disks", "storage/beta/local", "/pool/office",
+        "storage/alpha/local", "storage/alpha/disks", "storage/beta/local",
+        "network/alpha/zone/localnetwork", "network/beta/zone/localnetwork", "/pool/office",
     ]  # fmt: skip
     assert len(data(await api.get("/cluster/resources", type="node"))) == 2
     assert [row["vmid"] for row in data(await api.get("/cluster/resources", type="vm"))] == [100]

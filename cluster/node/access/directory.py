@@ -70,9 +70,6 @@ class Directory:
     def read(self, path: str) -> bytes | None:
         return self._store.tree.read(path)
 
-    def digest(self, path: str) -> str:
-        return digest_of(self.read(path) or b"")
-
     def draft(self) -> Draft:
         return Draft(self._store.tree)
 

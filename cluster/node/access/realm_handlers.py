@@ -9,9 +9,7 @@ from cluster.access import domains, stored_secrets
 from cluster.control import realm_requests as requests
 from cluster.control.access_requests import flag
 from cluster.control.responses import TaskStarted
-from cluster.errors import Conflict
 from cluster.formats.sections import Section
-from cluster.message import Message
 from cluster.node.access import ldap, require
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.realm_syncs import RealmSyncs
@@ -19,6 +17,7 @@ from cluster.node.access.realms import RealmPasswords
 from cluster.node.access.rights import Rights
 from cluster.node.access.user_checks import GROUPS
 from cluster.node.dispatch import handles
+from cluster.node.proposals import check_digest
 from cluster.replica.operations import digest_of
 from cluster.store_files.catalog import declaration_of
 
@@ -76,8 +75,7 @@ class RealmHandlers:
     @handles(requests.RealmChange, _may_allocate)
     async def change(self, request: requests.RealmChange) -> None:
         def edit(draft: Draft) -> None:
-            if request.digest is not None and request.digest != self.directory.digest(domains.PATH):
-                raise Conflict(Message("The realms were changed by someone else. Reload them and try again."))
+            check_digest(draft.tree.read(domains.PATH), request.digest)
             domains.change(draft.realms, request.realm, request.settings, tuple(request.delete))
             if request.password is not None:
                 draft.put(ldap.secret_path(request.realm), request.password.reveal().encode() or None)

@@ -7,8 +7,9 @@ from dataclasses import dataclass
 
 from cluster.access import realm_sync
 from cluster.control.realm_requests import RealmSync
-from cluster.errors import InvalidInput
+from cluster.errors import InvalidInput, wrong_field
 from cluster.formats.sections import Section
+from cluster.message import Message
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.ldap_reader import Reader
 from cluster.node.access.realms import credentials
@@ -27,7 +28,9 @@ class RealmSyncs:
     def realm(self, name: str) -> Section:
         """Raises InvalidInput unless the realm has a directory server."""
         realm = self.directory.realms().get(name)
-        if realm is None or realm.kind not in ("ldap", "ad"):
+        if realm is None:
+            raise wrong_field("realm", Message("domain '{realm}' does not exist", realm=name))
+        if realm.kind not in ("ldap", "ad"):
             reason = "must be an LDAP or Active Directory realm"
             raise InvalidInput("This realm cannot be synchronized.", fields={"realm": reason})
         return realm

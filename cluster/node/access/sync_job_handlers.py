@@ -50,6 +50,8 @@ class SyncJobHandlers:
             file.check_unused(request.id)
             if len(file.realm_syncs) >= JOBS_MAX:
                 raise Conflict(Message("The limit of {limit} realm sync jobs is reached.", limit=JOBS_MAX))
+            if request.realm not in self.syncs.directory.realms():
+                raise NotFound(Message("No such realm '{realm}'", realm=request.realm))
             return _changed({}, {**request.values, "realm": self.syncs.realm(request.realm).name}, ())
 
         await self._write(request.id, values, request.user)
@@ -71,7 +73,7 @@ class SyncJobHandlers:
     async def remove(self, request: requests.RemoveRealmSyncJob) -> None:
         def nothing() -> None:
             if request.id not in read_jobs(self.store.tree):
-                raise requests.no_such_job(request.id)
+                raise NotFound(f"No such job '{request.id}'")
 
         await self._write(request.id, nothing, request.user)
 

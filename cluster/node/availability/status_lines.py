@@ -13,8 +13,6 @@ def status_lines(inputs: Inputs, display_states: dict[str, str], *, quorate: boo
     local, status = inputs.master, inputs.status
     quorum = "OK" if quorate else f"No quorum on node '{local}'!"
     yield {"id": "quorum", "type": "quorum", "node": local, "status": quorum, "quorate": int(quorate)}
-    if not status.master_node:
-        return
 
     def node_row(id_: str, type_: str, node: str, state: str, written_s: int) -> dict[str, str | int]:
         is_online = quorate and inputs.is_online(node)
@@ -27,18 +25,21 @@ def status_lines(inputs: Inputs, display_states: dict[str, str], *, quorate: boo
             "timestamp": at_s,
         }
 
-    yield node_row("master", "master", status.master_node, "active" if display_states else "idle", status.timestamp)
+    if status.master_node:
+        yield node_row("master", "master", status.master_node, "active" if display_states else "idle", status.timestamp)
     has_lease = any(agent.is_active for agent in inputs.agents.values())
     armed = status.disarm.state if status.disarm else "armed" if has_lease else "standby"
     mode = {"resource_mode": status.disarm.mode} if status.disarm else {}
     yield {
         "id": "fencing",
         "type": "fencing",
-        "node": status.master_node,
+        "node": status.master_node or local,
         "status": armed,
         "armed-state": armed,
         **mode,
     }
+    if not status.master_node:
+        return
     for node, agent in inputs.agents.items():
         state = ("active" if agent.is_active else "idle") if agent.mode == "active" else f"{agent.mode} mode"
         watchdog = "active" if agent.watchdog_s else "released" if agent.mode == "disarm" else "standby"

@@ -2,11 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Collection
 from dataclasses import dataclass
 
 from cluster.access import pools
 from cluster.control.storage_requests import Pool, PoolAdd, PoolChange, PoolGuest, PoolRemove, Pools
+from cluster.errors import wrong_field
+from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
@@ -14,6 +17,8 @@ from cluster.node.dispatch import handles
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.store.local_store import LocalStore
 from cluster.store_files import advance_grants, trash_rights
+
+_GUEST_ID = re.compile(r"[1-9][0-9]{2,8}")
 
 
 def _may_allocate(rights: Rights, request: PoolAdd | PoolChange | PoolRemove) -> None:
@@ -48,7 +53,7 @@ class PoolHandlers:
     @handles(Pools, require.active_user)
     async def list_pools(self, request: Pools) -> list[Pool]:
         privileges = {"VM.Allocate", "Pool.Allocate"} if request.for_new_guest else {"Pool.Audit"}
-        guests = self.store.tree.guests
+        guests, storages = self.store.tree.guests, {each.name for each in self.storages.all()}
         return [
             Pool(
                 poolid=name,
@@ -58,7 +63,7 @@ class PoolHandlers:
                     for each in pool.guests
                     if each.isdecimal() and (guest := guests.get(int(each)))
                 ],
-                storages=list(pool.storages),
+                storages=[each for each in pool.storages if each in storages],
             )
             for name, pool in sorted(self.directory.users().pools.items())
             if self.rights.held(request.user, f"/pool/{name}").keys() & privileges
@@ -72,6 +77,10 @@ class PoolHandlers:
 
     @handles(PoolChange, _may_change)
     async def change(self, request: PoolChange) -> None:
+        # Earlier releases stored any word as a member, so any word can be removed.
+        if not request.delete and not all(map(_GUEST_ID.fullmatch, request.vms)):
+            raise wrong_field("vms", Message("must be like {example}", example="100,101"))
+
         def edit(draft: Draft) -> None:
             if request.comment is not None:
                 pools.pool(draft.users, request.poolid).comment = request.comment

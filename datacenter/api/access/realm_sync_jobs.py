@@ -7,6 +7,7 @@ from typing import Annotated, Any, Literal
 from msgspec import UNSET, Meta, UnsetType
 
 from cluster.control import realm_requests as requests
+from cluster.errors import wrong_field
 from cluster.formats.sections import is_true
 from datacenter import gateway
 from datacenter.api.call import Call
@@ -69,7 +70,7 @@ async def job(call: Call, params: SyncJobId) -> dict[str, Any]:
     for each in await gateway.call(requests.RealmSyncJobs(call.user)):
         if each["id"] == params.id:
             return _settings(each)
-    raise requests.no_such_job(params.id)
+    raise wrong_field("id", f"No such job '{params.id}'")
 
 
 async def add(call: Call, params: NewSyncJob) -> None:

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 from typing import Any, Literal
 
-from msgspec import UNSET, UnsetType
+from msgspec import UNSET, UnsetType, field
 
-from cluster.control.vnet_requests import ZoneStatuses
+from cluster.control.vnet_requests import ZoneStatuses, ZoneStatusRow
 from cluster.model import ClusterState, NodeState
+from cluster.network.sdn.identifiers import HOST_ZONE
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
 from datacenter.api.guest_rows import guest_rows
 from datacenter.api.monitoring.figures import node_figures
 from datacenter.api.monitoring.snapshot import cluster_state
-from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, permitted
+from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, perm, permitted
 from datacenter.api.storage import pools, storages
 from datacenter.api.types import Flag
 
@@ -59,7 +60,7 @@ class ResourceRow(Row):
     """A cluster resource. Fields that do not apply to its type are omitted."""
 
     id: str
-    type: Literal["node", "storage", "pool", "qemu", "lxc", "sdn"]
+    type: Literal["node", "storage", "pool", "qemu", "lxc", "sdn", "network"]
     node: str | UnsetType = UNSET
     witness: Flag | UnsetType = UNSET
     status: str | UnsetType = UNSET
@@ -78,6 +79,8 @@ class ResourceRow(Row):
     avail: int | UnsetType = UNSET
     pool: str | UnsetType = UNSET
     sdn: str | UnsetType = UNSET
+    network: str | UnsetType = UNSET
+    network_type: Literal["zone"] | UnsetType = field(default=UNSET, name="network-type")
     reason: str | UnsetType = UNSET
     since: float | UnsetType = UNSET
     vmid: int | UnsetType = UNSET
@@ -107,8 +110,11 @@ async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
     if asked.type in (None, "storage"):
         rows += await storages.resource_storages(call)
     if asked.type in (None, "sdn"):
-        rows += await zone_rows(call)
+        zones = await gateway.call(ZoneStatuses(call.user))
+        rows += map(_sdn_row, zones)
     if asked.type is None:
+        rows += await _host_network_rows(call)
+        rows += (_network_row(each["node"], each["zone"], each["status"]) for each in zones)
         rows += [
             {"id": f"/pool/{pool['poolid']}", "type": "pool", "pool": pool["poolid"]}
             for pool in await pools.visible_pools(call)
@@ -116,13 +122,22 @@ async def resources(call: Call, asked: ResourcesParameters) -> list[Any]:
     return rows
 
 
-async def zone_rows(call: Call) -> list[dict[str, Any]]:
-    """Each zone that the caller may see, once for each of its nodes."""
-    return [
-        {"id": f"sdn/{each['node']}/{each['zone']}", "type": "sdn", "sdn": each["zone"]}
-        | {"node": each["node"], "status": each["status"]}
-        for each in await gateway.call(ZoneStatuses(call.user))
-    ]
+def _sdn_row(zone: ZoneStatusRow) -> dict[str, Any]:
+    """A zone on a node, as Proxmox VE listed it before it had `network` rows."""
+    node, name = zone["node"], zone["zone"]
+    return {"id": f"sdn/{node}/{name}", "type": "sdn", "sdn": name, "node": node, "status": zone["status"]}
+
+
+def _network_row(node: str, zone: str, status: str) -> dict[str, Any]:
+    row = {"id": f"network/{node}/zone/{zone}", "type": "network", "network-type": "zone", "network": zone}
+    return row | {"node": node, "status": status}
+
+
+async def _host_network_rows(call: Call) -> list[dict[str, Any]]:
+    """The zone that stands for each node's own bridges."""
+    if not await permitted(call, perm(f"/sdn/zones/{HOST_ZONE}", "SDN.Audit")):
+        return []
+    return [_network_row(node.name, HOST_ZONE, "ok") for node in (await cluster_state()).nodes if not node.is_witness]
 
 
 async def node_rows(call: Call) -> list[dict[str, Any]]:

@@ -14,6 +14,7 @@ from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.guest_rows import guest_rows
+from datacenter.api.monitoring.snapshot import cluster_state
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.storage.storages import resource_storages
@@ -81,7 +82,7 @@ def _told(pool: Pool) -> dict[str, Any]:
 
 
 async def _members(call: Call, pool: Pool, kind: Kind | None) -> list[Any]:
-    """Guests, and one row for each storage. A guest's name, status and usage require access to that guest."""
+    """Guests, and one row for each storage. A member's details require access to that member."""
     guests = [each for each in pool["guests"] if kind in (None, each["type"])]
     visible = {row["vmid"]: row for row in await guest_rows(call)} if guests else {}
     members: list[Any] = [
@@ -92,8 +93,13 @@ async def _members(call: Call, pool: Pool, kind: Kind | None) -> list[Any]:
         rows: dict[str, Any] = {}
         for row in await resource_storages(call):
             rows.setdefault(row.storage, codec.to_builtins(row))
-        members += [rows[name] for name in pool["storages"] if name in rows]
+        members += [rows.get(name) or await _hidden_storage(name) for name in pool["storages"]]
     return members
+
+
+async def _hidden_storage(name: str) -> dict[str, str]:
+    node = next(each.name for each in (await cluster_state()).nodes if each.local)
+    return {"id": f"storage/{node}/{name}", "type": "storage", "storage": name, "node": node, "status": "unknown"}
 
 
 async def visible_pools(call: Call) -> list[Pool]:
