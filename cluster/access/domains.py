@@ -161,7 +161,7 @@ def change(realms: dict[str, Section], name: str, given: Mapping[str, str], dele
     errors.update({key: Message("is required") for key in REQUIRED.get(section.kind, ()) if not kept.get(key)})
     if errors:
         raise InvalidInput(Message("The realm's settings are invalid."), fields=errors)
-    section.properties = kept
+    section.properties = {key: value for key, value in kept.items() if value or key not in given}
     if section.is_on("default"):
         for other in realms.values():
             if other is not section:

@@ -51,3 +51,9 @@ async def test_a_pool_lists_a_storage_that_the_caller_may_not_see_by_its_name(si
     assert (await site.call("joe@pve", "GET", "/pools/shop", {})).json()["data"]["members"] == [
         {"id": "storage/alpha/local", "type": "storage", "storage": "local", "node": "alpha", "status": "unknown"}
     ]
+
+
+async def test_an_empty_value_deletes_a_realms_setting(site: RealNode) -> None:
+    await site.api("POST", "/access/domains", **REALM, comment="Office", filter="")
+    await site.api("PUT", "/access/domains/office", comment="")
+    assert not {"comment", "filter"} & (await site.api("GET", "/access/domains/office")).keys()
