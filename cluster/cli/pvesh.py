@@ -9,7 +9,7 @@ from urllib.parse import unquote
 from cluster.cli import api
 from cluster.cli.arguments import FORMAT, Commands, Values, flag, option
 from cluster.cli.dispatch import dispatch
-from cluster.cli.output import OUTPUT, print_result
+from cluster.cli.output import OUTPUT, print_result, show, style_of
 from cluster.cli.task import is_upid
 from cluster.cli.web_api import ApiClient, WebApi
 from cluster.control.blocking import BlockingClient
@@ -22,6 +22,8 @@ def call(method: str, values: Values, daemon: BlockingClient) -> int:
     client = ApiClient(daemon, proxy=not values.get("noproxy"))
     result = client.data(method, "/" + unquote(values["path"]).strip("/"), api.given_parameters(values))
     status = WebApi(daemon, values).wait(result) if method != "GET" and is_upid(result) else 0
+    if method == "GET" and result is None and not values.get("quiet"):
+        show(None, style_of(values))  # a script parses the output, and an empty one is no JSON
     print_result(values, result)
     return status
 
