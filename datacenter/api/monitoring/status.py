@@ -8,7 +8,6 @@ from msgspec import UNSET, UnsetType, field
 
 from cluster.control.vnet_requests import ZoneStatuses, ZoneStatusRow
 from cluster.model import ClusterState, NodeState
-from cluster.network.sdn.identifiers import HOST_ZONE
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, NoParameters, Parameters, Row
@@ -18,6 +17,8 @@ from datacenter.api.monitoring.snapshot import cluster_state
 from datacenter.api.permission import AUDIT, NODE_AUDIT, SIGNED_IN, perm, permitted
 from datacenter.api.storage import pools, storages
 from datacenter.api.types import Flag
+
+HOST_ZONE = "localnetwork"
 
 
 class ResourcesParameters(Parameters, kw_only=True):
@@ -137,7 +138,7 @@ async def _host_network_rows(call: Call) -> list[dict[str, Any]]:
     """The zone that stands for each node's own bridges."""
     if not await permitted(call, perm(f"/sdn/zones/{HOST_ZONE}", "SDN.Audit")):
         return []
-    return [_network_row(node.name, HOST_ZONE, "ok") for node in (await cluster_state()).nodes if not node.is_witness]
+    return [_network_row(node.name, HOST_ZONE, "ok") for node in (await cluster_state()).guest_nodes]
 
 
 async def node_rows(call: Call) -> list[dict[str, Any]]:

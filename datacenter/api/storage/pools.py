@@ -8,13 +8,13 @@ import msgspec
 from msgspec import UNSET, UnsetType
 
 from cluster import codec
+from cluster.control.node_requests import LocateNode
 from cluster.control.storage_requests import Pool, PoolAdd, PoolChange, PoolRemove, Pools
 from cluster.errors import NotFound
 from datacenter import gateway
 from datacenter.api.call import Call
 from datacenter.api.endpoint import Endpoint, OpenRow, Parameters, Row
 from datacenter.api.guest_rows import guest_rows
-from datacenter.api.monitoring.snapshot import cluster_state
 from datacenter.api.pass_through import asks
 from datacenter.api.permission import SIGNED_IN, Within, perm
 from datacenter.api.storage.storages import resource_storages
@@ -98,7 +98,7 @@ async def _members(call: Call, pool: Pool, kind: Kind | None) -> list[Any]:
 
 
 async def _hidden_storage(name: str) -> dict[str, str]:
-    node = next(each.name for each in (await cluster_state()).nodes if each.local)
+    node = (await gateway.call(LocateNode("localhost")))["name"]
     return {"id": f"storage/{node}/{name}", "type": "storage", "storage": name, "node": node, "status": "unknown"}
 
 
