@@ -132,3 +132,9 @@ async def test_the_next_id_keeps_to_the_bounds_that_are_set(api: Api, kept: Fake
     assert data(await api.get("/cluster/nextid")) == "201"
     kept.guests = [200, 201, 202]
     assert (await api.get("/cluster/nextid")).status_code == 500
+
+
+async def test_an_empty_sender_address_deletes_the_option(api: Api, node: FakeNode) -> None:
+    node.stored["datacenter.cfg"] = "email_from: root@example.org\n"
+    assert (await api.call("PUT", "/cluster/options", email_from="")).status_code == 200
+    assert "email_from" not in data(await api.get("/cluster/options"))
