@@ -71,7 +71,7 @@ def read(kind: type[Parameters], values: Given) -> Any:
     found: Given = {}
     for name, field in known.items():
         value = values.get(name)
-        if value is None:
+        if value is None or (value == "" and _extra(wanted[name]).get("omitted_if_empty")):
             if field.required:
                 errors[name] = Message("is required")
             continue
@@ -163,8 +163,7 @@ def _pairs(text: str) -> Given:
 
 def converted(value: Any, wanted: Any) -> Any:
     """Raises ValueError."""
-    meta = _meta(wanted)
-    extra = (meta.extra or {}) if meta is not None else {}
+    meta, extra = _meta(wanted), _extra(wanted)
     if isinstance(value, list) and extra.get("list"):
         value = _joined(value, extra.get("separator", ","))
     if isinstance(value, str) and typing.get_origin(wanted) is list:  # a name that a form has only once
@@ -206,6 +205,10 @@ def words(wanted: Any) -> str:
 
 def _meta(wanted: Any) -> msgspec.Meta | None:
     return next((each for each in getattr(wanted, "__metadata__", ()) if isinstance(each, msgspec.Meta)), None)
+
+
+def _extra(wanted: Any) -> dict[str, Any]:
+    return (meta.extra or {}) if (meta := _meta(wanted)) is not None else {}
 
 
 def _bare(wanted: Any) -> Any:

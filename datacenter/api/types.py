@@ -128,7 +128,15 @@ RemoveVanished = Annotated[
 ]
 FactorId = Annotated[str, _text("an ID (letters, digits, - _)", 64, r"[A-Za-z0-9_\-]+")]
 WordList = Annotated[str, _list("setting names", 1024, r"A-Za-z0-9_\-")]
-Digest = Annotated[str, _text("a digest of at most 64 characters", 64, r"[0-9a-fA-F]+")]
+Digest = Annotated[
+    str,
+    Meta(
+        description="a digest of at most 64 characters",
+        max_length=64,
+        pattern=r"\A[0-9a-fA-F]*\Z",
+        extra={"omitted_if_empty": True},  # some clients send every field
+    ),
+]
 Upid = Annotated[
     str,
     _text(
