@@ -76,7 +76,7 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
         merged["comment"] = quote(comment.strip(), _PLAIN)
     section = Section(type_, name, {key: text for key, text in merged.items() if text is not None})
     for key in {"nodes", "resources"} & section.properties.keys():
-        section.properties[key] = ",".join(sorted(set(section.listed(key))))
+        section.properties[key] = ",".join(sorted(_distinct(key, section.listed(key))))
     if not section.is_on("disable"):
         section.properties.pop("disable", None)
     elif "disable" in values:
@@ -88,6 +88,11 @@ def changed(data: bytes, name: str, type_: str, values: Mapping[str, str | None]
     if invalid := _invalid_key(section):
         raise wrong_field(*invalid)
     return sections.replaced(data, type_, name, section, REQUIRED)
+
+
+def _distinct(key: str, items: list[str]) -> Iterable[str]:
+    """Of a node that is listed with several priorities, the last one counts."""
+    return {node[1] if key == "nodes" and (node := _NODE.fullmatch(each)) else each: each for each in items}.values()
 
 
 def without_invalid(data: bytes, name: str) -> bytes:

@@ -141,7 +141,7 @@ async def rules(call: Call, asked: Any) -> list[dict[str, Any]]:
         row
         for row in await _rule_rows(call)
         if asked.type in (None, row["type"])
-        and (not asked.resource or any(_is_named(sid, asked.resource) for sid in row["resources"].split(",")))
+        and (asked.resource is None or any(_is_named(sid, asked.resource) for sid in row["resources"].split(",")))
     ]
 
 
@@ -209,7 +209,7 @@ ENDPOINTS = (
         OpenRow,
     ),
     endpoint("POST", f"{ONE}/retry", "Retry an HA resource that is in the error state.", retry, {"sid*": Sid}),
-    endpoint("GET", "/rules", "List the HA affinity rules.", rules, LISTED | {"resource": Filter}, list[RuleRow]),
+    endpoint("GET", "/rules", "List the HA affinity rules.", rules, LISTED | {"resource": Text}, list[RuleRow]),
     endpoint("POST", "/rules", "Create an HA rule.", add_rule, RULE | {"type*": RuleType}),
     endpoint("GET", "/rules/{rule}", "Get an HA rule.", rule, {"rule*": RuleName}, RuleRow),
     endpoint("PUT", "/rules/{rule}", "Update an HA rule.", change_rule, RULE | CHANGED | {"type": RuleType}),

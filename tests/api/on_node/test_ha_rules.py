@@ -31,6 +31,21 @@ async def test_a_rule_applies_or_refuses_each_setting(site: RealNode) -> None:
     )
 
 
+async def test_a_filter_that_names_no_resource_matches_no_rule(site: RealNode) -> None:
+    await site.api("POST", RULES, rule="east", type="node-affinity", resources="vm:100", nodes="alpha")
+    for resource, count in (("vm:100", 1), ("vm:101", 0), ("", 0), ("a" * 100, 0)):
+        assert len(await site.api("GET", RULES, resource=resource)) == count
+
+
+async def test_the_last_priority_of_a_repeated_node_counts(site: RealNode) -> None:
+    await site.api("POST", RULES, rule="east", type="node-affinity", resources="vm:100", nodes="alpha")
+    for given, kept in (("alpha:2,alpha", "alpha"), ("alpha:3,alpha:1", "alpha:1"), ("alpha,alpha:2", "alpha:2")):
+        await site.api("PUT", f"{RULES}/east", nodes=given)
+        assert (await site.api("GET", f"{RULES}/east"))["nodes"] == kept
+        assert f"\tnodes {kept}\n" in site.text("ha/rules.cfg")
+    assert "Must be like" in await site.failure("PUT", f"{RULES}/east", nodes="alpha:high,alpha")
+
+
 async def test_avoiding_nodes_requires_a_master_that_knows_how(site: RealNode, monkeypatch: pytest.MonkeyPatch) -> None:
     await site.api("POST", RULES, rule="east", type="node-affinity", resources="vm:100", nodes="alpha", disable=1)
     state = site.daemon.availability.cluster_state()
