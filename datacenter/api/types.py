@@ -132,8 +132,9 @@ Digest = Annotated[
     str,
     Meta(
         description="a digest of at most 64 characters",
+        min_length=1,
         max_length=64,
-        pattern=r"\A[0-9a-fA-F]*\Z",
+        pattern=r"\A[0-9a-fA-F]+\Z",
         extra={"omitted_if_empty": True},  # some clients send every field
     ),
 ]
