@@ -31,7 +31,8 @@ EXEMPT = {
     """,
     "applies pending changes, which were admitted": """
         containers/power.end containers/power.power_on containers/power.start guests/runtime/cloud_init.renew
-        guests/runtime/power.power_on guests/runtime/power.reboot guests/runtime/power.resume guests/runtime/power.start
+        guests/runtime/launcher.power_on guests/runtime/pending_changes.apply
+        guests/runtime/pending_changes.apply_if_stopped
         guests/runtime/start_rule.begin guests/runtime/start_rule.watch
     """,
     "copies, marks or deletes what the guest has, and adds no setting": """

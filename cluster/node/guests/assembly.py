@@ -140,7 +140,15 @@ class Guests(NodeService):
             files, vlans, self.power.devices.resolver, container_host, volumes, is_protected, self.watcher.show_unmet
         )
         self.settings = Settings(
-            files, operations, hypervisor, disks, live_copies, os.urandom, self.power.devices, self.vlans
+            files,
+            operations,
+            hypervisor,
+            disks,
+            live_copies,
+            os.urandom,
+            self.power.devices,
+            self.vlans,
+            self.power.pending,
         )
         self.snapshots = GuestSnapshots(files, operations, self.power, hypervisor, disks)
         self.consoles = Consoles(files, tasks, hypervisor, container_host, folder, open_line)

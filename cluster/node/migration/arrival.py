@@ -20,7 +20,8 @@ from cluster.hypervisor.base import Hypervisor, Run
 from cluster.hypervisor.block_exports import activate_disks
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.config.files import Found, GuestFiles
-from cluster.node.guests.runtime.power import PowerControl, opened_volumes
+from cluster.node.guests.runtime.launcher import opened_volumes
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.runtime.tagged_nics import move_to_vlans
 from cluster.node.guests.tasks import Account, Task
 from cluster.node.guests.volumes.disks import Disks

@@ -20,7 +20,7 @@ from cluster.guests.volume_ids import format_of, is_of_host, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Channel, Outgoing, Sent
 from cluster.node.guests.config.files import Found
-from cluster.node.guests.runtime.power import opened_volumes
+from cluster.node.guests.runtime.launcher import opened_volumes
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import discs

@@ -100,7 +100,9 @@ async def test_a_stop_fails_if_the_start_before_it_takes_too_long(site, monkeypa
     if not is_new:
         await site.api(*request[:2], **request[2])
         request = ("POST", f"{VM}/status/start", {})
-    gate = Gate(monkeypatch, *((site.daemon.volumes, "work") if is_new else (site.daemon.guests.power, "guard")))
+    gate = Gate(
+        monkeypatch, *((site.daemon.volumes, "work") if is_new else (site.daemon.guests.power.launcher, "guard"))
+    )
     upid = (await site.call(ROOT, *request)).json()["data"]
     await until(gate.reached.is_set)
     results = {await site.failure("POST", f"{VM}/status/{action}") for action in ("stop", "shutdown")}

@@ -153,6 +153,7 @@ class Office:
             bytes,
             self.power.devices,
             SIMULATED_VLANS,
+            self.power.pending,
         )
         self.snapshots = GuestSnapshots(
             self.files, self.operations, self.power, self.hypervisor, self.disks, lambda: 1000.0

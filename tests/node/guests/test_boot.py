@@ -208,7 +208,7 @@ async def test_only_temporary_failures_are_retried_and_not_for_ever(host, error,
 
     await host.add(101)
     await host.start_daemon()
-    host.power.guard = guard
+    host.power.launcher.guard = guard
     assert await host.outcome() == outcome
 
 

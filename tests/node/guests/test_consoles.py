@@ -24,7 +24,7 @@ class Place:
     def __init__(self, office: Office) -> None:
         self.office, self.asked = office, list[tuple[str, ConsoleWanted]]()
         self.consoles = Consoles(
-            office.files, office.tasks, office.hypervisor, office.containers.host, office.power._folder, self._carry
+            office.files, office.tasks, office.hypervisor, office.containers.host, office.folder, self._carry
         )
 
     async def _carry(self, node: str, wanted: ConsoleWanted) -> Line:

@@ -13,12 +13,12 @@ from tests.node.guests.pair import ROOT, Pair
 
 @pytest.fixture
 async def shell(tmp_path):
-    """VM 100 is stopped, and the forced deletion of `sata1` is pending."""
+    """VM 100 has stopped by itself, and the forced deletion of `sata1` is pending."""
     shell = Shell(Pair(tmp_path), "alpha")
     await shell.create(100, sata0=f"local:{DISK}", sata1=f"local:{DISK}", memory="64")
     await shell.run(shell.guests.power.start(100, ROOT))
     await shell.guests.settings.change(Account(""), 100, Wanted({}, delete=("sata1",), force=True))
-    await shell.run(shell.guests.power.stop(100, ROOT))
+    await shell.guests.hypervisor.stop(100)
     yield shell
     await shell.pair.close()
 

@@ -101,7 +101,7 @@ async def test_a_template_with_linked_clones_is_not_deleted(office: Office) -> N
 
 async def test_what_has_no_room_is_refused_with_the_figures(office: Office) -> None:
     room = Room(lambda: 300 << 20, lambda name: 10 << 30)
-    office.provisioning._room = office.power._room = room
+    office.provisioning._room = office.power.launcher.room = room
     with pytest.raises(InvalidInput, match=r"need 16 GiB on local, whose total size is 10 GiB"):
         await office.provisioning.create(ASKED | {"scsi1": "local:8"}, "root@pam")
     with pytest.raises(InvalidInput, match="needs 512 MiB of memory, and this node has 300 MiB left"):

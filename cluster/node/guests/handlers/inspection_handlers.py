@@ -25,7 +25,8 @@ from cluster.node.access import require
 from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.host import this_node
-from cluster.node.guests.runtime.power import PowerControl, opened_volumes
+from cluster.node.guests.runtime.launcher import opened_volumes
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import GuestTasks
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.unreferenced import unreferenced_disks, volume_sizes

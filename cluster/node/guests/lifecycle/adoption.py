@@ -16,7 +16,8 @@ from cluster.message import Message, joined
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle.provisioning import Provisioning
 from cluster.node.guests.operations import Operations
-from cluster.node.guests.runtime.power import PowerControl, opened_volumes
+from cluster.node.guests.runtime.launcher import opened_volumes
+from cluster.node.guests.runtime.power import PowerControl
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
 

@@ -28,6 +28,7 @@ from cluster.node.guests.lifecycle.base_images import BaseImages
 from cluster.node.guests.operations import Operations, wait_briefly
 from cluster.node.guests.runtime.cloud_init import kept
 from cluster.node.guests.runtime.hotplug import Hotplug
+from cluster.node.guests.runtime.pending_changes import PendingChanges
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes import removal
 from cluster.node.guests.volumes.disks import Disks
@@ -77,10 +78,11 @@ class Settings:
         random: Callable[[int], bytes],
         devices: HostDevices,
         vlans: VlanBridges,
+        pending: PendingChanges,
     ) -> None:
         self._files, self._hypervisor, self._disks, self._random = files, hypervisor, disks, random
         self._devices, self._hotplug = devices, Hotplug(files, hypervisor, disks, vlans, devices)
-        self._operations, self._live_copies = operations, live_copies
+        self._operations, self._live_copies, self._pending = operations, live_copies, pending
         self._bases = BaseImages(files, operations, disks)
 
     def change_later(self, guest_id: int, wanted: Wanted, user: str) -> str:
@@ -126,6 +128,7 @@ class Settings:
                     values[wish.key] = made if is_drive(wish.key) else wish.source
             pending = await self._apply(task, guest_id, values, wanted, is_locked=is_locked)
             await lock.aclose()
+            await self._pending.apply_if_stopped(task, guest_id)  # such as after a shutdown from within the VM
             if found.config.main.get("template") == "1":  # as in Proxmox VE, setting the flag renames no disk
                 await self._bases.convert_new(task, guest_id, planned, wanted.despite)
             return pending
