@@ -6,7 +6,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field, replace
 
 from cluster.errors import Conflict, InvalidInput
-from cluster.guests import boot_order, cloud_init, cloud_init_origin, nics, snapshots
+from cluster.guests import boot_order, cloud_init, cloud_init_changes, cloud_init_origin, nics, snapshots
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.keys import Kind, is_drive, series_of
 from cluster.guests.pending import pending_deletions, set_deletions
@@ -22,7 +22,6 @@ _AT_ONCE = {
             "lock",
             "migrate_downtime",
             "migrate_speed",
-            "name",
             "onboot",
             "protection",
             "shares",
@@ -61,8 +60,12 @@ def change(
     if running and given.get("template") == "1":
         raise Conflict(Message("A running guest cannot be converted to a template. Shut it down first."))
     _forget_derived_boot_order(config)
+    former = dict(config.main)
+    on_drive = cloud_init_changes.on_drive(config, former)
     for key in revert:
         _forget(config, key)
+        if cloud_init.is_for_it(key) and key != "name":
+            wanted.setdefault(key, on_drive.get(key))
     plan, citype = Plan(), config.main.get("citype")
     cd_drives = [key for key in sorted(given) if key not in config.main and _is_cd_drive(key, given[key])]
     for key, value in wanted.items():
@@ -70,7 +73,7 @@ def change(
         _forget(config, key)
         if before == value:
             continue
-        if not running or key in _AT_ONCE[config.kind] or _is_unseen(key, before, value):
+        if not running or _applies_at_once(config, key) or _is_unseen(key, before, value):
             _put(config.main, key, value)
         elif _is_live(config, key, before, value):
             plan.live[key] = (before, value)
@@ -79,6 +82,8 @@ def change(
             _postpone(config, key, value)
             plan.pending.append(key)
     cloud_init_origin.follow_format(config.main, citype)
+    if running or cloud_init.SECTION in config.special:
+        cloud_init_changes.note(config, former)
     _prune_boot_order(config, {key for key, value in wanted.items() if value is None}, running)
     if "boot" not in wanted:
         _extend_boot_order(config, cd_drives, running)
@@ -93,8 +98,9 @@ def cancel_deletion(config: GuestConfig, key: str) -> None:
 
 def postpone(config: GuestConfig, plan: Plan, key: str) -> None:
     """Make a key pending after its hotplug has failed."""
-    before, value = plan.live.pop(key)
+    (before, value), former = plan.live.pop(key), dict(config.main)
     _put(config.main, key, before)
+    cloud_init_changes.note(config, former)
     _postpone(config, key, value)
     keep_disks(config.copy(), config)  # a disk that is back in its place is unused no more
     plan.pending.append(key)
@@ -104,6 +110,8 @@ def apply_pending(config: GuestConfig, is_meant: Callable[[str], bool] = lambda 
     """Apply all pending changes, or only the selected keys."""
     before = config.copy()
     _merge_pending(config, is_meant)
+    if cloud_init.SECTION in config.special:
+        cloud_init_changes.note(config, before.main)
     keep_disks(before, config)
 
 
@@ -174,6 +182,13 @@ def _forget_derived_boot_order(config: GuestConfig) -> None:
     waiting = pending_deletions(config.pending)
     if config.pending.get("boot") == boot_order.without(config.main.get("boot", ""), waiting):
         del config.pending["boot"]
+
+
+def _applies_at_once(config: GuestConfig, key: str) -> bool:
+    """Cloud-init settings reach the VM with its next drive. A legacy VM cannot return to its former `citype`."""
+    if config.kind is Kind.MACHINE and cloud_init.is_for_it(key):
+        return key != "citype" or cloud_init_origin.origin_of(config.main) is not cloud_init_origin.Origin.LEGACY
+    return key in _AT_ONCE[config.kind]
 
 
 def _is_unseen(key: str, before: str | None, value: str | None) -> bool:

@@ -1,6 +1,6 @@
-"""A VM's cloud-init settings and drive, and the record of what the drive was generated from. Pure.
+"""A VM's cloud-init settings and drive. Pure.
 
-`cloud_init_documents.py` generates the drive's content.
+`cloud_init_documents.py` generates the drive's content, and `cloud_init_changes.py` tracks later changes.
 """
 
 from __future__ import annotations
@@ -18,6 +18,7 @@ from cluster.guests.properties import Properties, parse_properties, render_prope
 from cluster.guests.schema.vm import CLOUD_INIT
 
 NOCLOUD, CONFIG_DRIVE, OPENNEBULA = "nocloud", "configdrive2", "opennebula"
+SECTION = "cloudinit"
 PLAIN_KEYS = ("cicustom", "cipassword", "citype", "ciupgrade", "ciuser", "name", "nameserver", "searchdomain",
               "sshkeys")  # fmt: skip
 # cloud-init recognizes only some hashes under `password`, and would take these for the password itself.
@@ -98,34 +99,13 @@ def warnings(values: Mapping[str, str]) -> list[str]:
     return found
 
 
-# --- what the disc was made of ----------------------------------------------------------------------------------------
-
-
-def changes(config: GuestConfig, wanted: Mapping[str, str]) -> list[dict[str, str | int]]:
-    """Each setting as the disc has it (`value`), and its `wanted` value if that differs."""
-    on_disc = config.special.get("cloudinit", {})
-    now = {key: value for key, value in wanted.items() if is_for_it(key)}
-    rows: list[dict[str, str | int]] = []
-    for key in sorted({*on_disc, *now}):
-        row: dict[str, str | int] = {"key": key}
-        if key in on_disc:
-            row["value"] = on_disc[key]
-        if key not in now:
-            row["delete"] = 1
-        elif now[key] != on_disc.get(key):
-            row["pending"] = now[key]
-        rows.append(row)
-    return rows
-
-
 def note_disc(config: GuestConfig, dns: Dns) -> None:
-    """Record the settings of the drive, to show later changes, and make the instance ID independent of the node."""
-    had_drive = config.special.pop("cloudinit", None) is not None
+    """Record that the drive is up to date, and make the instance ID independent of the node."""
+    had_drive = config.special.pop(SECTION, None) is not None
     if origin_of(config.main) is Origin.PROXMOX:  # a start records the layout, which alone would mean LEGACY
         cloud_init_origin.record(config.main, Origin.PROXMOX, pinned_dns(config.main))
     if not drive_of(config.main):
         return
-    config.special["cloudinit"] = {key: value for key, value in config.main.items() if is_for_it(key)}
     dns = pinned_dns(config.main) or dns
     for values in (config.main, *config.snapshots.values()):  # a rollback must find the same DNS settings
         if is_settled(values):

@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from typing import Any, Literal
 
+from cluster.control.guest_requests import CloudInitChanges
 from cluster.control.guest_requests import GuestConfig as ReadConfig
 from cluster.control.preview_requests import Consequence, PreviewChange, PreviewNewGuest
 from cluster.guests import schema
@@ -49,6 +50,15 @@ async def of_guest(request: Any, vmid: int) -> Guest:
         digest=found["digest"],
         notes=tuple(found["notes"]),
     )
+
+
+async def load_with_drive(request: Any) -> Guest:
+    """The cloud-init settings count as pending until the drive has them."""
+    guest = await load(request)
+    found = await gateway.call(CloudInitChanges(guest.vmid, user=request.quire_user.username))
+    changed = {str(row["key"]): row.get("value") for row in found if "pending" in row or "delete" in row}
+    current = {key: str(value) for key, value in {**guest.current, **changed}.items() if value is not None}
+    return replace(guest, current=current, pending=guest.pending.union(changed))
 
 
 async def call(request: Any, guest: Guest, method: str, below: str, parameters: Mapping[str, str]) -> Any:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Awaitable, Callable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -87,10 +87,11 @@ def _section(
     *row_actions: Action,
     heading: str = _("Option"),
     more_rows: Callable[[Guest], list[rows.Row]] = lambda guest: [],
+    load: Callable[[Any], Awaitable[Guest]] = config.load,
     **more: Any,
 ) -> TableView:
     async def load_rows(request: Any) -> list[rows.Row]:
-        guest = await config.load(request)
+        guest = await load(request)
         return rows.of_forms(guest, forms) + more_rows(guest)
 
     columns = (Column("name", heading, "template"), Column("value", _("Value"), "template"))
@@ -191,6 +192,7 @@ SECTIONS: dict[str, tuple[TableView, ...]] = {
                 replace(dialogs.adding(vm_drives.NEW_CLOUD_INIT_DRIVE, menu=""), label=_("Add Cloud-Init drive")),
             ),
             notes=Notes(_cloud_init_notes),
+            load=config.load_with_drive,
         ),
         _options(vm_options.FORMS),
     ),

@@ -189,6 +189,18 @@ async def test_cloud_init_is_configured_and_its_password_is_never_shown(node: Al
     assert "cipassword" not in config(node)
 
 
+async def test_a_cloud_init_change_is_pending_until_the_drive_has_it(node: Alone, root: Reader) -> None:
+    await save(root, f"{CLOUD_INIT}/add-cloud-init", storage="vm")
+    await save(root, f"{CLOUD_INIT}/edit-ciuser?key=ciuser", ciuser="alice")
+    await root.post("/machines/100/life/start", node="alpha", vmid="100")
+    await wait_for_statuses(root, {100: "running", 200: "stopped"})
+    for action, user in (("revert?revert=ciuser", "alice"), ("regenerate", "bob")):
+        await save(root, f"{CLOUD_INIT}/edit-ciuser?key=ciuser", ciuser="bob")
+        assert re.search(r"alice[\s\S]{0,200}Pending[\s\S]{0,200}bob", await root.page(CLOUD_INIT))
+        await save(root, f"{CLOUD_INIT}/{action}")
+        assert "Pending" not in await root.page(CLOUD_INIT) and config(node)["ciuser"] == user
+
+
 async def test_an_unknown_key_is_reported_and_kept_until_it_is_removed(node: Alone, root: Reader) -> None:
     assert "warp is not a setting of a VM and has no effect." in await root.page(OPTIONS)
     await save(root, f"{OPTIONS}/edit-onboot?key=onboot", onboot="1")

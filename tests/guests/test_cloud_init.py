@@ -10,7 +10,6 @@ from cryptography.hazmat.primitives.asymmetric import ec, rsa
 
 from cluster.errors import InvalidInput
 from cluster.guests import cloud_init
-from cluster.guests.changes import apply_pending
 from cluster.guests.cloud_init_documents import Documents
 from cluster.guests.cloud_init_origin import NEW, Dns
 from cluster.guests.config import parse
@@ -137,22 +136,6 @@ def test_text_that_yaml_would_misread_reaches_the_guest_unchanged(word: str) -> 
 def test_disks_on_a_storage_that_is_called_cloudinit_are_kept_in_snapshots_and_the_disc_is_not() -> None:
     config = parse(b"ide2: cloudinit:100/vm-100-cloudinit.raw,media=cdrom\nscsi0: cloudinit:100/vm-100-disk-0.qcow2\n")
     assert [key for key, _ in kept_volumes(config, config.main)] == ["scsi0"]
-
-
-def test_it_is_told_what_has_changed_since_the_disc_was_made() -> None:
-    config = parse(
-        b"ciuser: alice\nide2: local:100/vm-100-cloudinit.raw,media=cdrom\nname: web\nnameserver: 192.0.2.1\n"
-    )
-    cloud_init.note_disc(config, Dns())
-    assert all(row.keys() == {"key", "value"} for row in cloud_init.changes(config, config.main))
-    config.main["name"] = "db"
-    config.pending |= {"ciuser": "bob", "delete": "nameserver", "memory": "1024"}
-    apply_pending(config, cloud_init.is_for_it)
-    assert cloud_init.changes(config, config.main) == [
-        {"key": "ciuser", "value": "alice", "pending": "bob"},
-        {"key": "name", "value": "web", "pending": "db"},
-        {"key": "nameserver", "value": "192.0.2.1", "delete": 1},
-    ]
 
 
 @pytest.mark.parametrize("password", ["x" * 600, "ä" * 256, "a\0b", "\ud800"], ids=["long", "wide", "NUL", "surrogate"])

@@ -139,8 +139,69 @@ async def test_regenerating_the_drive_applies_no_other_pending_change(office: Of
     await drives.renew(101, ROOT)
     assert "user: bob" in vm.file("user-data")
     assert office.files.here(101).config.pending == {"cores": "4"}
-    with pytest.raises(Conflict, match="has no cloud-init drive"):
-        await drives.renew(100, ROOT)
+    assert office.files.here(101).config.special == {}
+    await drives.renew(100, ROOT)  # it has no drive
+    await vm.set(lock="backup")
+    with pytest.raises(Conflict, match="is locked"):
+        await drives.renew(101, ROOT)
+
+
+async def test_a_running_vm_records_only_what_differs_from_its_drive(office: Office) -> None:
+    vm = await Vm(office).create(nameserver="192.0.2.1")
+    instance = await vm.boot()
+    office.power.start(101, ROOT)
+    await vm.done()
+    started = office.files.here(101).config
+    await vm.set("nameserver", ciuser="bob", searchdomain="a.org", ciupgrade="0")
+    await vm.set("ciupgrade", ciuser="carol")
+    config = office.files.here(101).config
+    assert (config.main["ciuser"], config.pending) == ("carol", {})
+    assert config.special == {"cloudinit": {"added": "searchdomain", "ciuser": "alice", "nameserver": "192.0.2.1"}}
+    await office.settings.change(Account(""), 101, Wanted({}, revert=("ciuser", "nameserver", "searchdomain")))
+    assert office.files.here(101).config == started and not started.special
+    await office.power.power_off(101)
+    assert await vm.boot() == instance
+
+
+async def test_a_drive_that_is_added_to_a_running_vm_is_no_sign_of_an_earlier_release(office: Office) -> None:
+    await office.provisioning.create({key: NEW[key] for key in NEW.keys() - {"ide2"}}, ROOT, 101)
+    vm = await Vm(office).done()
+    office.power.start(101, ROOT)
+    await vm.done()
+    await vm.set(scsi1="local:cloudinit")
+    await vm.set(citype="configdrive2")
+    await office.power.cloud_init.renew(101, ROOT)
+    assert vm.label() == "config-2"
+
+
+async def test_a_reverted_format_leaves_the_id_of_a_vm_from_an_earlier_release(office: Office) -> None:
+    vm = await Vm(office).copy_in(DRIVE + LEGACY_CONFIG)
+    office.power.start(101, ROOT)
+    await vm.done()
+    await vm.set(citype="configdrive2")
+    await office.settings.change(Account(""), 101, Wanted({}, revert=("citype",)))
+    await office.power.power_off(101)
+    assert await vm.boot() == LEGACY_ID
+
+
+@pytest.mark.parametrize(
+    "rest",
+    [
+        "ciuser: bob\nsearchdomain: a.org\n[special:cloudinit]\n"
+        "added: searchdomain\nciuser: al\nnameserver: 192.0.2.1\n",
+        "ciuser: al\nnameserver: 192.0.2.1\n[PENDING]\nciuser: bob\ndelete: nameserver\nsearchdomain: a.org\n"
+        "[special:cloudinit]\nciuser: al\nname: web\nnameserver: 192.0.2.1\n",
+    ],
+    ids=["proxmox", "0.4.0"],
+)
+async def test_the_changes_since_the_drive_was_generated_are_read_from_any_config(office: Office, rest: str) -> None:
+    await Vm(office).copy_in(f"{DRIVE}name: web\nnet0: virtio=BC:24:11:00:00:01\n{rest}")
+    assert office.power.cloud_init.changes(101) == [
+        {"key": "ciuser", "value": "al", "pending": "bob"},
+        {"key": "name", "value": "web"},
+        {"key": "nameserver", "value": "192.0.2.1", "delete": 1},
+        {"key": "searchdomain", "pending": "a.org"},
+    ]
 
 
 async def test_a_password_is_stored_as_a_hash_and_never_shown(office: Office) -> None:

@@ -10,15 +10,14 @@ from collections.abc import Callable, Mapping
 from dataclasses import dataclass, replace
 from pathlib import PurePosixPath
 
-from cluster.errors import Conflict, InvalidInput, NotFound
-from cluster.guests import cloud_init, cloud_init_origin
+from cluster.errors import InvalidInput, NotFound
+from cluster.guests import cloud_init, cloud_init_changes, cloud_init_origin, snapshots
 from cluster.guests.changes import apply_pending
 from cluster.guests.cloud_init_documents import MASK, Documents, Drive
 from cluster.guests.cloud_init_origin import Dns, Origin, is_settled, origin_of
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import CLOUD_INIT_BYTES
 from cluster.guests.volume_ids import storage_of
-from cluster.message import Message
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.password_hash import check_hashable, hashed
 from cluster.node.guests.volumes.disks import Disks
@@ -48,13 +47,12 @@ class CloudInitDrives:
 
     def changes(self, guest_id: int) -> list[dict[str, str | int]]:
         config = self.files.find(guest_id).config
-        apply_pending(config, cloud_init.is_for_it)
         return [
             {
                 name: MASK if row["key"] == PASSWORD and name in ("value", "pending") else value
                 for name, value in row.items()
             }
-            for row in cloud_init.changes(config, config.main)
+            for row in cloud_init_changes.rows(config)
         ]
 
     def has_plain_password(self, guest_id: int) -> bool:
@@ -98,16 +96,12 @@ class CloudInitDrives:
             await self.disks.act(volume, "fill", data=image)
 
     async def renew(self, guest_id: int, user: str) -> None:
-        """Includes pending cloud-init changes. A running guest reads them at its next boot."""
-        values = self.files.here(guest_id).config.main
-        if not cloud_init.drive_of(values):
-            raise Conflict(
-                Message(
-                    "VM {guest_id} has no cloud-init drive. Add one, for example ide2: STORAGE:cloudinit.",
-                    guest_id=guest_id,
-                )
-            )
-        dns = await self.dns_to_pin(values, guest_id)
+        """A running guest reads the drive at its next boot. A VM without a drive is no error."""
+        config = self.files.here(guest_id).config
+        snapshots.check_unlocked(config)
+        if not cloud_init.drive_of(config.main):
+            return
+        dns = await self.dns_to_pin(config.main, guest_id)
         config = await self.files.change(guest_id, lambda config: _update(config, dns), user)
         await self.write(config.main, guest_id, lambda _warning: None)  # the next start shows them
 
