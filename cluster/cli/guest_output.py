@@ -6,6 +6,7 @@ import math
 import re
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from typing import TYPE_CHECKING, Any
+from urllib.parse import quote
 
 from cluster.cli.output import format_time
 
@@ -54,6 +55,18 @@ def setting_line(key: str, value: object) -> str:
     if key == "description":
         value = re.sub(r"[^ -~]|[%:]", lambda found: "%" + found[0].encode().hex("%").upper(), str(value))
     return f"{key}: {value}"
+
+
+def update_line(parameters: Mapping[str, Any]) -> str:
+    """`qm set` repeats its options."""
+    shown = {key: int(value) if isinstance(value, bool) else value for key, value in parameters.items()}
+    shown |= {key: ",".join(value) for key, value in shown.items() if isinstance(value, list)}
+    if "cipassword" in shown:
+        shown["cipassword"] = "<hidden>"
+    if re.search(r"\s", shown.get("sshkeys", "")):
+        shown["sshkeys"] = quote(shown["sshkeys"], safe="")
+    options = (f"-{key} {shown[key]}" for key in sorted(shown.keys() - {"vmid", "digest"}))
+    return f"update VM {shown['vmid']}: {' '.join(options)}"
 
 
 def pending_lines(rows: Iterable[Mapping[str, Any]]) -> Iterator[str]:

@@ -9,7 +9,7 @@ from typing import TYPE_CHECKING, Any
 from cluster.cli.arguments import Values
 from cluster.cli.output import is_text
 from cluster.cli.task import follow
-from cluster.cli.terminal import print_error
+from cluster.cli.terminal import print_error, printable
 from cluster.control.blocking import BlockingClient
 
 if TYPE_CHECKING:
@@ -21,14 +21,18 @@ _OMITTED_IF_EMPTY = ("digest", "format", "migration_type", "pool", "statestorage
 
 
 class LocalApi:
-    def __init__(self, daemon: BlockingClient, values: Values) -> None:
-        self._daemon, self._values = daemon, values
+    """`heading` is printed once a request has been accepted."""
+
+    def __init__(self, daemon: BlockingClient, values: Values, heading: str = "") -> None:
+        self._daemon, self._values, self._heading = daemon, values, heading
         self.changes: dict[str, list[str]] = {}  # the effect of the last request on a guest's config
 
     def request(self, endpoint: str, parameters: Values) -> Any:
         given = {name: value for name, value in parameters.items() if value != "" or name not in _OMITTED_IF_EMPTY}
         request = {"method": "api.call", "endpoint": endpoint, "body": json.dumps(given)}
         result: ApiResult = self._daemon.call(request, CALL_S)
+        if self._heading and is_text(self._values):
+            print(printable(self._heading), flush=True)
         for warning in result["warnings"]:
             print_error(f"WARN: {warning}")
         if result["pending"] and is_text(self._values):

@@ -14,7 +14,7 @@ from cluster.cli.dispatch import dispatch
 from cluster.cli.endpoints import ApiCommands, Invocation, as_lines
 from cluster.cli.guest_commands import add_shared, local_guests, restricted, status_of
 from cluster.cli.guest_options import VM, VMID, VMS, read_ssh_keys, volume_or_path
-from cluster.cli.guest_output import pending_lines, vm_lines
+from cluster.cli.guest_output import pending_lines, update_line, vm_lines
 from cluster.cli.local_api import LocalApi
 from cluster.cli.output import present
 from cluster.cli.serial_terminal import attach, control_key
@@ -40,6 +40,7 @@ def change(call: Invocation) -> int:
     """Importing a disk can take longer than a request may, so it runs as a task."""
     read_ssh_keys(call.parameters)
     imports = any("import-from=" in str(value) for value in call.parameters.values())
+    call = call._replace(api=LocalApi(call.daemon, call.values, update_line(call.parameters)))
     return (call._replace(endpoint=f"POST {VM}/config") if imports else call).run()
 
 

@@ -43,7 +43,9 @@ async def test_commands_have_the_options_of_their_endpoints(sh):
 
 async def test_set_reports_pending_changes_and_refuses_other_options(sh):
     await sh("qm create 900 --start")
-    assert await sh("qm set 900 --cores 02 --onboot Yes") == "Pending until the next start: cores\n"
+    assert await sh("qm set 900 --onboot Yes --cores 02 --cipassword secret --delete vga --delete cpu") == (
+        "update VM 900: -cipassword <hidden> -cores 2 -delete vga,cpu -onboot 1\nPending until the next start: cores\n"
+    )
     assert "cores: 2" in await sh("qm conf 900")
     for option in ("vmid 901", "node beta", "colour red", "cores many"):
         assert f"\n{option.split()[0]}: " in await sh(f"qm set 900 --name web --{option}", fails=True)
