@@ -250,7 +250,7 @@ def _block(config: GuestConfig, header: str, values: Values) -> bytes:
     def is_unchanged(key: str) -> bool:
         return values.get(key) == leftovers.values.get(key)
 
-    lines = [_as_comment(values["description"])] if "description" in values else []
+    lines = [_as_comment(values["description"])] if values.get("description") else []
     apart = ("description", "env") if config.kind is Kind.CONTAINER else ("description",)
     for key in sorted(values.keys() - apart):
         comment = f" {leftovers.comments[key]}" if key in leftovers.comments and is_unchanged(key) else ""

@@ -12,6 +12,7 @@ from cluster.formats.bounds import ERRORS_MAX
 from cluster.formats.key_values import before_comment, read_key_values
 from cluster.guests import cloud_init_origin, schema, ssh_keys
 from cluster.guests.config import Values
+from cluster.guests.drive_conflicts import conflicts
 from cluster.guests.keys import Kind, is_drive, series_name, series_of
 from cluster.guests.layout import Layout
 from cluster.guests.properties import Properties, parse_properties, render_properties
@@ -97,8 +98,11 @@ def _checked_new(kind: Kind, key: str, text: str) -> str:
     if "\n" in text or "\r" in text:
         raise ValueError(Message("has a line break"))
     value, problems = setting.read(text)
-    if problems:
-        raise ValueError(joined((problem.reason for problem in problems[:PROBLEMS_MAX]), "; "))
+    reasons = [problem.reason for problem in problems]
+    if not reasons and is_drive(key):
+        reasons += conflicts(key, value)
+    if reasons:
+        raise ValueError(joined(reasons[:PROBLEMS_MAX], "; "))
     return parse_properties(value, "file").popitem()[1] if key.startswith("unused") else value
 
 
@@ -125,7 +129,7 @@ def completed(values: Values, random: Random, now_s: int, mac_prefix: str = MAC_
             whole[key] = with_mac(values[key], random, mac_prefix)
     if "uuid=" not in whole.get("smbios1", ""):
         whole["smbios1"] = ",".join(filter(None, [f"uuid={new_uuid(random)}", whole.get("smbios1", "")]))
-    if whole.get("vmgenid", "1") == "1":
+    if whole.get("vmgenid", "0" if whole.get("arch") == "aarch64" else "1") == "1":
         whole["vmgenid"] = new_uuid(random)
     whole.setdefault("meta", f"{cloud_init_origin.NEW},ctime={now_s},layout={Layout.STANDARD.value}")
     if "boot" not in whole and "bootdisk" not in whole:

@@ -55,7 +55,7 @@ class DriveWish:
     def value(self, volume: str, size: int = 0) -> str:
         """The config value once the volume exists."""
         kept = dict(self.options or {}) | {"file": volume}
-        if size:
+        if size and self.wish is not Wish.CLOUD_INIT:
             kept["size"] = size_text(size)
         return render_properties(kept, "file")
 

@@ -33,7 +33,6 @@ NODE = Node(
     assigned=Assigned(pci={"hostpci0": ["0000:01:00.0"]}, folders={"virtiofs0": "/srv"}),
 )
 HOST = Surroundings("/ct", unified=True, counts_swap=True, apparmor=True, sets_addresses=True, devices={})
-BURSTS = ",".join(f"{unit}{way}=1,{unit}{way}_max=2" for unit in ("iops", "mbps") for way in ("", "_rd", "_wr"))
 
 # A guest in which every setting has something to act on.
 BASE = {
@@ -134,7 +133,8 @@ def changed(kind: Kind, base: dict[str, str], key: str, option: str, example: st
     options = required | dict(setting.format.parts(base.get(key, ""))) | {option: example}
     if option == "import-from":
         options["file"] = "local:1"
-    return base | creation.checked(kind, {key: ",".join(f"{name}={value}" for name, value in options.items())})
+    given = {key: ",".join(f"{name}={value}" for name, value in options.items())}
+    return base | (given if (key, example) == ("virtio0", "cdrom") else creation.checked(kind, given))  # it is refused
 
 
 def result(kind: Kind, values: dict[str, str]) -> object:
@@ -167,7 +167,8 @@ def test_a_setting_has_an_effect_or_a_warning(kind: Kind, key: str, option: str,
     name = f"{key}.{option}".rstrip(".")
     context = CONTEXT.get(name) or CONTEXT.get(key, {})
     if option.endswith(("_max", "_length")):
-        context = {key: f"{BASE[kind][key]},{BURSTS}"}
+        way = next((each for each in ("_rd", "_wr") if each in option), "")
+        context = {key: f"{BASE[kind][key]},iops{way}=1,iops{way}_max=2,mbps{way}=1,mbps{way}_max=2"}
     elif option == "format":
         context = {key: "local:1"}
     base = BASE[kind] | context

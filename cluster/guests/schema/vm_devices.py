@@ -16,6 +16,7 @@ _NIC = {
     "macaddr": Setting(MacAddress(), "MAC address; generated if omitted."),
     "bridge": Setting(INTERFACE, "Bridge to connect to. Without one, the VM is behind NAT."),
     "firewall": flag("Filter traffic with the guest's firewall rules."),
+    "host-tunnel": unsupported(flag("Offload the segmentation of UDP tunnels to the host.")),
     "link_down": flag("Disconnect the virtual cable."),
     "mtu": Setting(Integer(0, 65520), "MTU; the bridge's if omitted or 1."),
     "queues": Setting(Integer(0, 64), "Number of packet queues (VirtIO)."),

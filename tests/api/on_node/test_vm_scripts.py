@@ -1,5 +1,7 @@
 """Effects and fields of VM requests that scripts for Proxmox VE rely on."""
 
+import pytest
+
 from tests.api.on_node.conftest import NODE
 
 ROOT, VM, DISK = "root@pam", f"{NODE}/qemu/100", "local:0.001,format=qcow2"
@@ -94,3 +96,40 @@ async def test_status_and_pending_fields(site):
     assert row.items() >= (expected | {"pressureiosome": 0}).items()
     digest = (await read(site, f"{VM}/config"))["digest"]
     assert {"key": "digest", "value": digest} in await read(site, f"{VM}/pending")
+
+
+@pytest.mark.parametrize("action", ["stop", "shutdown", "edit"])
+async def test_pending_changes_are_applied_once_the_vm_has_stopped(site, action):
+    await create(site, sata0=DISK, start=1)
+    await site.api("PUT", f"{VM}/config", cores=2, delete="sata0", force=1)
+    if action == "edit":
+        await site.daemon.guests.hypervisor.stop(100)
+        await site.api("PUT", f"{VM}/config", name="web")
+    else:
+        await site.api("POST", f"{VM}/status/{action}")
+    config = await read(site, f"{VM}/config", current=1)
+    assert config.get("cores") == 2 and not config.keys() & {"sata0", "unused0", "lock"}
+    assert await read(site, f"{NODE}/storage/local/content", vmid=100) == []
+
+
+async def test_the_stored_form_of_settings(site):
+    values = {"ide2": "local:cloudinit", "description": "text", "arch": "aarch64", "net0": "virtio,host-tunnel=0"}
+    assert await site.failure("POST", f"{NODE}/qemu", vmid=100, **values) == "WARNINGS: 1"  # for `arch`
+    await site.api("PUT", f"{VM}/config", description="", ciuser="alice")
+    config = await read(site, f"{VM}/config")
+    assert config["ide2"] == "local:100/vm-100-cloudinit.qcow2,media=cdrom"
+    assert not config.keys() & {"description", "vmgenid"}
+    assert await read(site, f"{VM}/cloudinit") == [{"key": "ciuser", "value": "alice"}]
+
+
+async def test_drive_options_with_which_the_vm_could_not_start_are_refused(site):
+    await create(site, scsi0=f"{DISK},bps_rd=9,mbps_rd_max=2,bps_rd_length=3,mbps=0,iops=5,mbps_wr_max=0")
+    for key, options, reason in (
+        ("scsi1", "mbps_max=2,mbps=0", "has mbps_max without mbps"),
+        ("scsi1", "bps_rd_max_length=3", "has bps_rd_max_length without mbps_rd_max"),
+        ("scsi1", "iops_wr=5,iops_wr_length=3", "has iops_wr_length without iops_wr_max"),
+        ("scsi1", "bps=10,mbps_wr=0.5", "has both mbps_wr and the total limit bps"),
+        ("virtio0", "media=cdrom", "cannot be a CD/DVD drive; use ide, sata or scsi"),
+    ):
+        response = await site.call(ROOT, "PUT", f"{VM}/config", {key: f"{DISK},{options}"})
+        assert (response.status_code, response.json().get("errors")) == (400, {key: reason})
