@@ -59,7 +59,7 @@ def setting_line(key: str, value: object) -> str:
 
 def update_line(parameters: Mapping[str, Any]) -> str:
     """`qm set` repeats its options."""
-    shown = {key: int(value) if isinstance(value, bool) else value for key, value in parameters.items()}
+    shown: dict[str, Any] = {key: int(value) if isinstance(value, bool) else value for key, value in parameters.items()}
     shown |= {key: ",".join(value) for key, value in shown.items() if isinstance(value, list)}
     if "cipassword" in shown:
         shown["cipassword"] = "<hidden>"

@@ -30,8 +30,8 @@ def conflicts(key: str, value: str) -> Iterator[str]:
             if limit in limits and needed not in limits:
                 yield Message("has {limit} without {needed}", limit=limits[limit], needed=needed)
         for total in ("mbps", "iops"):
-            if direction and total in limits and (limit := limits.get(total + direction)):
-                yield Message("has both {limit} and the total limit {total}", limit=limit, total=limits[total])
+            if direction and total in limits and (part := limits.get(total + direction)):
+                yield Message("has both {limit} and the total limit {total}", limit=part, total=limits[total])
 
 
 def _standard(name: str) -> str:

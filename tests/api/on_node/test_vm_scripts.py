@@ -112,6 +112,14 @@ async def test_pending_changes_are_applied_once_the_vm_has_stopped(site, action)
     assert await read(site, f"{NODE}/storage/local/content", vmid=100) == []
 
 
+async def test_a_background_change_is_refused_at_once_for_a_lock_or_another_digest(site):
+    await create(site)
+    await site.api("PUT", f"{VM}/config", lock="backup")
+    for more, reason in (({}, "VM is locked (backup)"), ({"digest": "0" * 40}, "detected modified configuration")):
+        response = await site.call(ROOT, "POST", f"{VM}/config", {"cores": 2, **more})
+        assert response.status_code == 500 and reason in response.json()["message"]
+
+
 async def test_the_stored_form_of_settings(site):
     values = {"ide2": "local:cloudinit", "description": "text", "arch": "aarch64", "net0": "virtio,host-tunnel=0"}
     assert await site.failure("POST", f"{NODE}/qemu", vmid=100, **values) == "WARNINGS: 1"  # for `arch`

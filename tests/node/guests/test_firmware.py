@@ -27,7 +27,8 @@ DEBIAN_13 = {"OVMF_CODE_4M.fd", "OVMF_CODE_4M.secboot.fd", "OVMF_VARS_4M.fd", "O
 def local(office, tmp_path):
     files = StateFiles(tmp_path / "libvirt")
     office.hypervisor.opens_disks = True
-    office.power.firmware = FirmwareState(office.files, office.hypervisor, office.disks, lambda _: False, files)
+    state = FirmwareState(office.files, office.hypervisor, office.disks, lambda _: False, files)
+    vars(office.power.firmware).update(vars(state))  # in place, because several services share it
     return files
 
 
@@ -103,6 +104,15 @@ async def test_the_tpm_state_reaches_its_volume_while_the_vm_runs_and_returns_at
     assert not tpm_file.parent.exists()
     assert await do(office, "start") == "OK"
     assert tpm_file.read_bytes() == b"last\0"
+
+
+async def test_a_stop_saves_the_tpm_state_before_it_detaches_the_volume(office, local, tpm_file):
+    volume = await add_tpm(office)
+    assert await do(office, "start") == "OK"
+    await office.files.change(100, lambda config: config.pending.update(delete="tpmstate0"), USER)
+    local.write(tpm_file, b"last")
+    assert await do(office, "stop") == "OK"
+    assert office.files.here(100).config.main["unused0"] == volume and await tpm_in(office, volume) == b"last"
 
 
 async def test_the_tpm_state_of_release_0_2_goes_to_every_vm_that_used_it(office, local, tpm_file):

@@ -7,7 +7,7 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from cluster.errors import InvalidInput, NotFound, wrong_field
+from cluster.errors import Changed, InvalidInput, NotFound, wrong_field
 from cluster.guests import changes, creation, schema, snapshots
 from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
@@ -87,7 +87,11 @@ class Settings:
 
     def change_later(self, guest_id: int, wanted: Wanted, user: str) -> str:
         """Returns the UPID."""
-        self._admitted(self._files.here(guest_id), wanted, user)
+        self._admitted(found := self._files.here(guest_id), wanted, user)
+        if not self._operations.brief_lock(guest_id):  # a client may not wait for the task
+            if wanted.digest not in ("", found.digest):
+                raise Changed(Message("detected modified configuration - file changed by other user? Try again."))
+            snapshots.check_unlocked(found.config, wanted.despite)
 
         async def work(task: Task) -> None:
             await wait_briefly(lambda: bool(self._operations.brief_lock(guest_id)))
