@@ -67,7 +67,7 @@ class Documents:
         if cloud_init.format_of(self.values) != NOCLOUD:
             values = {**self.values, "citype": cloud_init.CONFIG_DRIVE, "ostype": "other"}
             if cloud_init.is_for_cloudbase(self.values):
-                values.setdefault("ipconfig0", "")  # no DHCP default
+                values["ipconfig99"] = ""  # of no NIC; it turns off the DHCP default
             shown = replace(self, values=values)
         return shown._network(self.dns) if part == "network" else shown._meta() if part == "meta" else ""
 
@@ -85,24 +85,28 @@ class Documents:
         """The DNS settings of the node that wrote the drive `image`, if it has the VM's ID. Otherwise this node's."""
         found = networks.dns_in(image)
         former = Dns(
-            self.dns.servers if self.values.get("nameserver") else found.servers,
-            self.dns.domain if self.values.get("searchdomain") else found.domain,
+            self.dns.servers if "nameserver" in self.values else found.servers,
+            self.dns.domain if "searchdomain" in self.values else found.domain,
         )
         return former if replace(self, dns=former).instance_id().encode() in image else self.dns
 
     def _snippet_texts(self) -> dict[str, str]:
         return {part: read_text(data, "cp1252").text for part, data in self.snippets.items()}
 
+    def _text(self, key: str, verbatim: bool) -> str:
+        """Proxmox VE reads an empty value as a space."""
+        return (self.values[key] or " " * verbatim) if key in self.values else ""
+
     def _names(self, *, verbatim: bool = False) -> tuple[str, str]:
         """The host name and the FQDN."""
-        name, search = self.values.get("name", f"VM{self.guest_id}"), self.values.get("searchdomain", "")
+        name, search = self.values.get("name", f"VM{self.guest_id}"), self._text("searchdomain", verbatim)
         domain = search if verbatim else next(iter(cloud_init.words(search)), "")
         return name.partition(".")[0], f"{name}.{domain}" if domain and "." not in name else name
 
     def _user(self, *, verbatim: bool = False, masked: bool = False) -> str:
         values, scalar = self.values, str if verbatim else _scalar
         host, fqdn = self._names(verbatim=verbatim)
-        user, password = values.get("ciuser", ""), values.get("cipassword", "")
+        user, password = self._text("ciuser", verbatim), self._text("cipassword", verbatim)
         needs_hash_field = bool(NEWER_HASH.fullmatch(password)) and not (verbatim or masked)
         lines = ["#cloud-config", f"hostname: {scalar(host)}", "manage_etc_hosts: true", f"fqdn: {scalar(fqdn)}"]
         if needs_hash_field:

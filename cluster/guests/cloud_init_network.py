@@ -58,8 +58,8 @@ def network_of(values: Mapping[str, str], dns: Dns, *, verbatim: bool = False) -
     """`dns` is the default. `verbatim` keeps what a guest cannot use, as Proxmox VE does. Raises InvalidInput."""
     split = str.split if verbatim else cloud_init.words
     reachable = [each for each in dns.servers if verbatim or not _LOOPBACK.match(each)]
-    servers = split(values.get("nameserver", "")) or reachable
-    return Network(list(_nics(values)), servers, split(values.get("searchdomain") or dns.domain))
+    servers = split(values["nameserver"]) if "nameserver" in values else reachable
+    return Network(list(_nics(values)), servers, split(values.get("searchdomain", dns.domain)))
 
 
 def _nics(values: Mapping[str, str]) -> Iterator[Nic]:
@@ -69,7 +69,8 @@ def _nics(values: Mapping[str, str]) -> Iterator[Nic]:
         configs = {f"ipconfig{min(numbers, key=int)}": "ip=dhcp"}
     for number in numbers:
         key, nic = f"ipconfig{number}", values[f"net{number}"]
-        if configs.get(key) and (mac := cloud_init.mac_of(nic)):
+        is_configured = configs.get(key) if origin_of(values) is Origin.LEGACY else key in configs
+        if is_configured and (mac := cloud_init.mac_of(nic)):
             given = cloud_init.options(key, configs[key]) or {"ip": "dhcp", "ip6": "dhcp"}
             yield Nic(f"eth{number}", mac, parse_properties(nic).get("mtu", ""), list(_subnets(given)))
 

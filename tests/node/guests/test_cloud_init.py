@@ -326,6 +326,18 @@ async def test_a_vm_with_its_drive_from_proxmox_ve_keeps_its_id_despite_other_dn
     assert await vm.boot() == expected
 
 
+async def test_empty_settings_from_proxmox_ve_count_as_they_did_there(office: Office) -> None:
+    """Terraform stores a space for a setting that it does not use."""
+    empty = "".join(f"{key}:  \n" for key in ("cipassword", "ciuser", "ipconfig0", "nameserver", "searchdomain"))
+    vm = await Vm(office).copy_in(DRIVE + PROXMOX_CONFIG + empty)
+    user = proxmox_files("")["user-data"].replace("web\nuser: ada", "web. \nuser:  \npassword:  ")
+    instance, network = await vm.boot(), vm.file("network-config")
+    nic, dns = yaml.safe_load(network)["config"]
+    assert (nic["subnets"], dns) == ([{"type": "dhcp4"}, {"type": "dhcp6"}], {"type": "nameserver"})
+    assert instance == hashlib.sha1((user + network).encode()).hexdigest()
+    assert not yaml.safe_load(vm.file("user-data")).keys() & {"user", "password"}
+
+
 async def test_starts_without_quorum_keep_the_id_from_proxmox_ve(office: Office) -> None:
     vm = await Vm(office).copy_in(DRIVE + PROXMOX_CONFIG, proxmox_drive("203.0.113.53"))
     for _ in range(2):  # such a start cannot change the config
