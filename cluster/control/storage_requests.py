@@ -48,7 +48,9 @@ class StorageStatus(TypedDict):
 
 
 class StorageStates(Request[list[StorageStatus]], tag="storage.states"):
-    """The last measurement of each visible storage on each node, or on `node`. Never waits for a storage."""
+    """The last measurement of each visible storage on each node, or on `node`.
+
+    With `node`, it waits a few seconds for the first measurement of a storage that was just defined."""
 
     user: str
     node: str = ""

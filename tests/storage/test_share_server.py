@@ -25,3 +25,18 @@ async def test_a_busy_mount_of_another_server_is_not_used(tmp_path, monkeypatch)
                 await share.usage()
     finally:
         await share.close()
+
+
+async def test_the_first_measurement_of_a_share_includes_mounting_it(tmp_path, monkeypatch):
+    async def mount(storage, processes):
+        mounts.append(mount_table.Mount(storage.path, "nas.invalid:/vm"))
+
+    mounts, storage = [], storages(f"nfs: nas\n\tserver nas.invalid\n\texport /vm\n\tpath {tmp_path}\n".encode())[1]
+    monkeypatch.setattr(mount_table, "current", lambda: mounts)
+    monkeypatch.setattr(mounting, "PARENT", "/")
+    monkeypatch.setattr(mounting, "mount", mount)
+    share = mounting.Share(replace(storage, runtime=str(tmp_path)))
+    try:
+        assert (await share.usage()).total > 0
+    finally:
+        await share.close()

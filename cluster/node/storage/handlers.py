@@ -9,17 +9,19 @@ from typing import Protocol
 
 from cluster.control import storage_requests as requests
 from cluster.deadline import time_limit
-from cluster.errors import wrong_field
+from cluster.errors import Unavailable, wrong_field
 from cluster.formats.paths import normal_path
 from cluster.message import Message
+from cluster.model import NodeState
 from cluster.node.access import require
 from cluster.node.access.directory import Directory, Draft
 from cluster.node.access.rights import Rights
 from cluster.node.dispatch import handles
+from cluster.node.polling import until
 from cluster.node.proposals import check_digest
 from cluster.node.status.publisher import Publisher
 from cluster.node.storage import drafts
-from cluster.node.storage.listing import rows
+from cluster.node.storage.listing import are_reported, rows
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import digest_of
 from cluster.storage import definition, restic_records
@@ -64,8 +66,17 @@ class StorageHandlers:
 
     @handles(requests.StorageStates, require.active_user)
     async def states(self, request: requests.StorageStates) -> list[requests.StorageStatus]:
-        nodes = self.publisher.state.nodes if self.publisher.state else ()
-        return rows(self._visible(request.user), [each for each in nodes if request.node in ("", each.name)])
+        def nodes() -> list[NodeState]:
+            known = self.publisher.state.nodes if self.publisher.state else ()
+            return [each for each in known if request.node in ("", each.name)]
+
+        visible = self._visible(request.user)
+        if request.node:
+            with contextlib.suppress(Unavailable):
+                await until(
+                    lambda: all(are_reported(visible, each) for each in nodes()), self.storages.settling_s(), ""
+                )
+        return rows(visible, nodes())
 
     @handles(requests.StorageHistory, may_view)
     async def history(self, request: requests.StorageHistory) -> list[dict[str, float]]:
@@ -87,6 +98,7 @@ class StorageHandlers:
                 _forget_repository(draft, location)
 
         await self.directory.change(edit, user=request.user)
+        await self.storages.settled(request.storage)
 
     @handles(requests.StorageChange, _ALLOCATE)
     async def change(self, request: requests.StorageChange) -> requests.StorageType:
@@ -99,6 +111,7 @@ class StorageHandlers:
         await self.directory.change(edit, user=request.user)
         if data_pool:
             await self.ceph_keys.follow_change(request.storage)
+        await self.storages.settled(request.storage)
         return {"type": self.storages.one(request.storage).kind}
 
     @handles(requests.StorageRemove, _ALLOCATE)

@@ -16,6 +16,11 @@ def rows(storages: Iterable[Storage], nodes: Iterable[NodeState]) -> list[Storag
     return [_row(storage, node) for node in nodes for storage in storages]
 
 
+def are_reported(storages: Iterable[Storage], node: NodeState) -> bool:
+    """Whether the node has reported on each of the storages that it measures."""
+    return all(node.storage(each.name) or _obstacle(each, node) for each in storages)
+
+
 def _row(storage: Storage, node: NodeState) -> StorageStatus:
     state = node.storage(storage.name) if node.online or node.local else None
     reason = _obstacle(storage, node) or (

@@ -53,12 +53,14 @@ class NodeVolumes(NodeService):
 
     async def look(self, storage: str, name: str, /, **given: Any) -> Any:
         """Runs a short operation of `cluster/storage/volumes.py`. Raises its errors, NotFound and Unavailable."""
+        await self._storages.settled(storage)
         return await self._storages.while_responding(storage, lambda: self._ask(storage, name, given, LOOK_S))
 
     async def work(self, storage: str, name: str, /, **given: Any) -> Any:
         """The same, for an operation that may take hours. Once begun, it is not canceled if the storage is slow."""
         if name == "free":  # a rollback must not give up on a storage that is only busy
             return await self._free(storage, given["name"])
+        await self._storages.settled(storage)
         await self._storages.check_responding(storage)
         return await self._ask(storage, name, given, WORK_S)
 

@@ -1,12 +1,13 @@
 """Tracks this node's storages, measures their usage periodically, and publishes it to all nodes.
 
-Readers get the last measurement and never wait for a storage. An unresponsive storage ties up at most one process
-(`cluster/process/pool.py`) and does not delay the others.
+Readers get the last measurement, and wait only for the first one after a change of the definition. An unresponsive
+storage ties up at most one process (`cluster/process/pool.py`) and does not delay the others.
 """
 
 from __future__ import annotations
 
 import asyncio
+import contextlib
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import asdict, replace
@@ -20,6 +21,7 @@ from cluster.membership import roles
 from cluster.message import Message
 from cluster.model import StorageState
 from cluster.node.lifecycle import NodeService
+from cluster.node.polling import until
 from cluster.node.status.messages import Stored
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.storage.history import UsageHistory
@@ -31,6 +33,7 @@ from cluster.storage.usage import Usage
 
 T = TypeVar("T")
 SLOW_S, SILENT_S = 0.2, 1.3
+SETTLE_S = 6.0  # for the first measurement, which mounts a share and creates the directories
 
 _defined = lru_cache(maxsize=2)(definition.storages)  # asked for with every request, and it rarely differs
 
@@ -76,7 +79,9 @@ class StorageWatch(NodeService):
         self._looking: dict[str, asyncio.Task[None]] = {}
         self._overdue: WeakSet[asyncio.Task[None]] = WeakSet()  # measurements that have outlasted a request
         self._states: dict[str, StorageState] = {}
+        self._measured: dict[str, Storage] = {}  # the definition that each state was measured with
         self._read: bytes | None = None
+        self._redefined_s, self._is_watching = 0.0, False
         self._changed = asyncio.Event()
         self._is_to_be_told = False
 
@@ -150,6 +155,21 @@ class StorageWatch(NodeService):
             self._check_not_overdue(name)
             self.here(name)
 
+    async def settled(self, name: str) -> None:
+        """Waits for the first measurement of a storage that was just added or changed."""
+        if self._is_watching and self._is_unmeasured(name):
+            self._changed.set()
+            with contextlib.suppress(Unavailable):
+                await until(lambda: not self._is_unmeasured(name), SETTLE_S, "")
+
+    def settling_s(self) -> float:
+        """How much longer the nodes may need to report on the last change of `storage.cfg`."""
+        return max(0.0, self._redefined_s + SETTLE_S - time.monotonic())
+
+    def _is_unmeasured(self, name: str) -> bool:
+        wanted = (each for each in self.enabled() if each.name == name and each.is_used)
+        return any(self.with_secrets(each) != self._measured.get(name) for each in wanted)
+
     async def refresh(self, name: str) -> None:
         """Measure a directory storage now, because its disk may just have been unmounted."""
         if name in self._looks and self._looks[name][0].kind == "dir":
@@ -192,7 +212,9 @@ class StorageWatch(NodeService):
     def committed(self) -> None:
         """Applies a changed `storage.cfg`, a lifted lockout, or a newly accepted restic repository, immediately."""
         repositories = (each for each, _ in self._looks.values() if definition.REPOSITORY in each.properties)
-        if self._data() is not self._read or any(self.with_secrets(each) != each for each in repositories):
+        if is_redefined := self._data() is not self._read:
+            self._redefined_s = time.monotonic()
+        if is_redefined or any(self.with_secrets(each) != each for each in repositories):
             self._changed.set()
         if self._had_lockout and not any(map(self.locked_out, self._looks)):
             self._had_lockout = False
@@ -206,12 +228,14 @@ class StorageWatch(NodeService):
 
     async def watch(self) -> None:
         saving = asyncio.create_task(self.history.archive.watch())
+        self._is_watching = True
         try:
             while True:
                 self._changed.clear()
                 await self._begin()
                 await wait_for_event(self._changed, until_beat_s(BEAT_S, time.time()))
         finally:
+            self._is_watching = False
             saving.cancel()
             for name in list(self._looks):
                 await self._drop(name)
@@ -224,7 +248,7 @@ class StorageWatch(NodeService):
         wanted = {each.name: self.with_secrets(each) for each in self.enabled() if each.is_used}
         for name, (storage, _) in list(self._looks.items()):
             if wanted.get(name) != storage:
-                await self._drop(name)
+                await self._drop(name, is_replaced=name in wanted)
         if self._read:  # a store that is being recovered is empty
             self.history.retain(each.name for each in self.all())
         for name, storage in wanted.items():
@@ -237,13 +261,16 @@ class StorageWatch(NodeService):
             self._looking[name] = asyncio.create_task(self._measure(*self._looks[name]))
         return self._looking[name]
 
-    async def _drop(self, name: str) -> None:
+    async def _drop(self, name: str, *, is_replaced: bool = False) -> None:
+        """An active storage whose settings have changed stays active until it is measured again."""
         look = self._looks.pop(name)[1]
         if (task := self._looking.pop(name, None)) is not None:
             task.cancel()
             await asyncio.gather(task, return_exceptions=True)
         await look.close()
-        if self._states.pop(name, None) is not None:
+        self._measured.pop(name, None)
+        if (state := self._states.get(name)) is not None and not (is_replaced and state.active):
+            del self._states[name]
             self.tell()
 
     async def _measure(self, storage: Storage, look: Looks) -> None:
@@ -260,6 +287,7 @@ class StorageWatch(NodeService):
             state = StorageState(name, False, now_s, reason=error.message)
         if before is not None and before.active == state.active:
             state = replace(state, since_s=before.since_s)
+        self._measured[name] = storage
         if state != before:
             self._states[name] = state
             self.tell()

@@ -26,6 +26,7 @@ from cluster.storage.tools import reason_in
 from cluster.storage.usage import Usage
 
 MOUNT_S, UNMOUNT_S, RETRY_S = 20.0, 5.0, 5.0
+MOUNT_WAIT_S = 4.0  # of a measurement; a slower mount continues in the background
 DENIED_RETRY_S = 600.0  # failed logins lock an Active Directory account
 PARENT = "/mnt/"
 _BROKEN = re.compile(r"Stale file handle|Transport endpoint is not connected|Cannot send after transport endpoint")
@@ -58,9 +59,11 @@ class Share:
                             path=storage.path,
                         )
                     )
+        may_mount = (self._mounting is None or self._mounting.done()) and time.monotonic() >= self._retry_s
+        if may_mount and not _is_mounted(storage.path):
+            self._mounting = asyncio.create_task(self._mount())
+            await asyncio.wait([self._mounting], timeout=MOUNT_WAIT_S)
         if not _is_mounted(storage.path):
-            if (self._mounting is None or self._mounting.done()) and time.monotonic() >= self._retry_s:
-                self._mounting = asyncio.create_task(self._mount())
             raise Unavailable(self._problem)
         try:
             return await self._measured.usage()

@@ -1,6 +1,6 @@
 """/storage: which storages there are; and how each node has them. What lies on them is `volumes.py`, pools `pools.py`.
 
-Sizes are those last measured by each node: no answer waits for a storage.
+Sizes are those last measured by each node.
 """
 
 from __future__ import annotations
@@ -46,6 +46,7 @@ _TRUTHS = (
 _NUMBERS = ("max-protected-backups", "maxfiles", "port")
 _VIEW = ("Datastore.Audit", "Datastore.AllocateSpace")
 _LISTS = {"content": WordList, "nodes": NameList, "content-dirs": TextList, "monhost": TextList}
+_CHANGE_S = 30.0  # includes the first measurement
 _PROPERTY_LISTS = ("bwlimit", "content-dirs", "prune-backups")
 SETTINGS: dict[str, Any] = {
     **dict.fromkeys(_TEXTS, Text), **dict.fromkeys(_TRUTHS, bool), **dict.fromkeys(_NUMBERS, int), **_LISTS,
@@ -147,7 +148,7 @@ async def storages(call: Call, asked: StorageListParameters) -> list[StorageConf
 
 
 async def add(call: Call, asked: Any) -> MadeStorage:
-    await gateway.call(StorageAdd(call.user, asked.storage, asked.type, settings_in(asked)))
+    await gateway.call(StorageAdd(call.user, asked.storage, asked.type, settings_in(asked)), _CHANGE_S)
     return MadeStorage(storage=asked.storage, type=asked.type)
 
 
@@ -156,7 +157,7 @@ async def change(call: Call, asked: Any) -> MadeStorage:
     emptied = texts(asked, SETTINGS).keys() - settings.keys() - set(delete)
     settings |= {"content": "none"} if "content" in emptied else {}
     delete += sorted(emptied - {"content"})
-    response = await gateway.call(StorageChange(call.user, asked.storage, settings, delete, asked.digest))
+    response = await gateway.call(StorageChange(call.user, asked.storage, settings, delete, asked.digest), _CHANGE_S)
     return MadeStorage(storage=asked.storage, type=response["type"])
 
 
