@@ -14,7 +14,8 @@ from cluster.guests.config import GuestConfig, Values, is_snapshot_name
 from cluster.guests.firmware import EFI_DISK, STATE_DISKS, TPM_DISK
 from cluster.guests.keys import DRIVES, Kind, series_name, series_of
 from cluster.guests.properties import parse_properties
-from cluster.guests.volume_ids import has_snapshots
+from cluster.guests.vm_disks import disks_of
+from cluster.guests.volume_ids import file_of, has_snapshots
 from cluster.message import Message
 
 NO_MEMORY = "A container's memory cannot be kept in a snapshot."
@@ -78,7 +79,7 @@ def has_feature(config: GuestConfig, feature: str, snapshot: str = "") -> bool:
     """Whether the guest, or its `snapshot`, supports a snapshot, a linked clone or a copy. Raises NotFound."""
     values = find(config, snapshot) if snapshot else config.main
     if feature == "clone":
-        return values.get("template") == "1"
+        return all(file_of(each["file"]).startswith("base-") for each in disks_of(values).values())
     return feature == "copy" or all(has_snapshots(volume) for _, volume in data_disks(config, values))
 
 

@@ -88,6 +88,11 @@ def _normal_retention(text: str) -> str:
     )
 
 
+def _is_retention(text: str) -> bool:
+    is_contradictory = "keep-all=1" in text and re.search("(?<!all)=0*[1-9]", text)
+    return _fits(f"{_KEEP}(?:,{_KEEP})*")(text) and not is_contradictory
+
+
 def _are_content(text: str) -> bool:
     found = text.split(",")
     return text == "none" or set(found) <= set(CONTENT)
@@ -156,7 +161,9 @@ _FILES = {
     "path": _PATH_SETTING,
     "format": Setting("an image format", _fits("raw|qcow2|vmdk|subvol")),
     "preallocation": Setting("off, metadata, falloc or full", _fits("off|metadata|falloc|full")),
-    "prune-backups": Setting("like keep-last=3,keep-daily=7", _fits(f"{_KEEP}(?:,{_KEEP})*"), normal=_normal_retention),
+    "prune-backups": Setting(
+        "like keep-last=3,keep-daily=7, or only keep-all=1", _is_retention, normal=_normal_retention
+    ),
     "max-protected-backups": Setting("a whole number, or -1", _fits("-1|[0-9]{1,9}")),
     "maxfiles": Setting("a whole number", _fits("[0-9]{1,9}")),
     "content-dirs": Setting(

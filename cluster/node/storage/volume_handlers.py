@@ -27,7 +27,7 @@ from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 from cluster.storage.kinds import DISKS
-from cluster.storage.names import parse
+from cluster.storage.names import format_of_image, parse
 from cluster.storage.volumes import UNKNOWN
 
 OPTIONAL = ("guest", "parent", "notes", "protected", "kind", "damaged")
@@ -99,7 +99,7 @@ class VolumeHandlers:
         storage = self.storages.here(request.storage)
         if not {"images", "rootdir"} & set(storage.content):
             raise InvalidInput(Message("Storage {name} does not allow disk images.", name=storage.name))
-        format = request.format or request.filename.rpartition(".")[2] or storage.format
+        format = request.format or format_of_image(request.filename) or storage.format
         if storage.can.is_pool and not request.format:
             format = "subvol" if request.filename.startswith("subvol-") else "raw"
         if request.filename:

@@ -25,6 +25,7 @@ from cluster.guests.machine import MEMORY_MIB
 from cluster.guests.ownership import record_of
 from cluster.guests.properties import parse_properties
 from cluster.guests.restrictions import Origin
+from cluster.guests.vm_disks import disks_of
 from cluster.message import Message
 from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.config.files import GuestFiles
@@ -319,12 +320,12 @@ class Provisioning:
         def admitted(new_id: int | None) -> tuple[Proposal, list[DriveWish]]:
             source = self._operations.find(source_id).config
             is_template = source.main.get("template") == "1"
-            if full is False and not is_template:
+            values = snapshots.settings_of(source, snapshot) if snapshot else source.main
+            if full is False and not is_template and disks_of(values):
                 fields = {"full": "only templates support linked clones"}
                 raise InvalidInput(
                     "Linked clone feature is not supported for guests other than templates.", fields=fields
                 )
-            values = snapshots.settings_of(source, snapshot) if snapshot else source.main
             given = {"name": name or f"Copy-of-VM-{source.main.get('name', source_id)}"}
             given = creation.checked(Kind.MACHINE, given | ({"description": description} if description else {}))
             values = {key: value for key, value in values.items() if not custom or key not in custom.values}

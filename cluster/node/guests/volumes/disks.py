@@ -13,7 +13,7 @@ from cluster.errors import InvalidInput, NotFound, QuireError, wrong_field
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import DriveWish, Wish, owner_of
 from cluster.guests.foreign_data import ForeignData, deletion_notice
-from cluster.guests.keys import is_mount
+from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.source import RbdImage, Source
 from cluster.guests.volume_ids import file_of, format_of, on_pool
 from cluster.message import Message
@@ -47,9 +47,9 @@ class Disks:
         self._define_secret = define_secret
 
     def format_on(self, storage: str, requested: str, field: str = "format") -> str:
-        """The format of a new disk. Raises InvalidInput for one that a pool cannot hold."""
+        """The format of a new disk. Raises InvalidInput for one that the storage cannot hold."""
         found = self.storage(storage)
-        if found.can.is_pool and requested and requested not in found.can.formats:
+        if requested and requested not in found.can.formats:
             raise names.unsupported_format(found, requested, field)
         return requested or found.format
 
@@ -91,10 +91,12 @@ class Disks:
             raise InvalidInput(f"{reason}: add that content type, or choose another storage.", fields={field: reason})
 
     async def planned(self, guest_id: int, wishes: Iterable[DriveWish]) -> dict[str, str]:
-        """The unique volume names that `make` will use, by config key, so that they can be recorded beforehand."""
+        """The unique volume names that `make` will use, by config key, so that they can be recorded beforehand.
+
+        A VM's disks are numbered in the alphabetical order of their keys, because scripts compute the names."""
         taken: dict[str, set[str]] = {}
         found = {}
-        for wish in wishes:
+        for wish in sorted(wishes, key=lambda each: each.key if is_drive(each.key) else ""):
             if wish.wish is Wish.THERE:
                 continue
             if wish.storage not in taken:
