@@ -307,7 +307,7 @@ def given(params: Any) -> dict[str, str]:
 
 def typed(key: str, value: str, type_: str = "qemu") -> Any:
     """Booleans and integers as numbers, as API clients expect."""
-    kind = (KEYS if type_ == "qemu" else CONTAINER_KEYS).get(key)
+    kind = int if key == "snaptime" else (KEYS if type_ == "qemu" else CONTAINER_KEYS).get(key)
     return int(value) if kind in (bool, int) and value.isdecimal() else value
 
 

@@ -73,3 +73,10 @@ async def test_a_linked_clone_depends_on_the_disks_and_not_on_the_template_flag(
     assert not await can_link()
     await site.api("POST", f"{VM}/template")
     assert await can_link()
+
+
+async def test_the_time_in_the_config_of_a_snapshot_is_a_number(site):
+    await site.api("POST", f"{NODE}/qemu", vmid=100)
+    await site.api("POST", f"{VM}/snapshot", snapname="first")
+    for path, values in ((f"{VM}/config", {"snapshot": "first"}), (f"{VM}/snapshot/first/config", {})):
+        assert isinstance((await site.call(ROOT, "GET", path, values)).json()["data"]["snaptime"], int)
