@@ -28,8 +28,22 @@ _HA = (
 )
 _SDN = (
     ("POST /cluster/sdn/zones", {"zone": "blue", "type": "simple"}),
+    ("POST /cluster/sdn/zones", {"zone": "green", "type": "vxlan", "peers": "192.0.2.1"}),
     ("POST /cluster/sdn/vnets", {"vnet": "blue", "zone": "blue"}),
     ("POST /cluster/sdn/vnets/{vnet}/subnets", {"vnet": "blue", "subnet": "198.51.100.0/24", "type": "subnet"}),
+)
+_MAPPINGS = tuple(
+    (f"POST /cluster/mapping/{kind}", {"id": "blue", "map": [f"node=alpha,{entry}"]})
+    for kind, entry in (("pci", "id=8086:1533,path=0000:01:00.0"), ("usb", "id=8086:1533"), ("dir", "path=/var/tmp"))
+)
+_METRIC_SERVERS = tuple(
+    ("POST /cluster/metrics/server/{id}", {"id": name, "type": kind, "server": "127.0.0.1", "port": 9})
+    for name, kind in (("blue", "influxdb"), ("green", "graphite"))
+)
+_GROUP_AND_NODE_RULES = (
+    ("POST /cluster/firewall/groups", {"group": "blue"}),
+    ("POST /cluster/firewall/groups/{group}", {"group": "blue", "type": "in", "action": "DROP"}),
+    (f"POST {N}/firewall/rules", {"type": "out", "action": "ACCEPT"}),
 )
 _WITHOUT_EVPN = r"(?!advertise-|.*controller|disable-arp|dp-id|exitnodes|fabric|mac$|rt-import|vlan-protocol|vrf-).*"
 
@@ -118,15 +132,15 @@ AREAS = {
         "^PUT |POST /cluster/backup",
         files=(("replication.cfg", "local: 100-0\n\ttarget beta\n\tschedule yearly\n\tsource alpha\n"),),
     ),
-    "firewall": Area(rf" /cluster/firewall| {N}/firewall", _firewall("/cluster"), "^POST "),
+    "firewall": Area(rf" /cluster/firewall| {N}/firewall", (*_firewall("/cluster"), *_GROUP_AND_NODE_RULES), "^POST "),
     "vm-firewall": Area(rf" {VM}/firewall", (_VM, *_firewall(VM, vmid=100)), "^POST "),
     "ct-firewall": Area(rf" {CT}/firewall", (_CT, *_firewall(CT, vmid=101)), "^POST "),
     "ha": Area(r" /cluster/ha($|/(resources|rules|groups))", (_VM, *_HA), "^(POST|PUT) /cluster/ha/(resources|rules)"),
     "sdn": Area(
         r" /cluster/sdn/(zones|vnets)(?!.*/(firewall|ips))|GET /cluster/sdn$", _SDN, "^(POST|PUT) ", _WITHOUT_EVPN
     ),
-    "mappings": Area(r" /cluster/mapping", often="^POST "),
-    "metrics": Area(r" /cluster/metrics($|/server)", often="^POST "),
+    "mappings": Area(r" /cluster/mapping", _MAPPINGS, "^(POST|PUT) "),
+    "metrics": Area(r" /cluster/metrics($|/server)", _METRIC_SERVERS, "^(POST|PUT|DELETE) "),
     "options": Area(
         rf" /cluster/(options|nextid)| {N}/config|GET (/version|/cluster|/nodes|{N}|{N}/version)$", often="^PUT"
     ),

@@ -98,6 +98,7 @@ PARAMETERS = {
     r".* content-dirs": ("iso=images-iso", "backup=archives"),
     r".* acme\.domains|.*\.domain": ("pve.example.org",),
     r".*/ha/resources\S* state": ("started", "stopped", "disabled", "ignored"),
+    r"GET .*/ha/rules resource": ("vm:100", "vm:101"),
     r".*/sdn/\S+ tag": (10, 20),
     r".*/access/\S+ userid": USERS,
     r".*/access/(acl|permissions) path": ("/vms/102", "/storage/two", "/pool/green", "/nodes/alpha", "/vms/102/"),
@@ -112,6 +113,7 @@ PARAMETERS = {
     r"POST /storage type": ("dir",),
     r".* /storage\S* storage": ("three", "three", "two"),
     r".*/sdn/zones type": ("simple", "vxlan", "vxlan", "vlan"),
+    r"POST .*/sdn/zones zone": ("green", "red"),
     r".*/sdn/\S+ (zone|vnet)": ("blue", "green"),
     r"POST .*/subnets subnet": ("198.51.100.0/24", "203.0.113.0/24", "2001:db8::/64"),
     r".*/subnets\S* gateway": ("198.51.100.1", "203.0.113.1"),
@@ -150,6 +152,7 @@ PARAMETERS = {
     r".*/firewall/\S+ macro": ("SSH", "HTTP", "ping"),
     r".*/mapping/dir\S* map\.path": (HOME,),
     r".*/mapping/pci\S* map\.path": ("0000:01:00.0",),
+    r".*/mapping/usb\S* map\.path": ("1-2", "3-1.4"),
     r".*/mapping/\S+ map\.id": ("8086:1533",),
     r".* (comment|description|notes|firstname|lastname|alias)": TEXTS,
 }
@@ -161,7 +164,7 @@ USUAL = (
     r"|POST /cluster/backup (id|schedule)|POST /cluster/ha/rules (nodes|resources)|POST /cluster/sdn/zones peers"
     r"|.*/status/(shutdown|reboot) timeout|.*/(stopall|guest/shutdown) timeout|.* net\[n\]\.(bridge|model)"
     r"|.*/move_(disk|volume) storage|.*/prunebackups prune-backups|POST \S+/realm-sync/\S+ (realm|scope)"
-    r"|.* ipconfig\[n\]\.ip|POST \S+/qemu scsi\[n\]|PUT /access/roles/\S+ privs"
+    r"|.* ipconfig\[n\]\.ip|POST \S+/qemu scsi\[n\]|PUT /access/roles/\S+ privs|PUT /cluster/mapping/\S+ map"
 )
 
 # Candidates for a text that the schema describes only by a pattern.

@@ -5,6 +5,8 @@ import re
 from collections import Counter
 from urllib.parse import unquote
 
+from tests.compare import faults
+
 # Values that differ between any two nodes or runs.
 _VOLATILE = {
     r"UPID:\S+:": "UPID",
@@ -23,11 +25,19 @@ _MEASURED = re.compile(
     r"uptime|pid|cpu|mem\w*(?<!memory)(?<!members)|maxcpu|disk(read|write)?|net(in|out)|used\w*|avail|total|pressure\w+"
     r"|version|release|repoid|qemu|ssl_fingerprint|next-run|running-\w+|ctime|timestamp|utc|fail_count|last_try|next_sync"
 )
+# The fields that describe the machine, by method. They are compared like measurements.
+_OF_MACHINE = {
+    "GET /nodes/{node}/status": ".*",
+    "GET /nodes/{node}/time": ".*",
+    "GET /nodes/{node}/hosts": "data",
+    "GET /cluster/status": "ip",
+}
 # The parts of an error that clients test.
 _PHRASES = re.compile(
     r"(?:[a-z]+ )?'[^'/ ]+' (?:does not exist|already exists|not defined|already defined)"
-    r"|does not exist|already exists|already defined|not defined(?! in schema)|no such (?!option)\w+|not found"
-    r"|is locked|already running|not running|detected modified configuration",
+    r"|does not exist|already exists|already defined|not defined(?! in schema)|not found"
+    r"|no such (?!option|file or directory)\w+|is locked|already running|not running"
+    r"|detected modified configuration",
     re.IGNORECASE,
 )
 # Proxmox VE writes these lists in the random order of a Perl hash.
@@ -69,17 +79,19 @@ def masked(text):
 
 def in_results(theirs, ours, step):
     """Pairs of a difference and the values behind it."""
-    if theirs.succeeded != ours.succeeded:
+    if _is_unreported_failure(theirs, ours, step):
+        yield "only Quire exits with the error of the task", ours.reason
+    elif theirs.succeeded != ours.succeeded:
         side, failed = ("Quire", ours) if theirs.succeeded else ("Proxmox VE", theirs)
         yield f"only {side} fails: {_general(failed.reason)}", ""
     elif not theirs.succeeded:
         yield from _in_failures(theirs, ours, step)
     elif step.form == "command":
-        yield from _in_output(theirs.data, ours.data)
+        yield from _in_output(theirs.data, ours.data, step)
     elif theirs.task_type != ours.task_type:
         yield f"task is {_general(ours.task_type) or 'none'}, not {_general(theirs.task_type) or 'none'}", ""
     else:
-        yield from _in_data(theirs.data, ours.data, "response")
+        yield from _in_responses(theirs.data, ours.data, step)
 
 
 def in_files(theirs, ours):
@@ -97,13 +109,22 @@ def in_lines(what, theirs, ours):
         yield f"{what} in another order", f"{theirs} | {ours}"
 
 
+def _is_unreported_failure(theirs, ours, step):
+    """Both print the same error, but Proxmox VE's `pvesh` exits with 0 once it has started a task."""
+    if not step.name.startswith("pvesh") or not theirs.succeeded or ours.succeeded or "UPID:" not in theirs.data:
+        return False
+    return bool(theirs.reason) and theirs.error.strip().splitlines()[-1] in ours.reason
+
+
 def _in_failures(theirs, ours, step):
     """A step that was made invalid can have a second fault, and either may be reported first.
 
     The exit code of Proxmox VE's commands is the last errno, so any code but 0 will do."""
     reasons = f"{theirs.reason} | {ours.reason}"
     phrase = None if step.is_spoiled else _PHRASES.search(masked(theirs.reason))
-    if phrase and not _has(masked(ours.reason), phrase):
+    if faults.differ(theirs, ours, step):
+        yield "reports another fault", reasons
+    elif phrase and not _has(masked(ours.reason), phrase):
         yield f"error lacks {_general(phrase[0])}; it is {_how(ours)}: {_general(ours.reason)}", reasons
     elif _how(theirs) != _how(ours) and step.form != "command":
         yield (
@@ -121,11 +142,31 @@ def _how(result):
     return "a task" if result.task else str(result.status)
 
 
-def _in_output(theirs, ours):
+def _in_output(theirs, ours, step):
     try:
-        yield from _in_data(json.loads(theirs), json.loads(ours), "response")
+        yield from _in_responses(json.loads(theirs), json.loads(ours), step)
     except ValueError:
-        yield from in_lines("output", theirs.splitlines(), ours.splitlines())
+        yield from in_lines("output", _unpadded(theirs), _unpadded(ours))
+
+
+def _unpadded(output):
+    """The lines, without the padding of tables that have borders."""
+    return [re.sub(r"([ ─═])\1+", r"\1", line) if re.match("[│┌╞├└]", line) else line for line in output.splitlines()]
+
+
+def _in_responses(theirs, ours, step):
+    if names := _OF_MACHINE.get(step.method):
+        theirs, ours = _blanked(theirs, names), _blanked(ours, names)
+    return _in_data(theirs, ours, "response")
+
+
+def _blanked(value, names, name=""):
+    """Keeps only the type of the fields whose names match."""
+    if isinstance(value, dict):
+        return {key: _blanked(each, names, key) for key, each in value.items()}
+    if isinstance(value, list):
+        return [_blanked(each, names, name) for each in value]
+    return _type(value) if re.fullmatch(names, name) else value
 
 
 def _in_data(theirs, ours, at):
@@ -133,6 +174,8 @@ def _in_data(theirs, ours, at):
     name, values = at.rpartition(".")[2], f"{theirs!r:.300} | {ours!r:.300}"
     if ".blockstat." in at:  # QEMU's own counters, whose names depend on its version
         return
+    if all(isinstance(each, dict) and {"pos", "errors"} <= each.keys() for each in (theirs, ours)):
+        return  # a firewall rule that both products ignore, and describe in their own words
     if isinstance(theirs, dict) and isinstance(ours, dict):
         for key, value in theirs.items():
             if value is None:
@@ -161,7 +204,8 @@ def _in_rows(theirs, ours, at):
     theirs, ours = _by_identity(theirs), _by_identity(ours)
     for key, row in sorted(theirs.items()):
         if key not in ours:
-            yield f"{'directory' if is_directory else at} lacks: {_general(key)}", key
+            note = " (disabled)" * (isinstance(row, dict) and "storage" in row and row.get("enabled") == 0)
+            yield f"{'directory' if is_directory else at} lacks: {_general(key)}{note}", key
         else:
             is_setting = isinstance(row, dict) and "key" in row
             yield from _in_data(row, ours[key], f"{at}[{_general(key) if is_setting else ''}]")
@@ -190,6 +234,7 @@ def _settings(path, text):
     has_sections = path.endswith(".cfg") and path not in ("user.cfg", "datacenter.cfg")
     for line in masked(text).splitlines():
         if re.fullmatch(r"[\w-]+: \S+|\w+" if has_sections else r"\[.*\].*", line):
+            line = re.sub("# +", "# ", line)
             section = line + " again" * ((line, "section") in found)
             found[section, "section"] = [line]
         elif setting := re.fullmatch(r"\t([\w.-]+) *(.*)|([\w.-]+): (.*)|(\w+):(.*:)", line):
@@ -219,6 +264,8 @@ def _in_file(name, theirs, ours):
 
 def _change(name, theirs, ours):
     """Names the properties in which two values differ, if they have any."""
+    if (theirs, ours) == (" ", ""):
+        return "is empty, not a space"
     one, other = (set(re.split("[,;\n]", each)) for each in (theirs, ours))
     if one == other:
         return "" if theirs == ours or _UNORDERED.fullmatch(name) else "has another order or separator"

@@ -1,6 +1,7 @@
 """Records a sequence on Proxmox VE, and replays it on Quire."""
 
 import random
+import re
 from collections import Counter
 from dataclasses import dataclass, field
 
@@ -51,7 +52,8 @@ def record(theirs, schema, setup, area, seed):
 def replay(ours, recording, setup, area, seed):
     """After a difference in a file, Quire gets Proxmox VE's version, so that the difference has no sequels.
 
-    That is not possible for volumes and running guests, so such a difference ends the sequence."""
+    Disks that only Quire has created or kept are deleted. A missing volume, an additional backup, and a guest in
+    another state cannot be corrected, so such a difference ends the sequence."""
     state.reset(ours, setup)
     outcome = Outcome(area, seed)
     expected = actual = state.State(setup.files, [], [])
@@ -67,10 +69,13 @@ def replay(ours, recording, setup, area, seed):
                 found += judge.in_lines("volumes", _changes(before[0], expected), _changes(before[1], actual))
             if one.accepted and other.accepted:
                 found += judge.in_lines("hook calls", expected.hooks, actual.hooks)
+            if one.succeeded != other.succeeded:
+                actual = state.without_other_disks(ours, actual, expected)
             has_diverged = bool(_volumes(expected) - _volumes(actual))
             has_diverged |= one.succeeded != other.succeeded and (
                 "/status/" in step.method or _volumes(expected) != _volumes(actual)
             )
+            has_diverged |= _may_hide_a_failed_start(step, expected) or _resets_paused_vm(recording[: number + 1])
             state.write(ours, state.settled(expected).files, actual.files)
         outcome.steps.append(f"{step} -> {one.task or one.status}")
         outcome.methods.append(step.method)
@@ -83,6 +88,23 @@ def replay(ours, recording, setup, area, seed):
 def _add_files(node, area, number):
     if number == len(AREAS[area].setup):
         state.write(node, dict(AREAS[area].files), {})
+
+
+def _may_hide_a_failed_start(step, after):
+    """Proxmox VE cannot start a VM with more cores than its node, which may have two. A bulk start is OK anyway."""
+    is_bulk_start = step.method.endswith(("/startall", "/guest/start"))
+    return is_bulk_start and any(re.search(r"(?m)^cores: (?![12]$)", text) for text in after.files.values())
+
+
+def _resets_paused_vm(recording):
+    """Of the last step. Proxmox VE then no longer treats the VM as paused, which the list of differences states."""
+    last = recording[-1]
+    if not last.step.method.endswith("/reset") or not last.result.succeeded:
+        return False
+    vmid = last.step.parameters["vmid"]
+    own = (each.step for each in recording if each.result.succeeded and each.step.parameters.get("vmid", vmid) == vmid)
+    actions = [action for each in own for action in re.findall("/(suspend|resume|stop)$", each.method)]
+    return actions[-1:] == ["suspend"]
 
 
 def _volumes(found):

@@ -78,6 +78,13 @@ def write(node, files, now):
         node.shell.output(re.sub(rf"\b{NODE}\b", node.name, "\n".join(script)))
 
 
+def without_other_disks(node, now, wanted):
+    """Delete the node's disks that `wanted` does not have, and return its state afterwards."""
+    if others := [each for each in now.volumes if "/images/" in each and each not in wanted.volumes]:
+        node.shell.output(f"cd {HOME}; rm -r {shlex.join(others)}")
+    return replace(now, volumes=[each for each in now.volumes if each not in others])
+
+
 def settled(state):
     """Proxmox VE only marks a deleted replication job, and its scheduler removes the job later."""
     if "\tremove_job " not in (text := state.files.get("replication.cfg", "")):
@@ -139,7 +146,7 @@ def reset(node, setup):
             for guest in node.must("GET", f"/nodes/{NODE}/{kind}"):
                 path = f"/nodes/{NODE}/{kind}/{guest['vmid']}"
                 if guest["status"] != "stopped":
-                    node.must("POST", f"{path}/status/stop")
+                    node.call("POST", f"{path}/status/stop", {})  # it may have stopped by now
     for entry in node.call("GET", f"/nodes/{NODE}/deleted-guests", {}).data or ():  # Quire's trash
         node.call("DELETE", f"/nodes/{NODE}/deleted-guests/{entry['vmid']}", {})
     write(node, files, read(node).files)

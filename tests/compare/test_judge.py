@@ -47,6 +47,60 @@ def test_results(theirs, ours, expected):
     assert found(theirs, ours) == expected
 
 
+def invalid(**fields):
+    return Result(400, error="Parameter verification failed.", fields=fields)
+
+
+def failed(error, status=500):
+    return Result(status, error=error)
+
+
+NO_GUEST, NO_DISK = failed(f"Configuration file '{CONFIG}' does not exist"), failed("disk 'scsi0' does not exist")
+DENIED = failed("Permission check failed (/vms/100, VM.Audit)", 403)
+
+
+@pytest.mark.parametrize(
+    ("theirs", "ours", "is_another"),
+    [
+        (NO_GUEST, invalid(size="must be a size"), True),
+        (NO_GUEST, DENIED, True),
+        (DENIED, invalid(size="must be a size"), True),
+        (failed("VM is locked (backup)"), NO_DISK, True),
+        (failed("pool 'blue' does not exist"), failed("snapshot 'blue' does not exist"), True),
+        (failed("pool 'blue' does not exist"), failed("VM 100 already exists"), True),
+        (invalid(skiplock="Only root may use this option."), Result(200, task="job errors"), True),
+        (invalid(size="must be a size"), Result(200, task="invalid size"), False),
+        (NO_DISK, invalid(disk="is not a disk of this guest"), False),
+        (NO_DISK, failed("The disk does not exist."), False),
+        (NO_DISK, failed("no such drive 'scsi0'"), False),
+        (NO_DISK, failed("The request failed."), False),
+        (failed("snapshot 'blue' does not exist"), failed("no such backup 'blue'"), False),
+        (failed("VM 100 not running"), NO_GUEST, False),
+        (failed("detected modified configuration"), invalid(digest="is out of date"), False),
+        (DENIED, NO_GUEST, False),
+    ],
+)
+def test_another_fault_is_told_from_other_words_for_the_same_one(theirs, ours, is_another):
+    step = Step(
+        "PUT /x", {"node": "alpha", "vmid": 100, "disk": "scsi0", "size": "x", "pool": "blue", "snapname": "blue"}
+    )
+    ((difference, _),) = judge.in_results(theirs, ours, step)
+    assert (difference == "reports another fault") == is_another
+
+
+def test_only_the_types_of_a_machines_own_values_are_compared():
+    def differences(method, ours):
+        return [
+            text
+            for text, _ in judge.in_results(
+                Result(200, [{"id": "a", "ip": "192.0.2.1"}]), Result(200, [{"id": "a", "ip": ours}]), Step(method, {})
+            )
+        ]
+
+    assert differences("GET /cluster/status", "192.0.2.2") == []
+    assert differences("GET /cluster/status", 1) == differences("GET /x", "192.0.2.2") == ["response[].ip differs"]
+
+
 def test_a_command_may_fail_with_any_exit_code_but_must_print_the_same_lines():
     assert found(Result(2), Result(255), form="command") == []
     assert found(Result(0, "a\nb\n"), Result(0, "a\nc\n"), form="command") == ["output lacks: b", "output adds: c"]
