@@ -9,6 +9,7 @@ import pytest
 
 from cluster.backup.archives import vma, vma_files
 from cluster.errors import InvalidInput
+from cluster.storage.backups.damage import damage_of, log_path
 from lab.appliances import pack_vma
 
 DISKS = {"scsi0": os.urandom(300_000) + bytes(4_000_000) + os.urandom(1001), "tpmstate0": bytes(9000) + b"state"}
@@ -64,9 +65,32 @@ def test_every_cut_and_every_damaged_header_is_noticed(tmp_path):
             list(vma.read_data(stream, vma.read_header(stream)))
 
 
+def test_an_uncompressed_archive_that_is_cut_within_an_extent_is_marked(tmp_path):
+    data = (path := backup(tmp_path)).read_bytes()
+    assert not damage_of(path, thorough=True)
+    for size in (len(data) - 1, data.rindex(b"VMAE") + 100, data.index(b"VMAE"), 3000):
+        os.truncate(path, size)
+        assert "truncated" in damage_of(path, thorough=True)
+
+
+@pytest.mark.parametrize(
+    ("logged", "whole", "cut"),
+    [("900KB", 900 << 10, 899 << 10), ("12MB", 13_000_000, 12_500_000), ("1.50GB", 1_605_500_000, 1_605_000_000)],
+)
+def test_an_archive_that_is_smaller_than_in_its_log_from_proxmox_ve_is_marked(tmp_path, logged, whole, cut):
+    (path := tmp_path / "vzdump-qemu-100-2026_01_03-21_00_00.vma.zst").touch()
+    lines = f"creating vzdump archive '/mnt/dump/{path.name}'", f"archive file size: {logged}"
+    log_path(path).write_text("".join(f"2026-01-03 21:00:00 INFO: {line}\n" for line in lines))
+    os.truncate(path, whole)
+    assert not damage_of(path, thorough=False)
+    os.truncate(path, cut)
+    assert "its size differs" in damage_of(path, thorough=False)
+
+
 def test_a_backup_without_disks_has_one_empty_extent(tmp_path):
     path = pack_vma({"qemu-server.conf": "name: web\n"}, {}, tmp_path / "a.vma")
     header = path.read_bytes()
+    assert not damage_of(path, thorough=True)
     extent = bytearray((b"VMAE" + bytes(4) + header[8:24]).ljust(512, b"\0"))
     extent[24:40] = hashlib.md5(extent).digest()
     path.write_bytes(header + extent)

@@ -20,6 +20,8 @@ from cluster.storage.backups import chains, manifest
 CONFIG, FIREWALL = "qemu-server.conf", "qemu-server.fw"
 _INCREMENTAL = re.compile(r"(?m)^\S+ \S+ INFO: ([a-z]+[0-9]+): incremental backup$")
 _TAR_END = bytes(2 * tarfile.BLOCKSIZE)
+_PROXMOX_SIZE = re.compile(r"(?m)^\S+ \S+ INFO: archive file size: ([0-9]{1,4}(?:\.[0-9]{2})?)([KMGT])B$")
+_VMA_HEADER, _VMA_EXTENT, _VMA_BLOCK, _VMA_BLOCKS_MAX = 12288, 512, 4096, 59 * 16
 
 
 def damage_of(backup: Path, *, thorough: bool) -> str:
@@ -70,18 +72,34 @@ def _saved_keys(backup: Path) -> list[str]:
 
 def _check_file(archive: Path, thorough: bool) -> None:
     """Truncation of a compressed stream shows only at its end, so the restore may be the first to notice it."""
-    if not (size := archive.stat().st_size) or (thorough and _lacks_tar_end(archive, size)):
+    if not (size := archive.stat().st_size) or (thorough and _lacks_end(archive, size)):
         raise manifest.truncated(archive.name)
-    if (logged := _logged_sizes(archive, _log_of(archive))) and float(_mib(size)) < min(map(float, logged)):
+    log = _log_of(archive)
+    if (logged := _logged_sizes(archive, log)) and float(_mib(size)) < min(map(float, logged)):
+        raise _unlike_log()
+    least = ((float(rounded) - 0.005) * 1024 ** " KMGT".index(unit) for rounded, unit in _PROXMOX_SIZE.findall(log))
+    if size < min(least, default=0):
         raise _unlike_log()
 
 
-def _lacks_tar_end(archive: Path, size: int) -> bool:
-    if archive.suffix != ".tar":
+def _lacks_end(archive: Path, size: int) -> bool:
+    """A restore also accepts compressed data under these names."""
+    if archive.suffix not in (".tar", ".vma"):
         return False
     with archive.open("rb") as file:
-        is_tar = os.pread(file.fileno(), 5, 257) == b"ustar"  # a restore also accepts compressed data under this name
-        return is_tar and os.pread(file.fileno(), len(_TAR_END), max(size - len(_TAR_END), 0)) != _TAR_END
+        if (start := file.read(_VMA_HEADER)).startswith(b"VMA\0"):
+            file.seek(max(size - _VMA_EXTENT - _VMA_BLOCKS_MAX * _VMA_BLOCK, 0))
+            return _lacks_vma_end(start, file.read(size - file.tell()))
+        file.seek(max(size - len(_TAR_END), 0))
+        return start[257:262] == b"ustar" and file.read(len(_TAR_END)) != _TAR_END
+
+
+def _lacks_vma_end(header: bytes, tail: bytes) -> bool:
+    """The last extent must end with the file. Each one starts with its number of blocks and the archive's UUID."""
+    extents = [*re.finditer(rb"(?s)VMAE..(..)" + re.escape(header[8:24]), tail)]
+    if not extents:
+        return len(header) < _VMA_HEADER or any(header[_VMA_BLOCK:])  # its table of disks
+    return extents[-1].start() + _VMA_EXTENT + int.from_bytes(extents[-1][1]) * _VMA_BLOCK != len(tail)
 
 
 def log_path(backup: Path) -> Path:
