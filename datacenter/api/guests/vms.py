@@ -82,7 +82,7 @@ class GuestRow(OpenRow, kw_only=True):
 async def machines(call: Call, params: ListParameters, type_: str = "qemu") -> list[dict[str, Any]]:
     rows = [row for row in await gateway.call(requests.Guests(call.user)) if row["node"] == params.node]
     rows = [row for row in rows if row["type"] == type_]
-    if not params.full or type_ != "qemu":
+    if not params.full:
         return [listed_row(row) for row in rows]
     details = await _details(call)
     return [_full_row(row, details) for row in rows]
@@ -94,8 +94,7 @@ async def current(call: Call, params: OfGuest) -> dict[str, Any]:
     if row is None or row["node"] != params.node:
         raise NotFound(f"Configuration file 'nodes/{params.node}/qemu-server/{params.vmid}.conf' does not exist")
     ha = {"managed": int(row["hastate"] != "ignored"), "state": row["hastate"]} if "hastate" in row else {"managed": 0}
-    is_running_vm = (row["type"], row["status"]) == ("qemu", "running")
-    return _full_row(row, await _details(call, params.vmid) if is_running_vm else {}) | {"ha": ha}
+    return _full_row(row, await _details(call, params.vmid) if row["status"] == "running" else {}) | {"ha": ha}
 
 
 async def _details(call: Call, guest_id: int = 0) -> dict[int, dict[str, Any]]:

@@ -2,11 +2,13 @@
 
 import asyncio
 
+import pytest
+
 from cluster.node.guests.status import details
 
 
-def test_pressure_is_that_of_the_vms_scope(tmp_path):
-    scope = "machine.slice/machine-qemu\\x2d1\\x2dvm.scope"
+@pytest.mark.parametrize("scope", ["machine.slice/machine-qemu\\x2d1\\x2dvm.scope", "lxc.payload.100"])
+def test_pressure_is_that_of_the_guests_cgroup(tmp_path, scope):
     for folder in ("7", scope):
         (tmp_path / folder).mkdir(parents=True)
     (tmp_path / "7/cgroup").write_text(f"0::/{scope}/libvirt/emulator\n")

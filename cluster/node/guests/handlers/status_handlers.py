@@ -19,7 +19,7 @@ from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.start_rule import StartRule
 from cluster.node.guests.status import listing
-from cluster.node.guests.status.details import VmDetails
+from cluster.node.guests.status.details import VmDetails, pressure
 from cluster.node.guests.status.inventory import Inventory, visible
 from cluster.node.guests.status.usage_history import UsageHistory
 from cluster.node.guests.status.watch import GuestWatch
@@ -73,16 +73,19 @@ class GuestStatusHandlers:
         states = {
             each.guest_id: each
             for each in self.watcher.states()
-            if request.vmid in (0, each.guest_id)
-            and self.files.kind(each.guest_id) is Kind.MACHINE
-            and self.rights.may(request.user, f"/vms/{each.guest_id}", "VM.Audit")
+            if request.vmid in (0, each.guest_id) and self.rights.may(request.user, f"/vms/{each.guest_id}", "VM.Audit")
         }
-        found = await self.details.read({guest_id: state.pid for guest_id, state in states.items()})
+        vms, containers = (
+            {guest_id: state.pid for guest_id, state in states.items() if self.files.kind(guest_id) is kind}
+            for kind in (Kind.MACHINE, Kind.CONTAINER)
+        )
+        found = await self.details.read(vms)
         rows = [
             {"vmid": guest_id, **fields}
             | listing.balloon_fields(states[guest_id], fields.get("balloon", 0), self.files.settings(guest_id))
             for guest_id, fields in found.items()
         ]
+        rows += [{"vmid": guest_id, **pressure(pid)} for guest_id, pid in containers.items()]
         return cast(list[requests.VmDetailsRow], rows)
 
     @handles(requests.StartableGuests, require.active_user)

@@ -57,8 +57,10 @@ def by_drive(devices: Iterable[Mapping[str, Any]]) -> Fields:
 
 
 def pressure(pid: int, processes: Path = Path("/proc"), cgroups: Path = CGROUPS) -> Fields:
-    """The percentage of the last ten seconds in which the VM was stalled; 0 if the kernel does not measure it."""
-    scope = re.search(r"(?m)^0::/(.*?machine-qemu[^/]*\.scope)", _text(processes / str(pid) / "cgroup"))
+    """The percentage of the last ten seconds in which the guest was stalled; 0 if the kernel does not measure it."""
+    scope = re.search(
+        r"(?m)^0::/(.*?(machine-qemu[^/]*\.scope|lxc\.payload\.[^/\n]+))", _text(processes / str(pid) / "cgroup")
+    )
     found: Fields = {}
     for resource in ("cpu", "io", "memory"):
         text = _text(cgroups / scope[1] / f"{resource}.pressure") if scope else ""
