@@ -21,6 +21,8 @@ from cluster.guests.missing import reported_as
 if TYPE_CHECKING:
     from cluster.control.guest_requests import GuestStatus, StoredConfig
 
+_CREATING = ("create", "restore", "import", "importovf")  # the daemon reports an ID that is in use
+
 
 def add_shared(commands: ApiCommands, guest: str, noun: str) -> None:
     """`guest` is the API path of one guest."""
@@ -51,19 +53,26 @@ def add_rescan(commands: Commands, name: str, method: str) -> None:
 
 
 def restricted(commands: Commands, type_: str, hint: str) -> dict[str, Command]:
-    """The same commands, but they refuse a guest of another type with this hint."""
+    """The same commands, but a guest of another type is missing for them, with this hint."""
 
-    def run(command: Command, values: Values, daemon: BlockingClient) -> int | None:
-        if "vmid" in values and daemon.call({"method": "guest.kind", "vmid": values["vmid"]}) not in (type_, None):
-            raise NotFound(f"Guest {values['vmid']} is {hint}.")
-        with reported_as(type_, values.get("vmid", 0)):
+    def run(name: str, command: Command, values: Values, daemon: BlockingClient) -> int | None:
+        guest_id = values.get("vmid", 0)
+        with reported_as(type_, guest_id):
+            must_exist = guest_id and name not in _CREATING
+            if must_exist and daemon.call({"method": "guest.kind", "vmid": guest_id}) not in (type_, None):
+                path = f"nodes/{_local_node(daemon)}/qemu-server/{guest_id}.conf"
+                raise NotFound(f"Configuration file '{path}' does not exist. Guest {guest_id} is {hint}.")
             return command.run(values, daemon)
 
-    return {name: command._replace(run=partial(run, command)) for name, command in commands.items()}
+    return {name: command._replace(run=partial(run, name, command)) for name, command in commands.items()}
+
+
+def _local_node(daemon: BlockingClient) -> str:
+    return str(daemon.call({"method": "status"})["cluster"]["local_node"])
 
 
 def local_guests(daemon: BlockingClient, type_: str) -> list[GuestStatus]:
-    node = daemon.call({"method": "status"})["cluster"]["local_node"]
+    node = _local_node(daemon)
     guests: list[GuestStatus] = daemon.call({"method": "guests"})
     return [guest for guest in guests if (guest["type"], guest["node"]) == (type_, node)]
 

@@ -224,11 +224,11 @@ class GuestFiles:
         except StoreRefusal as error:
             if error.errno != errno.EEXIST:
                 raise
-            node = self.ids().get(guest_id, (self._node, config.kind))[0]
+            node, kind = self.ids().get(guest_id, (self._node, config.kind))
             raise Conflict(
                 Message(
                     "{kind} {guest_id} already exists on node '{node}'",
-                    kind=config.kind.title,
+                    kind=kind.title,
                     guest_id=guest_id,
                     node=node,
                 )
