@@ -96,7 +96,8 @@ class Backups(NodeService):
         if not guest_ids:
             return None
         wanted = options.options_of(values)
-        for storage in filter(None, (wanted.storage, wanted.buffer_storage if "fleecing" in given else "")):
+        names_buffer = "storage=" in given.get("fleecing", "")
+        for storage in filter(None, (wanted.storage, wanted.buffer_storage if names_buffer else "")):
             self._rights.demand(user, f"/storage/{storage}", "Datastore.AllocateSpace")
         with contextlib.suppress(Unavailable):  # reported by the task, and in the guests' records
             self.archives.storage(wanted.storage or wanted.dumpdir)
