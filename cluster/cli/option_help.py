@@ -45,7 +45,7 @@ _GUESTS = {
     "set force": "With --delete, also delete the volumes of the disks",
     "force-cpu": "CPU model and flags for this start, such as Westmere,+pcid",
     "forceStop": "Stop the guest if it does not shut down in time",
-    "full": "Copy a template's disks instead of creating a linked clone; containers are always copied",
+    "full": "Copy a template's disks instead of creating a linked clone; a container needs 0 for a linked clone",
     "list full": "Show paused VMs as paused",
     "guest cmd command": "Such as ping, get-osinfo or fsfreeze-freeze",
     "ha-managed": "Enable HA for the guest",

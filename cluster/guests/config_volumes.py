@@ -59,7 +59,7 @@ def volume_uses(config: GuestConfig) -> dict[str, dict[str, Any]]:
 
 def rename_volumes(config: GuestConfig, names: Mapping[str, str]) -> None:
     for values, key in volume_settings(config):
-        if (volume := parse_properties(values[key], "file").get("file", "")) in names:
+        if (volume := volume_in(key, values[key])) in names:
             values[key] = values[key].replace(volume, names[volume], 1)
 
 

@@ -241,6 +241,11 @@ class DirectoryVolumes:
         durable.flush(self._path(base))
         return base
 
+    def unprotect(self, name: str) -> None:
+        if not self._clone_of(names.place_of(name)):
+            foreign_images.make_mutable(path := self._there(name))
+            path.chmod(IMAGE_MODE)
+
     def _rename(self, path: Path, name: str) -> None:
         if path.name.startswith("base-"):
             foreign_images.make_mutable(path)

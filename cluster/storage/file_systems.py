@@ -117,7 +117,7 @@ def mount(source: str, place: Path, options: Sequence[str], *, any_type: bool = 
         kind, how = ((), "bind") if os.path.isdir(source) else (() if any_type else ("-t", "ext4"), "defaults")
         run("mount", *kind, "-o", ",".join([how, *options]), source, str(place))
         return
-    with locked(source) as image:
+    with locked(source, writable="ro" not in options) as image:
         check_unused(source, writable="ro" not in options)
         with _loop_device(image.fileno()) as device:
             run("mount", "-t", "ext4", "-o", ",".join(["defaults", *options]), device.name, str(place))
@@ -129,16 +129,22 @@ def mount_again(source: str, place: Path) -> None:
     mount(device or source, place, ["rw" if device else "ro", "nodev", "nosuid", "noatime"])
 
 
-def locked(image: str) -> IO[bytes]:
-    """Waits until it is mounted nowhere."""
+def locked(image: str, *, writable: bool = True) -> IO[bytes]:
+    """Waits until it is mounted nowhere. Without `writable`, it may be a template's read-only image."""
     end_s = time.monotonic() + RELEASE_S
     while not os.path.isfile(image) and mounted_device(image):  # a device has no lock
         if time.monotonic() > end_s:
             raise TaskFailed(f"{image} is still mounted.")
         time.sleep(0.1)
-    file = open(image, "r+b")  # noqa: SIM115 - the caller closes it
     try:
-        run("flock", "--wait", str(RELEASE_S), "0", stdin=file)
+        file: IO[bytes] = open(image, "r+b")  # noqa: SIM115 - the caller closes it
+    except OSError as error:
+        if writable or error.errno not in (errno.EACCES, errno.EPERM, errno.EROFS):
+            raise
+        file = open(image, "rb")  # noqa: SIM115
+    shared = () if file.writable() else ("--shared",)  # NFS locks a file exclusively only for a writer
+    try:
+        run("flock", *shared, "--wait", str(RELEASE_S), "0", stdin=file)
     except TaskFailed:
         file.close()
         raise TaskFailed(f"{image} is still mounted, or its storage has no locks.") from None

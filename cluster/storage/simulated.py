@@ -157,6 +157,9 @@ class SimulatedVolumes:
             raise Conflict(f"volume '{self.storage.name}:{made}' already exists")
         return made
 
+    def unprotect(self, name: str) -> None:
+        self.look(name)
+
     def _rename(self, name: str, new: str) -> str:
         self.kept[new] = dataclasses.replace(self.look(name)[0], name=new, guest=names.parse(new).guest)
         del self.kept[name]

@@ -119,6 +119,9 @@ class Volumes(Protocol):
         """The image of a template, which is never written again; → its new name. Twice is as good as once. Raises
         Conflict rather than overwrite a file."""
 
+    def unprotect(self, name: str) -> None:
+        """Make a base image without linked clones writable again. The next `link` clones its content at that time."""
+
     def read(self, name: str) -> str:
         """The text of a snippet. Raises NotFound, InvalidInput for anything else."""
 
@@ -183,7 +186,7 @@ def check_extension(file: str, format: str) -> None:
 ACTS = (
     "list", "look", "allocate", "copy", "link", "resize", "snapshot", "hand_over", "become_base", "read", "fill",
     "free", "describe", "take", "measure", "is_among", "duplicate", "shares_blocks", "snapshot_names", "dump",
-    "digest", "extents", "attach", "detach", "appliance", "snapshot_sizes", "rename",
+    "digest", "extents", "attach", "detach", "appliance", "snapshot_sizes", "rename", "unprotect",
 )  # fmt: skip
 POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",

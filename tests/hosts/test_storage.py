@@ -168,7 +168,7 @@ def test_a_container_template_has_linked_clones(node, storage):
     vmid, clone = next(IDS), next(IDS)
     node.task("/lxc", vmid=vmid, ostemplate=TEMPLATE, rootfs=f"{storage}:0.125")
     node.api.post(f"/nodes/alpha/lxc/{vmid}/template")
-    node.task(f"/lxc/{vmid}/clone", newid=clone)
+    node.task(f"/lxc/{vmid}/clone", newid=clone, full=0)
     node.task(f"/lxc/{clone}/status/start")
     assert node.run("pct", "exec", str(clone), "--", "sh", "-c", "echo own >/root/note; cat /root/note") == "own\n"
     node.task(f"/lxc/{clone}/status/stop")

@@ -48,7 +48,7 @@ def named(revision: list[int]) -> str:
 
 @contextlib.asynccontextmanager
 async def alone(
-    folder: Path, password: str = "", hypervisor: str = "", api: LocalApi | None = None
+    folder: Path, password: str = "", hypervisor: str = "", api: LocalApi | None = None, **options: Any
 ) -> AsyncIterator[Alone]:
     """`password` is root@pam's. Yields once the node has made its own keys: a test's changes are the last ones."""
     folder.mkdir(mode=0o750, exist_ok=True)
@@ -56,8 +56,8 @@ async def alone(
     if hashed is not None:
         hashed.write_text(CHEAP.hash(password))
     wire = folder / "wire.sock"
-    options = Options("alpha", folder, "127.0.0.1", engine="loopback", wire_path=wire, password_hash_file=hashed)
-    daemon = Daemon(replace(options, hypervisor=hypervisor), api)
+    usual = Options("alpha", folder, "127.0.0.1", engine="loopback", wire_path=wire, password_hash_file=hashed)
+    daemon = Daemon(replace(usual, hypervisor=hypervisor, **options), api)
     await daemon.start()
     try:
         running = Alone(daemon)

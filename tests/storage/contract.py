@@ -135,6 +135,17 @@ class DiskContract:
         for each in (one, other, *[base] * driver.storage.can.names_base):
             driver("free", name=each)
 
+    def test_a_base_is_writable_again_and_later_clones_have_its_new_data(self, driver):
+        base = driver("become_base", name=driver.new_disk("write -P 1 0 1M"))
+        for _ in range(2):
+            driver("unprotect", name=base)
+        driver.io(base, "write -P 2 0 1M")
+        clone = driver("link", guest=driver.new_guest(), base=base)
+        driver("unprotect", name=base)
+        driver.io(clone, "read -P 2 0 1M")
+        for each in (clone, base):
+            driver("free", name=each)
+
     def test_a_volume_is_reassigned_with_its_data(self, driver):
         name, guest = driver.new_disk("write -P 1 0 1M"), driver.new_guest()
         renamed = driver("hand_over", name=name, guest=guest)

@@ -46,12 +46,15 @@ def test_the_commands_of_each_change(programs):
         ("snapshot", ("vm-1-a", "apply", "old"), close, f"{clone} rollback_vm-1-a pve/snap_vm-1-a_old",
          f"{remove}vm-1-a", "lvrename pve rollback_vm-1-a vm-1-a"),
         ("free", ("vm-1-a",), close, f"{remove}snap_vm-1-a_old pve/snap_vm-1-a_new", f"{remove}vm-1-a"),
+        ("unprotect", ("base-3-a",)),
         ("hand_over", ("base-3-a", 4), "lvrename pve base-3-a vm-4-disk-0"),
         ("link", (4, "base-3-a"), "lvchange --permission r pve/base-3-a", "lvchange --setactivationskip y pve/base-3-a",
          f"{clone} vm-4-disk-0 pve/base-3-a"),
     ):  # fmt: skip
         getattr(thin(programs), act)(*given)
         assert programs.taken() == commands, act
+    thin(programs, more="base-5-a,9,Vri---tz-k,1,data,,,6").unprotect("base-5-a")
+    assert programs.taken() == ["lvchange --permission rw pve/base-5-a"]
     assert thin(programs).link(4, "base-3-a") == "vm-4-disk-0"
 
 

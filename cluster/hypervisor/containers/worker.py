@@ -133,7 +133,7 @@ def copy_files(source: str, target: str, limit_kib_s: int) -> None:
 
 
 def await_release(image: str) -> None:
-    file_systems.locked(image).close()
+    file_systems.locked(image, writable=False).close()
 
 
 def format_image(config: GuestConfig, image: str) -> None:

@@ -38,6 +38,7 @@ from cluster.node.guests.admission import Proposal, disk_work, storages_of
 from cluster.node.guests.assembly import Guests
 from cluster.node.guests.config.files import Found, Store, firewall_path, written
 from cluster.node.guests.lifecycle.activation import AddHaResource, enable
+from cluster.node.guests.lifecycle.base_images import BaseImages
 from cluster.node.guests.lifecycle.provisioning import Claim
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.foreign_data import log_deletion
@@ -62,6 +63,7 @@ class Restores:
     ) -> None:
         self._guests, self._files, self._store, self._rights = guests, guests.files, store, rights
         self._archives, self._locks, self._restore_volumes = archives, locks, restore_volumes
+        self._bases = BaseImages(guests.files, guests.operations, guests.disks)
         self._resumed_s: dict[int, float] = {}
 
     async def open(self, volume: str, kind: Kind, disks: list[str] | None = None) -> Backup:
@@ -118,8 +120,7 @@ class Restores:
                 finally:
                     await self._complete(task, guest_id)
             elif plan.config.main.get("template") == "1":
-                if kind is Kind.MACHINE:
-                    await self._guests.provisioning.finish_template(task, guest_id)
+                await self._bases.convert_new(task, guest_id, plan.config.main, despite=unfinished.IDLE_LOCK)
             elif request.start or request.live:
                 power = self._guests.power if kind is Kind.MACHINE else self._guests.containers.power
                 await power.power_on(task, guest_id)
@@ -258,8 +259,9 @@ class Restores:
     async def _commit(self, task: Task, guest_id: int, proposal: Proposal, backup: Backup, live: Values) -> None:
         made, firewall = proposal.new.copy(), self._firewall(task, guest_id, proposal, backup.firewall.encode())
         if proposal.old or live:
-            made.main["lock"] = LOCK
-            made.special[unfinished.SECTION] = self._files.here(guest_id).config.special[unfinished.SECTION] | live
+            record = self._files.here(guest_id).config.special[unfinished.SECTION] | live
+            requested = {unfinished.SKIPPED: made.main["lock"]} if "lock" in made.main else {}
+            made.main["lock"], made.special[unfinished.SECTION] = LOCK, record | requested
 
         def change(tree: Tree) -> Change:
             found = replace(self._files.here(guest_id), config=made)

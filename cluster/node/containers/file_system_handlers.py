@@ -123,5 +123,7 @@ class FileSystemHandlers:
     async def _run(self, guest_id: int, act: str, keys: Iterable[str]) -> Any:
         config = self._find(guest_id).config
         with self.operations.tasks.expect(guest_id):
-            paths = await self.disks.paths({key: container.mounted(config.main)[key] for key in keys})
-            return await self.power.host.maintain(guest_id, act, config, paths)
+            volumes = {key: container.mounted(config.main)[key] for key in keys}
+            if not is_true(config.main.get("template")):
+                await self.power.unprotect_bases(guest_id, volumes.values())
+            return await self.power.host.maintain(guest_id, act, config, await self.disks.paths(volumes))

@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from collections.abc import Awaitable, Callable
+from collections.abc import Awaitable, Callable, Iterable
 
 from cluster.errors import Conflict, NoQuorum, QuireError, TaskFailed
 from cluster.guests import adoption, changes, container, schema, snapshots
 from cluster.guests.config import GuestConfig
+from cluster.guests.drives import is_base, owner_of
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.base import Run
@@ -151,6 +152,7 @@ class ContainerPower:
                     task.log(note)
                 for warning in schema.warnings(config.kind, config.main):
                     task.warn(warning)
+                await self.unprotect_bases(guest_id, container.mounted(config.main).values())
                 for warning in await self.protect(config):
                     task.warn(warning)
                 paths = {} if adoption.is_adopted(config) else await self._disks.paths(container.mounted(config.main))
@@ -168,6 +170,12 @@ class ContainerPower:
             if is_true(config.main.get("debug")):
                 for line in await self.host.start_log(guest_id):
                     task.log(line)
+
+    async def unprotect_bases(self, guest_id: int, volumes: Iterable[str]) -> None:
+        """Before writing to the volumes of a template, or of a container that has been one."""
+        for volume in volumes:
+            if is_base(volume) and owner_of(volume) == guest_id:
+                await self._disks.act(volume, "unprotect")
 
     async def protect(self, config: GuestConfig) -> list[str]:
         """Enable multi-mount protection on the writable volumes that other nodes can reach. Returns warnings."""

@@ -19,7 +19,7 @@ from cluster.guests.volume_ids import storage_of
 from cluster.hypervisor.containers.base import Seed
 from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
-from cluster.node.containers.volumes import ContainerVolumes, images_of, with_volumes
+from cluster.node.containers.volumes import ContainerVolumes, images_of, linkable, with_volumes
 from cluster.node.guests.admission import Proposal, storages_of
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.lifecycle import activation
@@ -27,7 +27,7 @@ from cluster.node.guests.lifecycle.deleted import DeletedGuests
 from cluster.node.guests.lifecycle.provisioning import Claim, OtherNode, Provisioning
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime.capacity import Room
-from cluster.node.guests.tasks import Task
+from cluster.node.guests.tasks import Account, Task
 from cluster.node.guests.volumes.disks import Disks
 
 DEFAULTS = {"unprivileged": "1", "memory": str(container.MEMORY_MIB), "swap": str(container.SWAP_MIB)}
@@ -138,8 +138,9 @@ class ContainerProvisioning:
         target: OtherNode | None = None,
         limit_kib_s: int | None = None,
         pool: str = "",
+        full: bool | None = None,
     ) -> tuple[str, int]:
-        """Always a full clone. `given` overrides settings of the source."""
+        """`given` overrides settings of the source."""
 
         def admitted(new_id: int | None) -> tuple[Proposal, Values]:
             source = self.files.here(source_id).config
@@ -182,22 +183,40 @@ class ContainerProvisioning:
                     task, source_id, "", "disk", record={unfinished.FOR_GUEST: str(guest_id)}
                 ):
                     proposal, values = admitted(guest_id)  # the source may have changed while the task was queued
-                    copies = await self.volumes.planned(guest_id, proposal.sources, storage)
-                    await self.operations.lock(task, guest_id, "create", copies.values(), despite=["create"])
+                    linked = [] if snapshot else self._linked(source_id, storage, full)
+                    new = await self.volumes.planned(guest_id, proposal.sources, storage, linked)
+                    record = {unfinished.USES: ",".join(linked)}
+                    await self.operations.lock(
+                        task, guest_id, "create", new.values(), record=record, despite=["create"]
+                    )
+                    for volume, clone in new.items():
+                        task.log(f"Creating {clone} as a {'linked' if volume in linked else 'full'} clone of {volume}.")
+                        if volume in linked:
+                            await self.volumes.link(volume, clone)
+                    copies = {volume: copy for volume, copy in new.items() if volume not in linked}
                     limit = self.disks.limit(task, "clone", (*copies, *copies.values()), limit_kib_s)
                     if snapshot:
                         await self.volumes.copy(task, copies, limit, snapshot)
                     else:
                         await self.volumes.copy_moment(task, source_id, copies, limit)
-                config.main, config.raw = with_volumes(values, copies), proposal.new.raw
+                config.main, config.raw = with_volumes(values, new), proposal.new.raw
                 root = await self.disks.paths({"rootfs": images_of(config.main)["rootfs"]})
                 await self.power.host.renew_identity(config, root)
                 if target is not None:
-                    await target.check_access(copies.values())
+                    await target.check_access(new.values())
 
         return self.operations.start(
             "vzclone", guest_id, user, work, also=[source_id], subject=str(source_id)
         ), guest_id
+
+    def _linked(self, source_id: int, storage: str, full: bool | None) -> list[str]:
+        """Without `full`, a clone never depends on its template: earlier releases made a copy."""
+        return [
+            volume
+            for volume in ([] if full else linkable(source_id, self.files.settings(source_id)))
+            if storage in ("", storage_of(volume))
+            and (full is False or not self.disks.storage(storage_of(volume)).can.names_base)
+        ]
 
     async def make_template(self, guest_id: int, user: str) -> None:
         def edit(config: GuestConfig) -> None:
@@ -209,7 +228,11 @@ class ContainerProvisioning:
         async with self.operations.mutex(guest_id):
             if await self.power.is_up(guest_id):
                 raise Conflict(Message("you can't convert a CT to template if the CT is running"))
+            volumes = images_of(self.files.settings(guest_id))
+            for volume in volumes.values():  # a missing one would leave the container locked
+                await self.disks.size(volume)
             await self.files.change(guest_id, edit, user)
+            await self.volumes.bases.convert_new(Account("", user), guest_id, volumes)
 
     async def destroy(
         self,
@@ -245,8 +268,8 @@ class ContainerProvisioning:
         """On success, stores `config` as it is by then. On failure, deletes the guest."""
 
         def finish(file: GuestConfig) -> None:
-            file.main, file.raw = dict(config.main), config.raw
             unfinished.end(file)
+            file.main, file.raw = dict(config.main), config.raw
 
         async with self.guests.building(task, claim):
             yield

@@ -12,7 +12,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Collection, Iter
 from cluster.errors import Changed, Conflict, InvalidInput, NotFound, QuireError, TaskFailed
 from cluster.guests import container, snapshots, unfinished
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.drives import DriveWish, Wish, grown, owner_of
+from cluster.guests.drives import DriveWish, Wish, grown, is_base, owner_of
 from cluster.guests.properties import parse_properties, size_text
 from cluster.guests.volume_ids import format_of, on_pool, storage_of
 from cluster.hypervisor.base import Run
@@ -20,6 +20,7 @@ from cluster.message import Message
 from cluster.node.containers.power import ContainerPower
 from cluster.node.guests.admission import disk_work
 from cluster.node.guests.config.files import Found, GuestFiles
+from cluster.node.guests.lifecycle.base_images import BaseImages
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
@@ -39,6 +40,7 @@ class ContainerVolumes:
             power.host,
             disks,
         )
+        self.bases = BaseImages(files, operations, disks)
 
     def resize(self, guest_id: int, disk: str, size: str, user: str, digest: str = "") -> str:
         self._admitted(user, current := self._files.here(guest_id), disk)
@@ -49,6 +51,7 @@ class ContainerVolumes:
             volume = self._admitted(user, found := self._files.here(guest_id), disk)
             wanted = grown(await self._disks.size(volume), size)
             async with self._operations.mutex(guest_id), self.locked(task, guest_id, digest or found.digest, "disk"):
+                await self._power.unprotect_bases(guest_id, [volume])
                 await self._disks.act(volume, "resize", size=wanted)
                 size_now = size_text(await self._disks.size(volume)) if on_pool(volume) else size_text(wanted)
                 value = parse_properties(found.config.main[disk], "volume") | {"size": size_now}
@@ -86,6 +89,7 @@ class ContainerVolumes:
                 limit = self._disks.limit(task, "move", (volume, storage), limit_kib_s)
                 await self.copy_moment(task, guest_id, copies, limit)
                 await self.commit(task, guest_id, with_volumes({disk: found.config.main[disk]}, copies) | kept)
+            await self.bases.convert_new(task, guest_id, [disk])
 
         return self._operations.start("move_volume", guest_id, user, work)
 
@@ -144,10 +148,15 @@ class ContainerVolumes:
             await self._host.format(config, (await self._disks.source(volume, device=True)).path)
         return container.mount_text(parse_properties(value, "volume"))
 
-    async def planned(self, guest_id: int, volumes: Iterable[str], storage: str = "") -> dict[str, str]:
-        """The name of this guest's copy of each volume."""
+    async def planned(
+        self, guest_id: int, volumes: Iterable[str], storage: str = "", linked: Collection[str] = ()
+    ) -> dict[str, str]:
+        """The name of this guest's copy of each volume, which is a linked clone for those in `linked`."""
         wishes = []
         for volume in volumes:
+            if volume in linked:
+                wishes.append(DriveWish(volume, Wish.LINK, storage_of(volume), source=volume))
+                continue
             target = storage or storage_of(volume)
             format_ = self._disks.storage(target).can.container_format
             if not on_pool(volume) and format_of(volume) != "raw":
@@ -156,6 +165,10 @@ class ContainerVolumes:
                 raise Conflict(Message("{volume} has no size limit. Resize it first.", volume=volume))
             wishes.append(DriveWish(volume, Wish.COPY, target, format=format_))
         return await self._disks.planned(guest_id, wishes)
+
+    async def link(self, base: str, clone: str) -> None:
+        wish = DriveWish("", Wish.LINK, storage_of(base), source=base)
+        await self._disks.make(owner_of(clone) or 0, wish, clone)
 
     async def copy(self, task: Task, copies: Mapping[str, str], limit_kib_s: int = 0, snapshot: str = "") -> None:
         """`snapshot` applies to pool volumes. Any other volume of a snapshot is a copy already."""
@@ -220,6 +233,20 @@ class ContainerVolumes:
 def images_of(values: Values) -> dict[str, str]:
     """The volumes by key, without bind mounts."""
     return {key: volume for key, volume in container.mounted(values).items() if not volume.startswith("/")}
+
+
+def linkable(guest_id: int, values: Values) -> list[str]:
+    """The volumes that a linked clone can share. That of an image file would be qcow2, which cannot be mounted."""
+    volumes = images_of(values).values() if values.get("template") == "1" else ()
+    return [each for each in volumes if on_pool(each) and is_base(each) and owner_of(each) == guest_id]
+
+
+def container_has_feature(guest_id: int, config: GuestConfig, feature: str, snapshot: str) -> bool:
+    """Raises NotFound for a missing snapshot."""
+    values = snapshots.find(config, snapshot) if snapshot else config.main
+    if feature == "clone":
+        return {*images_of(values).values()} <= {*linkable(guest_id, values)}
+    return all(on_pool(each) or each.endswith(".raw") for each in images_of(values).values())
 
 
 def with_volumes(values: Values, copies: Mapping[str, str]) -> Values:

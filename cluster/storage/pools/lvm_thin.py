@@ -108,6 +108,10 @@ class ThinPool:
         if attributes[_SKIP] != "k":
             self._change("lvchange", "--setactivationskip", "y", self._full(name))
 
+    def unprotect(self, name: str) -> None:
+        if self._volumes()[name]["lv_attr"][_PERMISSION] != "w":
+            self._change("lvchange", "--permission", "rw", self._full(name))
+
     def clone(self, name: str, snapshot: str, new: str) -> None:
         origin = name if snapshot == BASE else f"snap_{name}_{snapshot}"
         writable = ("--permission", "rw", "--setactivationskip", "n")

@@ -55,6 +55,9 @@ class Pool(Protocol):
     def protect(self, name: str) -> None:
         """Prepare a template's volume to be cloned at `BASE`. Idempotent."""
 
+    def unprotect(self, name: str) -> None:
+        """Undo `protect` for a volume without clones. Idempotent."""
+
     def clone(self, name: str, snapshot: str, new: str) -> None: ...
 
     def clones(self, name: str) -> Sequence[str]:

@@ -119,6 +119,13 @@ class RbdPool:
             if not image.is_protected_snap(BASE):
                 image.protect_snap(BASE)
 
+    def unprotect(self, name: str) -> None:
+        with self.opened(name, writable=True) as image:
+            if BASE in self._snapshots(image):
+                if image.is_protected_snap(BASE):
+                    image.unprotect_snap(BASE)
+                image.remove_snap(BASE)
+
     def clone(self, name: str, snapshot: str, new: str) -> None:
         with self.opened_pool() as pool:
             self._rbd.RBD().clone(pool, name, snapshot, pool, new, data_pool=self.storage.properties.get("data-pool"))

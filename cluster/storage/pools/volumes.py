@@ -191,6 +191,10 @@ class PoolVolumes:
         self._pool.protect(base)
         return base
 
+    def unprotect(self, name: str) -> None:
+        if not self._pool.clones(own := self._existing(name).name):
+            self._pool.unprotect(own)
+
     def free(self, name: str) -> Sequence[str]:
         own = self._existing(name).name
         clones = self._pool.clones(own)

@@ -102,6 +102,10 @@ class ZfsPool:
         if BASE not in self.snapshots(name):
             self.create_snapshot(name, BASE)
 
+    def unprotect(self, name: str) -> None:
+        if BASE in self.snapshots(name):
+            self.delete_snapshot(name, BASE)
+
     def clone(self, name: str, snapshot: str, new: str) -> None:
         properties = (*FILE_SYSTEM, f"refquota={self._quota(name, snapshot)}") if is_file_system(name) else ()
         options = (word for each in properties for word in ("-o", each))

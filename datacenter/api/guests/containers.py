@@ -56,7 +56,7 @@ class ContainerStart(vms.Timed, kw_only=True):
 
 
 class ContainerClone(guest_settings.CloneParameters, kw_only=True):
-    """It is a copy, whatever `full` says."""
+    """With `full=0`, a template's volumes on ZFS, LVM-thin and Ceph are linked. All others are copied."""
 
     hostname: Text | None = None
 
@@ -197,7 +197,7 @@ def _interface(found: Interface) -> dict[str, Any]:
 def _as_for_machines(method: str, below: str, **different: Any) -> Endpoint:
     model = _OF_MACHINES[method, vms.PATH + below]
     summary = model.summary.replace("VM", "container").replace("serial port", "console").replace("libvirt", "LXC")
-    return replace(model, **{"path": PATH + below, "summary": summary, "prefers_node": None, **different})
+    return replace(model, **{"path": PATH + below, "summary": summary, **different})
 
 
 def _of_one(method: str, below: str, **different: Any) -> Endpoint:

@@ -60,3 +60,25 @@ async def test_a_volume_moves_within_its_storage(site):
 async def test_a_resize_with_an_old_digest_starts_no_task(site):
     response = await site.call(ROOT, "PUT", f"{CT}/resize", {"disk": "rootfs", "size": "+1M", "digest": "0" * 40})
     assert response.status_code == 500 and "detected modified configuration" in response.json()["message"]
+
+
+async def test_a_lock_is_kept_by_a_creation_and_by_a_restore(site):
+    await site.api("POST", f"{NODE}/vzdump", vmid=100, storage="local")
+    (backup,) = await site.api("GET", f"{NODE}/storage/local/content", content="backup")
+    await site.api("POST", f"{NODE}/lxc", vmid=101, ostemplate=__file__, rootfs="0.015625", lock="disk")
+    await site.api("POST", f"{NODE}/lxc", vmid=100, ostemplate=backup["volid"], restore=1, force=1, lock="disk")
+    assert [row.get("lock") for row in await site.api("GET", f"{NODE}/lxc")] == ["disk", "disk"]
+
+
+async def test_a_running_container_reports_its_pressure(site):
+    await site.api("POST", f"{CT}/status/start")
+    for row in (await site.api("GET", f"{CT}/status/current"), *await site.api("GET", f"{NODE}/lxc", full=1)):
+        assert row["pressureiosome"] == 0
+
+
+@pytest.mark.parametrize("value", ["0", ""])
+async def test_a_backup_that_names_no_fleecing_storage_needs_only_its_own_storage(site, tmp_path, value):
+    await site.api("POST", "/storage", storage="own", type="dir", path=tmp_path / "own", content="backup")
+    await site.add_vm_admin("alice@pve")
+    await site.api("PUT", "/access/acl", path="/storage/own", roles="PVEDatastoreUser", users="alice@pve")
+    assert await site.failure("POST", f"{NODE}/vzdump", "alice@pve", vmid=100, storage="own", fleecing=value) == "OK"

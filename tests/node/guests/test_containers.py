@@ -22,6 +22,9 @@ async def do(node: Node, what: str) -> str:
     if what == "mount":
         await own.settings.change(100, Wanted({"mp0": "local:0.01,mp=/srv"}), ROOT, print)
         return "OK"
+    if what == "template":
+        await own.provisioning.make_template(100, ROOT)
+        return "OK"
     if what == "create":
         upid, _ = await own.provisioning.create({"rootfs": "local:0.01"}, Seed(__file__), ROOT)
     elif what == "clone":
@@ -33,15 +36,16 @@ async def do(node: Node, what: str) -> str:
     return await node.outcome(upid)
 
 
-@pytest.mark.parametrize("what", ["create", "clone", "take", "delete", "roll_back", "move", "mount"])
+@pytest.mark.parametrize("what", ["create", "clone", "take", "delete", "roll_back", "move", "mount", "template"])
 async def test_a_daemon_that_dies_at_any_step_leaves_no_lock_no_stray_image_and_nothing_paused(
     tmp_path: Path, what: str
 ) -> None:
     for last in itertools.count(1):
         hall, steps, outcome = Hall(tmp_path / str(last)), itertools.count(1), ""
         node = hall.alpha
-        await node.make_container(runs=what != "move")
-        await node.outcome(node.containers.snapshots.take(100, "first", ROOT))
+        await node.make_container(runs=what not in ("move", "template"))
+        if what != "template":
+            await node.outcome(node.containers.snapshots.take(100, "first", ROOT))
         hall.at_step = lambda _, node=node, steps=steps, last=last: next(steps) == last and node.die()
         with contextlib.suppress(QuireError):
             outcome = await do(node, what)

@@ -125,6 +125,7 @@ class ProvisioningHandlers:
             target,
             request.limit_kib_s,
             request.pool,
+            request.full,
         )
         return {"upid": upid, "vmid": guest_id}
 

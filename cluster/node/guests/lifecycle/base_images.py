@@ -1,4 +1,4 @@
-"""Turns the disks of a VM template into base images, which linked clones can share."""
+"""Turns the disks of a template into base images, which linked clones can share."""
 
 from __future__ import annotations
 
@@ -57,4 +57,5 @@ class BaseImages:
 def template_volumes(config: GuestConfig, disk: str) -> list[str]:
     """The volumes that become base images: that of `disk`, or all if it is empty."""
     kept = snapshots.kept_volumes(config, config.main)
-    return list(dict.fromkeys(volume for key, volume in kept if disk in ("", key)))
+    # A plain directory can be neither cloned nor made read-only.
+    return list(dict.fromkeys(each for key, each in kept if disk in ("", key) and not each.endswith(".subvol")))

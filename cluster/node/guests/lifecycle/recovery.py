@@ -105,15 +105,15 @@ class Recovery:
         elif lock in ("create", "clone"):
             await self._provisioning.take_back(account, guest_id)
             outcome = f"{found.kind.title} {guest_id} was incomplete and has been deleted."
+        elif lock == "template":
+            await self._provisioning.finish_template(account, guest_id)
+            outcome = f"{found.kind.title} {guest_id} is a template."
         elif found.kind is Kind.CONTAINER and lock != "migrate" and not unfinished.copies(found.config):
             await self._settle_container(account, guest_id)
             outcome = f"The volumes and snapshots of CT {guest_id} match its config."
         elif lock in ("snapshot", "snapshot-delete"):
             await self._snapshots.forget(account, guest_id, snapshot, force=True)
             outcome = f"The snapshot {snapshot} of VM {guest_id} is deleted."
-        elif lock == "template":
-            await self._provisioning.finish_template(account, guest_id)
-            outcome = f"VM {guest_id} is a template."
         elif lock == SUSPENDING:
             await self._hibernation.finish(account, guest_id)
             outcome = f"VM {guest_id} is hibernated."
