@@ -42,6 +42,8 @@ def checked(
             if is_mount(key):
                 _check_mount(key, value)
                 values[key] = as_stored(mount_text(parse_properties(value, "volume")), before.get(key, ""))
+            elif key in ("nameserver", "searchdomain") and value != (before if stored is None else stored).get(key):
+                values[key] = " ".join(words(value))
             elif series_name(key) == "net":
                 address = parse_properties(before.get(key, "")).get("hwaddr") or creation.new_mac(random, mac_prefix)
                 values[key] = _card_text({"hwaddr": address, "type": "veth"} | parse_properties(value))

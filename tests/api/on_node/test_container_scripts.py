@@ -82,3 +82,9 @@ async def test_a_backup_that_names_no_fleecing_storage_needs_only_its_own_storag
     await site.add_vm_admin("alice@pve")
     await site.api("PUT", "/access/acl", path="/storage/own", roles="PVEDatastoreUser", users="alice@pve")
     assert await site.failure("POST", f"{NODE}/vzdump", "alice@pve", vmid=100, storage="own", fleecing=value) == "OK"
+
+
+async def test_dns_lists_are_stored_with_spaces(site):
+    await site.api("PUT", f"{CT}/config", nameserver="192.0.2.53;2001:db8::53", searchdomain="a.example, b.example")
+    config = await site.api("GET", f"{CT}/config")
+    assert (config["nameserver"], config["searchdomain"]) == ("192.0.2.53 2001:db8::53", "a.example b.example")
