@@ -88,3 +88,9 @@ async def test_dns_lists_are_stored_with_spaces(site):
     await site.api("PUT", f"{CT}/config", nameserver="192.0.2.53;2001:db8::53", searchdomain="a.example, b.example")
     config = await site.api("GET", f"{CT}/config")
     assert (config["nameserver"], config["searchdomain"]) == ("192.0.2.53 2001:db8::53", "a.example b.example")
+
+
+async def test_the_number_of_cpus_is_cores_or_else_the_cpu_limit(site):
+    for given, expected in (({"cpulimit": 300}, 300), ({"cpulimit": 300.5}, 301), ({"cores": 3}, 3)):
+        await site.api("PUT", f"{CT}/config", **given)
+        assert (await site.api("GET", f"{CT}/status/current"))["cpus"] == expected

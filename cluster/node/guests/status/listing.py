@@ -37,7 +37,7 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
     if kind is Kind.CONTAINER:
         status["swap"] = state.swap
         status["maxswap"] = whole(values.get("swap"), SWAP_MIB) << 20
-        cpus = whole(values.get("cores"), int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
+        cpus = _container_cpus(values) or (int(node.sample.values.get("maxcpu", 1)) if node.sample else 1)
     elif minimum := whole(values.get("balloon"), 0):
         status["balloon_min"], status["shares"] = minimum << 20, whole(values.get("shares"), SHARES)
     if kind is Kind.MACHINE and any(f"serial{index}" in values for index in range(4)):
@@ -58,6 +58,12 @@ def row(guest_id: int, node: NodeState | None, kind: Kind, values: Values, now_s
         "netin": state.net_in,
         "netout": state.net_out,
     }
+
+
+def _container_cpus(values: Values) -> int:
+    """0 without a limit. A fractional limit is rounded up."""
+    cpus, _, fraction = values.get("cpulimit", "").partition(".")
+    return whole(values.get("cores"), 0) or whole(cpus, 0) + bool(fraction.strip("0"))
 
 
 def balloon_info(state: MachineState, size: int, size_max: int) -> dict[str, float]:
