@@ -45,7 +45,7 @@ PARAMETERS: dict[str, tuple[str, str]] = {
     "mode": ("snapshot|suspend|stop", "snapshot, suspend or stop"),
     "compress": ("0|1|gzip|lzo|zstd", "0, 1, gzip, lzo or zstd"),
     "ionice": ("[0-8]", "a number from 0 to 8"),
-    "prune-backups": (f"{_KEEP}(,{_KEEP})*", "like keep-last=3,keep-daily=7"),
+    "prune-backups": (f"({_KEEP}(,{_KEEP})*)?", "like keep-last=3,keep-daily=7"),
     "notes-template": (r"[^\0\n\r]{0,1024}", "one line of at most 1024 characters"),
     "fleecing": (f"({_FLEECING}(,{_FLEECING})?)?", "like enabled=1,storage=local"),
     "performance": (f"({_PERFORMANCE}(,{_PERFORMANCE})?)?", "like max-workers=16"),
@@ -189,6 +189,8 @@ def _fault(key: str, value: str) -> str:
 
 
 def _normal(key: str, value: str) -> str:
+    if key == "prune-backups":
+        return value or "keep-all=1"  # not the storage's retention, which could delete backups
     if PARAMETERS[key] is _IDS:
         return ",".join(map(str, ids_of(value)))
     return str(int(is_true(value))) if PARAMETERS[key] is _FLAG else value

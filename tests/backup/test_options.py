@@ -141,3 +141,8 @@ def test_the_file_selects_no_guests_and_keeps_a_hash_in_the_notes():
 def test_a_job_ignores_no_invalid_value_that_decides_what_is_saved_or_pruned():
     invalid = dict.fromkeys(("bwlimit", "compress", "mode", "storage", "prune-backups", "maxfiles", "remove"), "?")
     assert options.ignored(invalid | {"ionice": "3"}) == ["bwlimit", "compress"]
+
+
+def test_an_empty_retention_keeps_every_backup() -> None:
+    given = options.checked({"prune-backups": ""})
+    assert options.in_force(given, {}, {"prune-backups": "keep-last=1"})["prune-backups"] == "keep-all=1"
