@@ -134,6 +134,8 @@ class Restores:
     async def _admitted(self, request: RestoreBackup, plan: Restored, old: Found | None) -> Proposal:
         """Settings in the backup that the user may not make are skipped. Those in the request are refused."""
         requested = {"ide2" if key == "cdrom" else key for key in request.values}
+        if old and request.pool:
+            self._rights.demand_existing_pool(request.pool)
         is_member = (
             old
             and request.pool

@@ -79,6 +79,7 @@ class Runs:
         self._archives, self._locks, self._records = archives, locks, records
         self._turn, self._hooks = asyncio.Lock(), ProcessPool()
         self._repositories, self._log_folder = repositories, log_folder
+        self._recent = deque[tuple[str, str]](maxlen=64)  # storage and name; a failed backup leaves only its log
         self.current = ""  # the UPID of the running backup task
 
     async def run(self, task: Task, guest_ids: Sequence[int], options: BackupOptions) -> str:
@@ -232,7 +233,9 @@ class Runs:
         found = self._files.here(guest_id)
         before = [each for each in listed if each["kind"] == found.kind.value]
         self._check_limits(task, options, archive, before)
-        name = _free_name(found, options, began_s, before)
+        recent = (name for storage, name in self._recent if storage == archive.storage.name)
+        name = _free_name(found, options, began_s, [*recent, *(each["name"] for each in before)])
+        self._recent.append((archive.storage.name, name))
         attempt.archive, attempt.name = archive, name
         pruning.observe(self._guests.ages, archive.storage.name, guest_id, listed, name)
         target = f"{folder}/{place_of(name).file}"
@@ -375,9 +378,9 @@ def _host_name(found: Found) -> str:
     return found.config.main.get(found.kind.name_key, "" if found.kind is Kind.MACHINE else f"CT{found.guest_id}")
 
 
-def _free_name(found: Found, options: BackupOptions, now_s: float, before: pruning.Rows) -> str:
+def _free_name(found: Found, options: BackupOptions, now_s: float, names: Sequence[str]) -> str:
     """Two backups from the same second would share a log file."""
-    taken = {each["name"].partition(".")[0] for each in before}
+    taken = {each.partition(".")[0] for each in names}
     stems = (
         f"backup/vzdump-{found.kind.value}-{found.guest_id}-{time.strftime(BACKUP_TIME, time.localtime(now_s + later))}"
         for later in range(len(taken) + 1)

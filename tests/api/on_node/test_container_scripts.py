@@ -94,3 +94,17 @@ async def test_the_number_of_cpus_is_cores_or_else_the_cpu_limit(site):
     for given, expected in (({"cpulimit": 300}, 300), ({"cpulimit": 300.5}, 301), ({"cores": 3}, 3)):
         await site.api("PUT", f"{CT}/config", **given)
         assert (await site.api("GET", f"{CT}/status/current"))["cpus"] == expected
+
+
+async def test_a_restore_over_a_guest_into_a_missing_pool_is_forbidden(site):
+    await site.api("POST", f"{NODE}/vzdump", vmid=100, storage="local")
+    (backup,) = await site.api("GET", f"{NODE}/storage/local/content", content="backup")
+    given = {"vmid": 100, "ostemplate": backup["volid"], "restore": 1, "force": 1, "pool": "none"}
+    assert (await site.call(ROOT, "POST", f"{NODE}/lxc", given)).status_code == 403
+
+
+async def test_failed_backups_in_the_same_second_keep_their_own_logs(site):
+    await site.api("PUT", f"{CT}/config", lock="disk")
+    for _ in range(3):
+        assert await site.failure("POST", f"{NODE}/vzdump", vmid=100, storage="local") == "job errors"
+    assert len([*site.local.glob("dump/*.log")]) == 3
