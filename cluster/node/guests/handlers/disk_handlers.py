@@ -10,13 +10,12 @@ from cluster.errors import Changed, Conflict, InvalidInput
 from cluster.guests import snapshots
 from cluster.guests.drives import grown, owner_of
 from cluster.guests.keys import Kind
-from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.access import require
 from cluster.node.containers.power import ContainerPower
 from cluster.node.containers.snapshots import ContainerSnapshots
-from cluster.node.containers.volumes import ContainerVolumes, images_of
+from cluster.node.containers.volumes import ContainerVolumes, container_has_feature, images_of
 from cluster.node.dispatch import handles
 from cluster.node.guests import permissions
 from cluster.node.guests.config.files import GuestFiles
@@ -75,7 +74,7 @@ class DiskHandlers:
     async def has_feature(self, request: requests.GuestFeature) -> requests.FeatureSupport:
         config = self.files.here(request.vmid).config
         if config.kind is Kind.CONTAINER:
-            supported = all(on_pool(each) or each.endswith(".raw") for each in images_of(config.main).values())
+            supported = container_has_feature(request.vmid, config, request.feature, request.snapshot)
         else:
             supported = snapshots.has_feature(config, request.feature, request.snapshot)
         return {"has": supported, "nodes": [self.files.node]}
