@@ -80,6 +80,9 @@ def command_line(method, path, parameters):
         return f"pvesh {verb} {method.split()[1]}", ["pvesh", verb, path, *_options(options), "--output-format", "json"]
     name = synopsis[: len(synopsis) - len(arguments)]
     options = {key: value for key, value in options.items() if key not in arguments}
+    if name == ["vzdump"] and "vmid" in options:  # it takes any number of IDs as arguments
+        ids = options.pop("vmid")
+        return "vzdump", ["vzdump", *map(str, ids if isinstance(ids, list) else [ids]), *_options(options)]
     return " ".join(name), [*name, *(str(parameters[each]) for each in arguments), *_options(options)]
 
 

@@ -3,6 +3,7 @@
 import json
 import re
 from collections import Counter
+from itertools import product
 from urllib.parse import unquote
 
 from tests.compare import faults
@@ -42,6 +43,7 @@ _PHRASES = re.compile(
 )
 # Proxmox VE writes these lists in the random order of a Perl hash.
 _UNORDERED = re.compile(r"content|nodes|resources|privs|users|groups|exclude-path")
+_PENDING = "[pve:pending]"
 _IDENTITIES = (
     "id",
     "volid",
@@ -97,6 +99,8 @@ def in_results(theirs, ours, step):
 def in_files(theirs, ours):
     for path in sorted(theirs.keys() | ours.keys()):
         one, other = (_settings(path, files.get(path, "")) for files in (theirs, ours))
+        if "/lxc/" in path:
+            yield from _in_pending(one, other)
         yield from _in_file(_general(path.removeprefix("nodes/alpha/")), one, other)
 
 
@@ -245,6 +249,20 @@ def _settings(path, text):
         elif line.strip():
             found.setdefault((section, "line"), []).append(re.sub("# +", "# ", line.rstrip()))
     return found
+
+
+def _in_pending(theirs, ours):
+    """A container's change that is pending on only one side is one difference. It is removed from both."""
+
+    def pending(settings):
+        deleted = ",".join(settings.pop((_PENDING, "delete"), ()))
+        return {*(key for section, key in settings if section == _PENDING), *re.findall(r"\w+", deleted)} - {"section"}
+
+    one, other = pending(theirs), pending(ours)
+    for key in sorted(one ^ other):
+        yield f"lxc/N.conf: {_general(key)} is {'pending' if key in other else 'not pending'}", key
+        for settings, place in product((theirs, ours), (("", key), (_PENDING, key), (_PENDING, "section"))):
+            settings.pop(place, None)
 
 
 def _in_file(name, theirs, ours):

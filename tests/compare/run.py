@@ -2,6 +2,7 @@
 
 import random
 import re
+import time
 from collections import Counter
 from dataclasses import dataclass, field
 
@@ -40,6 +41,8 @@ def record(theirs, schema, setup, area, seed):
     for number in range(LENGTH):
         _add_files(theirs, area, number)
         step = generator.next(now)
+        if step.method == "POST /nodes/{node}/vzdump":
+            time.sleep(1)  # Proxmox VE would overwrite a backup of the same second
         result = step.run(theirs)
         after = None if step.verb == "GET" else state.read(theirs)
         recording.append(Recorded(step, result, after))
@@ -71,7 +74,7 @@ def replay(ours, recording, setup, area, seed):
                 found += judge.in_lines("hook calls", expected.hooks, actual.hooks)
             if one.succeeded != other.succeeded:
                 actual = state.without_other_disks(ours, actual, expected)
-            has_diverged = bool(_volumes(expected) - _volumes(actual))
+            has_diverged = bool(_volumes(expected) - _volumes(actual)) or _has_other_backup(actual, expected)
             has_diverged |= one.succeeded != other.succeeded and (
                 "/status/" in step.method or _volumes(expected) != _volumes(actual)
             )
@@ -88,6 +91,10 @@ def replay(ours, recording, setup, area, seed):
 def _add_files(node, area, number):
     if number == len(AREAS[area].setup):
         state.write(node, dict(AREAS[area].files), {})
+
+
+def _has_other_backup(actual, expected):
+    return any(re.search(r"/dump/.*(?<!\.log)$", each) for each in _volumes(actual) - _volumes(expected))
 
 
 def _may_hide_a_failed_start(step, after):

@@ -167,3 +167,11 @@ def test_a_node_with_a_guest_is_refused(tmp_path):
     with pytest.raises(Broken, match=r"has guests \(200.conf\)"):
         state.refuse_guests(Node, tmp_path)
     Node.shell.close()
+
+
+def test_a_change_that_is_pending_on_one_side_is_one_difference():
+    path = "nodes/alpha/lxc/100.conf"
+    found = judge.in_files(
+        {path: "hostname: b\n"}, {path: "hostname: a\ntty: 1\n[pve:pending]\ndelete: tty\nhostname: b\n"}
+    )
+    assert [text for text, _ in found] == ["lxc/N.conf: hostname is pending", "lxc/N.conf: tty is pending"]
