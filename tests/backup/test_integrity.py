@@ -66,6 +66,7 @@ class Dump:
 
     def as_release_0_4(self, day: int, *, with_log: bool) -> None:
         (self.path(day) / "manifest.json").unlink(missing_ok=True)
+        rewrite("qemu-server.conf", lambda data: CONFIG.encode())(self.path(day))
         if with_log:
             written = max(self.path(day).glob("*.qcow2")).stat().st_size / (1 << 20)
             lines = (
@@ -120,6 +121,7 @@ WITHOUT_METADATA = {
 WITH_LOG = {"increments lost": lose("scsi0.[12].qcow2")}
 WITH_MANIFEST = {
     "top layer lost": lose("scsi0.2.qcow2"),
+    "copy interrupted": lose("scsi0.2.qcow2", "manifest.json"),
     "firewall lost": lose("qemu-server.fw"),
     "layer of another chain": rewrite("scsi0.1.qcow2", lambda data: data.replace(b"\2" * 512, b"\7" * 512)),
     "manifest truncated": rewrite("manifest.json", lambda data: data[:20]),
@@ -173,6 +175,12 @@ def test_a_damaged_backup_is_marked_and_refused(dump: Dump, damage: str) -> None
     with pytest.raises(TaskFailed, match="The backup is damaged"):
         dump.archives.settings(dump.name(3))
     assert dump.damaged() == [3]
+
+
+def test_an_emptied_manifest_accepts_a_config_that_was_changed_on_purpose(dump: Dump) -> None:
+    rewrite("qemu-server.conf", lambda data: data + b"name: web\n")(dump.path(3))
+    rewrite("manifest.json", lambda data: b"{}\n")(dump.path(3))
+    assert dump.restores(3) and dump.archives.settings(dump.name(3))["config"] == f"{CONFIG}name: web\n"
 
 
 @pytest.mark.parametrize("with_log", [False, True])

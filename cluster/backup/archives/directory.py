@@ -15,7 +15,7 @@ from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives import layers, tars, vma_files
-from cluster.errors import Conflict, NotFound, TaskFailed
+from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.message import Message
 from cluster.storage import durable, names
 from cluster.storage.backups import chains, damage, manifest
@@ -45,6 +45,19 @@ class DirectoryArchives:
         return [
             each | {"damaged": damage.damage_of(self._path(each["name"]), thorough=True)} for each in self.list(guest)
         ]
+
+    def truncation(self, name: str) -> str:
+        """Reads all of an archive whose size is not known. Empty for a whole one."""
+        try:
+            if damage.has_known_size(path := self._there(name)):
+                return ""
+            if names.is_vma(name):
+                vma_files.restore(path, {}, 0, self._progress)
+            else:
+                tars.read_through(path)
+        except (InvalidInput, NotFound, TaskFailed) as error:
+            return str.__str__(error.message)
+        return ""
 
     def free(self, name: str) -> None:
         self._volumes.free(name)
@@ -83,9 +96,9 @@ class DirectoryArchives:
         """Returns `size`, `written`, and in `whole` the keys of the disks that were read in full."""
         folder, made = self._partial(name), {}
         folder.mkdir(mode=0o700)
-        for part, file in SETTINGS.items():
-            if texts[part] or part == "config":
-                (folder / file).write_text(texts[part])
+        (folder / damage.CONFIG).write_text(manifest.MARK + texts["config"])
+        if texts["firewall"]:
+            (folder / damage.FIREWALL).write_text(texts["firewall"])
         for number, disk in enumerate(disks):
 
             def progress(share: float, number: int = number) -> None:
@@ -244,6 +257,7 @@ def settings_of(path: Path, disks: Texts | None = None) -> dict[str, Any]:
     if not path.is_dir():
         return {"type": "lxc", "sizes": {}, **tars.settings(path)}
     texts = {part: manifest.read_text(path / file) or "" for part, file in SETTINGS.items()}
+    texts["config"] = texts["config"].removeprefix(manifest.MARK)
     return {"type": "qemu", "sizes": {key: layers.size_of(chain) for key, chain in found.items()}, **texts}
 
 

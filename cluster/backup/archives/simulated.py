@@ -33,6 +33,9 @@ class SimulatedArchives:
 
     verified = list
 
+    def truncation(self, name: str) -> str:
+        return ""
+
     def prepare(self, guest: int) -> str:
         return names.folder_of(self._volumes.storage, "backup")
 

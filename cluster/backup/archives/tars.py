@@ -76,6 +76,13 @@ def unpacker_of(archive: Path) -> list[str]:
     return [*((program, "-d", "-c") if program else ("cat",)), "--", str(archive)]
 
 
+def read_through(archive: Path) -> None:
+    """Raises TaskFailed unless it decompresses. The end of an uncompressed one is checked without this."""
+    if (command := unpacker_of(archive))[0] != "cat":
+        with running(command, stdout=subprocess.DEVNULL) as process:
+            process.wait()
+
+
 def settings(archive: Path) -> dict[str, str]:
     """Only what stands before the container's own files counts."""
     with running(unpacker_of(archive), stdout=subprocess.PIPE, is_needed_whole=False) as process:

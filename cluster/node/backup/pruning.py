@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import math
 import time
 from collections.abc import Collection
 from dataclasses import replace
@@ -48,7 +49,12 @@ async def prune(
     task: Task, archive: Archive, records: Records, ages: Ages, backups: Rows, keep: str, spared: Collection[str] = ()
 ) -> None:
     """`spared` are the backups just created, which are kept even if another node's clock has dated a later one."""
-    rows = marked(ages, archive.storage.name, backups, keep)
+    rows, read = marked(ages, archive.storage.name, backups, keep), set(spared)
+    while not archive.is_restic and (unread := _displacing(rows) - read):
+        read |= unread
+        for each in (each for each in rows if each["name"] in unread):
+            each["damaged"] = await archive.do("truncation", name=each["name"])
+        rows = marked(ages, archive.storage.name, rows, keep)
     names = [each["name"] for each in rows if each["mark"] == "remove" and each["name"] not in spared]
     for each in rows:
         if each["damaged"]:
@@ -82,6 +88,14 @@ async def forget(task: Task, archive: Archive, records: Records, name: str) -> N
     left = max(whole, key=lambda each: each["made_s"], default=None)
     now = left and replace(good, time=left["made_s"], volid=archive.volid(left["name"]), size=left["size"])
     await records.note(task, guest_id, good=now)
+
+
+def _displacing(rows: Rows) -> set[str]:
+    """The kept backups that are newer than a whole one of their guest that is to be removed."""
+    whole = sorted((each for each in rows if not each["damaged"]), key=lambda each: each["made_s"], reverse=True)
+    oldest_s = {_group(each): each["made_s"] for each in whole if each["mark"] == "remove"}
+    kept = (each for each in whole if each["mark"] == "keep")
+    return {each["name"] for each in kept if each["made_s"] >= oldest_s.get(_group(each), math.inf)}
 
 
 def _scope(storage: str, guest_id: int | None) -> str:

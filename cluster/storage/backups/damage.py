@@ -61,17 +61,24 @@ def check(backup: Path, disks: Collection[str] | None = None, *, thorough: bool 
     return found
 
 
+def has_known_size(backup: Path) -> bool:
+    """Otherwise only reading all of it shows whether it is truncated. Proxmox VE's logs round too much."""
+    return backup.is_dir() or bool(_logged_sizes(backup, _log_of(backup)))
+
+
 def _saved_keys(backup: Path) -> list[str]:
     from cluster.guests.config import parse  # the worker starts often, and rarely needs these
     from cluster.guests.vm_disks import backed_up_disks
 
     if not (text := manifest.read_text(backup / CONFIG)):
         raise manifest.missing(CONFIG)
+    if text.startswith(manifest.MARK) and not (backup / manifest.FILE).exists():
+        raise manifest.missing(manifest.FILE)
     return [*backed_up_disks(parse(text.encode()).main)]
 
 
 def _check_file(archive: Path, thorough: bool) -> None:
-    """Truncation of a compressed stream shows only at its end, so the restore may be the first to notice it."""
+    """Truncation of a compressed stream shows only at its end; see `has_known_size`."""
     if not (size := archive.stat().st_size) or (thorough and _lacks_end(archive, size)):
         raise manifest.truncated(archive.name)
     log = _log_of(archive)

@@ -15,6 +15,7 @@ from cluster.errors import TaskFailed
 from cluster.message import Message
 
 FILE = "manifest.json"
+MARK = "#vzdump#manifest\n"  # begins the config of a backup that has one, so that an incomplete copy is noticed
 TEXT_BYTES_MAX = 1 << 20
 SAMPLE_BYTES, SAMPLES = 4096, 4
 
@@ -47,8 +48,8 @@ def write(folder: Path) -> Path:
 
 
 def read(folder: Path) -> Manifest | None:
-    """None for a backup of release 0.4.0 or earlier. Raises TaskFailed."""
-    if (text := read_text(folder / FILE)) is None:
+    """None for a backup of release 0.4.0 or earlier, and if the user has emptied it. Raises TaskFailed."""
+    if (text := read_text(folder / FILE)) is None or text.strip() == "{}":
         return None
     try:
         files = json.loads(text)["files"]

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import gzip
+import os
 import re
 from collections.abc import AsyncIterator
 from pathlib import Path
@@ -16,6 +18,7 @@ from cluster.errors import Forbidden, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.secret import Secret
 from datacenter.api.local_call import local_call
+from lab.appliances import pack_vma
 from tests.cli import scripted
 from tests.cli.shell import Shell
 from tests.node.alone import alone
@@ -91,6 +94,12 @@ async def test_the_alert_of_a_job_has_the_reason(simulated: Office, tmp_path: Pa
     await simulated.daemon.jobs.run_everywhere("nightly", "root@pam")
     [alert] = await until(lambda: [each for each in simulated.daemon.jobs.conditions() if "nightly" in each.key])
     assert "Backup of VM 900 failed" in str(alert) and "backup-end" in str(alert)
+
+
+async def test_the_alert_of_a_manual_backup_has_the_reason(simulated: Office, tmp_path: Path) -> None:
+    assert await simulated.outcome(Hook(tmp_path, {"backup-end": "exit 1"}).request("900,901")) == "job errors"
+    [alert] = await until(lambda: [each for each in simulated.daemon.alerting.current if each.kind == "task-failed"])
+    assert "Backup of VM 900 failed" in alert.sentence and "backup-end" in alert.sentence
 
 
 async def test_a_running_guest_has_all_phases_in_every_mode(simulated: Office, tmp_path: Path) -> None:
@@ -200,6 +209,21 @@ async def test_a_backup_that_lost_a_disk_is_marked_refused_and_displaces_no_whol
     newest = await office.back_up(remove="0", prune_backups="keep-last=2")
     await office.done(ask.Prune("local", "keep-last=1"))
     assert [each["volid"] for each in await office.backups()] == [newest]
+
+
+@pytest.mark.parametrize("kind", ["lxc", "qemu"])
+async def test_a_truncated_archive_without_its_log_displaces_no_whole_one(office: Office, tmp_path: Path, kind) -> None:
+    (disk := tmp_path / "disk").write_bytes(os.urandom(400_000))
+    vma = pack_vma({"qemu-server.conf": "name: web\n"}, {"drive-scsi0": disk}, tmp_path / "a.vma.zst")
+    ending, data = ("vma.zst", vma.read_bytes()) if kind == "qemu" else ("tar.gz", gzip.compress(disk.read_bytes()))
+    (office.local / "dump").mkdir(exist_ok=True)
+    files = [office.local / f"dump/vzdump-{kind}-300-2024_01_0{day}-21_00_00.{ending}" for day in range(1, 5)]
+    for file, size in zip(files, (None, None, 300_000, -1), strict=True):
+        file.write_bytes(data[:size])
+
+    await office.done(ask.Prune("local", "keep-last=1"))
+    assert [file.exists() for file in files] == [False, True, False, True]
+    assert f"{files[3].name} does not count for the retention" in office.log()
 
 
 async def test_a_restore_enables_ha(simulated: Office) -> None:
