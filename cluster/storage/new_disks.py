@@ -35,6 +35,8 @@ def _raw(path: str) -> Iterator[Write]:
             pending = 0
 
     with open(path, "r+b", buffering=0) as file:
+        # For direct I/O, QEMU takes a hole at the start for 4 KiB sectors, and refuses a disk of an odd size.
+        write(0, memoryview(b"\0"))
         yield write
         with _naming(path):
             os.fsync(file.fileno())

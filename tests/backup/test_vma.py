@@ -98,3 +98,13 @@ def test_a_backup_without_disks_has_one_empty_extent(tmp_path):
     path.write_bytes(header + extent * 2)
     with pytest.raises(InvalidInput, match="an extent is invalid"):
         vma_files.restore(path, {}, 0, lambda share: None)
+
+
+def test_a_restored_raw_disk_has_its_first_block(tmp_path):
+    """QEMU finds the alignment for direct I/O by reading it, and cannot open a disk of this size if it is a hole."""
+    (disk := tmp_path / "disk").write_bytes(bytes(size := (1 << 20) + 512))
+    path = pack_vma({"qemu-server.conf": "name: web\n"}, {"drive-scsi0": disk}, tmp_path / "a.vma")
+    with (target := tmp_path / "restored.raw").open("wb") as file:
+        file.truncate(size)
+        vma_files.restore(path, {"scsi0": (str(target), "raw")}, 0, lambda share: None)
+        assert os.fstat(file.fileno()).st_blocks and target.read_bytes() == bytes(size)
