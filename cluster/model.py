@@ -406,6 +406,7 @@ class TaskState:
     guest_name: str = ""  # only for users with VM.Audit on the guest
     target: str = ""  # a migration's target node, or a clone's ID
     cause: str = ""  # why HA or a job started it
+    detail: str = ""  # why it failed, if clients expect a fixed `status`
 
     @property
     def failed(self) -> bool:

@@ -135,7 +135,7 @@ class Alerting(NodeService):
     def task(self, state: TaskState) -> None:
         if not state.failed:
             return
-        shareable = replace(state, guest_name="", status=clipped(state.status, 300))
+        shareable = replace(state, guest_name="", status=clipped(state.detail or state.status, 300))
         sentence = clipped(task_text.sentence(shareable), conditions.SENTENCE_CHARACTERS_MAX)
         self._pass(Condition(f"task-failed/{state.upid}", "task-failed", state.node, sentence, once=True))
 

@@ -5,7 +5,6 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections import deque
 from collections.abc import Callable
 from functools import partial
 from pathlib import Path
@@ -13,7 +12,7 @@ from pathlib import Path
 from cluster.backup import options
 from cluster.backup.options import Given
 from cluster.control.backup_requests import RunRestoreTest
-from cluster.errors import InvalidInput, NotFound, QuireError, TaskFailed, Unavailable, wrong_field
+from cluster.errors import InvalidInput, NotFound, QuireError, Unavailable, wrong_field
 from cluster.guests import unfinished
 from cluster.guests.agent import may_freeze
 from cluster.guests.keys import Kind
@@ -39,14 +38,13 @@ from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
-from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.tasks.task_runner import FailedWithStatus, TaskRunner
 from cluster.storage import os_errors
 from cluster.storage.names import place_of
 
 CONF_BYTES_MAX = 1 << 20
 AGAIN_S = 30.0
 JOB_ERRORS = "job errors"  # the only exit status besides OK that some clients wait for
-REASONS_MAX = 64
 log = logging.getLogger(__name__)
 
 
@@ -73,7 +71,6 @@ class Backups(NodeService):
         self._runs = Runs(
             guests, store, storages, volumes, rights, state, archives, self._locks, records, repositories, logs
         )
-        self._reasons: deque[tuple[str, str]] = deque(maxlen=REASONS_MAX)
         self._mail = BackupMail(guests.files.node, store, tasks)
         self.restores = Restores(guests, store, rights, archives, self._locks, RestoreVolumes(guests, storages))
         self.restore_tests = RestoreTests(node_options.state_dir / "drills", guests, storages, archives, records)
@@ -112,14 +109,9 @@ class Backups(NodeService):
                 raise
             await self._mail.send(task, values, reasons)
             if reasons:
-                self._reasons.append((task.upid, reasons))
-                raise TaskFailed(JOB_ERRORS)
+                raise FailedWithStatus(JOB_ERRORS, reasons)
 
         return self._tasks.start("vzdump", str(guest_ids[0]) if len(guest_ids) == 1 else "", user, work)
-
-    def reasons(self, upid: str) -> str:
-        """The guests' errors behind the exit status of a recent task, for the job's alert."""
-        return dict(self._reasons).get(upid, "")
 
     def report_failure(self, given: Given, user: str, failure: QuireError) -> str:
         """Turns a job's run that cannot start into a failed task, and mails its report. Returns the UPID."""

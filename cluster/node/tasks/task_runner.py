@@ -16,7 +16,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 
 from cluster.disk_space import disk_fault
-from cluster.errors import Busy, NotFound, QuireError, Unavailable
+from cluster.errors import Busy, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.events import task_text
 from cluster.message import Message
 from cluster.model import TaskState
@@ -46,6 +46,14 @@ class TaskLines:
 
 
 TaskListener = Callable[[TaskState | TaskLines], None]
+
+
+class FailedWithStatus(TaskFailed):
+    """Clients expect `message` as the task's exit status, so alerts take the cause from `detail`."""
+
+    def __init__(self, message: str, detail: str) -> None:
+        super().__init__(message)
+        self.detail = detail
 
 
 class TaskContext:
@@ -198,6 +206,8 @@ class TaskRunner(NodeService):
                 await work(context)
         except QuireError as error:
             status = one_safe_line(error.message)
+            if isinstance(error, FailedWithStatus):
+                self._running[str(upid)] = replace(self._running[str(upid)], detail=one_safe_line(error.detail))
         except asyncio.CancelledError:
             status = "stopped"
         except Exception as error:

@@ -159,7 +159,7 @@ class BackupWork:
 
     def status(self, upid: str) -> TaskState:
         state = self._tasks.status(upid)
-        return replace(state, status=reasons) if (reasons := self._backups.reasons(upid)) else state
+        return replace(state, status=state.detail or state.status)
 
     def _save_guests(self, values: dict[str, str], user: str) -> str | None:
         """A scheduled run has no caller, so an error at its start becomes a failed task."""
