@@ -33,10 +33,10 @@ _OF_MACHINE = {
     "GET /nodes/{node}/hosts": "data",
     "GET /cluster/status": "ip",
 }
-# The parts of an error that clients test.
+# The parts of an error that clients test. A missing program or firmware file of the node is none.
 _PHRASES = re.compile(
     r"(?:[a-z]+ )?'[^'/ ]+' (?:does not exist|already exists|not defined|already defined)"
-    r"|does not exist|already exists|already defined|not defined(?! in schema)|not found"
+    r"|does not exist|already exists|already defined|not defined(?! in schema)|(?<!\.fd' )not found"
     r"|no such (?!option|file or directory)\w+|is locked|already running|not running"
     r"|detected modified configuration",
     re.IGNORECASE,
@@ -161,6 +161,8 @@ def _unpadded(output):
 def _in_responses(theirs, ours, step):
     if names := _OF_MACHINE.get(step.method):
         theirs, ours = _blanked(theirs, names), _blanked(ours, names)
+    if step.method == "GET /cluster/ha/status/current":  # these rows remain from earlier sequences that used HA
+        theirs, ours = ([row for row in rows if row["type"] not in ("master", "lrm")] for rows in (theirs, ours))
     return _in_data(theirs, ours, "response")
 
 
