@@ -32,6 +32,7 @@ SITE_MAY_SEE = {
     "cluster.message",
     "cluster.access.privileges",  # pure: names of privileges, and which a built-in role has
     "cluster.access.names",  # pure
+    "cluster.access.realm_sync",  # pure: the options that a realm implies
     "cluster.health.summary",  # pure: what is said of the same state, wherever it is said
     "cluster.health.advice",
     "cluster.health.findings",
