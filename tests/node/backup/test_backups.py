@@ -117,10 +117,23 @@ async def test_a_restored_machine_is_as_it_was_under_a_new_id_or_in_its_own_plac
         await office.ask(ask.RestoreBackup(volume, "qemu", 100, force=True))
 
 
+@pytest.mark.parametrize("change", [{"set": {}, "delete": ("sata1",)}, {"set": {"sata1": "local:0.001"}}])
+async def test_a_backup_in_stop_mode_saves_a_disk_whose_change_is_pending(office: Office, change: dict) -> None:
+    await office.machine(101, start=True, sata1="local:0.001")
+    await office.ask(guests.ChangeGuest(101, **change))
+    before = office.daemon.guests.files.here(101).config
+    assert before.pending
+    volume = await office.back_up(101, mode="stop")
+    assert (office.local / "dump" / volume.rpartition("/")[2] / "sata1.0.qcow2").exists()
+    after = office.daemon.guests.files.here(101).config
+    assert (after.main["sata1"], after.pending) == (before.main["sata1"], before.pending)
+
+
 async def test_a_restore_that_fails_leaves_what_was_there(office: Office) -> None:
     volume, before = await office.back_up(), dict(office.values(100))
     layer = office.local / "dump" / volume.rpartition("/")[2] / "scsi0.0.qcow2"
     layer.with_name("manifest.json").unlink()  # it would reveal the damage before the restore
+    layer.with_name("manifest.json").write_text("{}")
     layer.chmod(0o600)
     with layer.open("r+b") as file:
         file.seek(40)  # where its first table lies

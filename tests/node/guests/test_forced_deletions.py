@@ -80,3 +80,15 @@ async def test_a_disk_from_the_trash_becomes_unused(shell):
 async def test_the_requested_disk_is_deleted_after_unrelated_changes(shell):
     await shell.set(100, sata2=f"local:{DISK}")
     assert sorted((await started(shell)).values()) == ["sata0", "sata2"]
+
+
+async def test_a_vm_starts_and_keeps_the_disk_if_its_storage_is_unavailable(shell):
+    await shell.create(101, sata0=f"local:{DISK}", sata1=f"nas:{DISK}", memory="64")
+    name = shell.volume(101, "sata1")
+    await shell.run(shell.guests.power.start(101, ROOT))
+    await shell.guests.settings.change(Account(""), 101, Wanted({}, delete=("sata1",), force=True))
+    disabled = shell.pair.tree.read("storage.cfg").replace(b": nas\n", b": nas\n\tdisable\n")
+    await shell.pair.propose([Write("storage.cfg", disabled)], ROOT, "api")
+    assert (await shell.node.tasks.wait(shell.guests.power.stop(101, ROOT), 30)).status.startswith("WARNINGS")
+    assert "lock" not in shell.config(101).main and shell.config(101).main["unused0"] == name
+    await shell.run(shell.guests.power.start(101, ROOT))

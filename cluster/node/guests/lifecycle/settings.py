@@ -7,12 +7,12 @@ from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass
 from functools import partial
 
-from cluster.errors import Changed, InvalidInput, NotFound, wrong_field
+from cluster.errors import Changed, InvalidInput, wrong_field
 from cluster.guests import changes, creation, schema, snapshots
 from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.config_volumes import check_has_disk
-from cluster.guests.drives import DriveWish, Wish, grown, owner_of, read_wish
+from cluster.guests.drives import DriveWish, Wish, grown, read_wish
 from cluster.guests.keys import is_drive, series_name
 from cluster.guests.ownership import record_of
 from cluster.guests.pending import force_deletions
@@ -170,11 +170,9 @@ class Settings:
             task.log(f"WARN: {warning}")
 
     async def _doomed(self, found: Found, wanted: Wanted) -> list[str]:
-        """The volumes to delete. Raises Unavailable now, because a failed deletion would leave the VM locked."""
+        """The volumes to delete. Raises Unavailable."""
         volumes = [*removal.unused_volumes(found.config, wanted.delete), *_forced(found.config, wanted).values()]
-        for volume in (each for each in volumes if owner_of(each) == found.guest_id):
-            with contextlib.suppress(NotFound):
-                await self._disks.on_storage(storage_of(volume), "list", content="images", guest=found.guest_id)
+        await removal.check_storages(self._disks, found.guest_id, volumes)
         return volumes
 
     async def _apply(self, task: Task, guest_id: int, values: Values, wanted: Wanted, *, is_locked: bool) -> list[str]:

@@ -9,22 +9,23 @@ from functools import partial
 from cluster.errors import QuireError
 from cluster.guests import changes, snapshots
 from cluster.guests.config import GuestConfig
-from cluster.guests.pending import forced_deletions
+from cluster.guests.keys import is_drive
+from cluster.guests.pending import forced_deletions, pending_keys
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.operations import Operations
 from cluster.node.guests.runtime.activity import PowerActivity
 from cluster.node.guests.runtime.start_rule import Edit
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes import removal
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.firmware import FirmwareState
-from cluster.node.guests.volumes.ownership import Ownership
 
 
 @dataclass(frozen=True)
 class PendingChanges:
     files: GuestFiles
     operations: Operations
-    ownership: Ownership
+    disks: Disks
     activity: PowerActivity
     firmware: FirmwareState
     has_quorum: Callable[[], bool]
@@ -34,9 +35,11 @@ class PendingChanges:
         doomed: list[str] = []
 
         def edit(config: GuestConfig) -> None:
+            if config.main.get("lock") == "backup" and any(map(is_drive, pending_keys(config.pending))):
+                return  # a backup in stop mode restarts the VM, and needs the disks that it has chosen
             before, doomed[:] = config.copy(), self.files.forced.volumes(guest_id).values()
             changes.apply_pending(config)
-            removal.release(self.ownership, guest_id, before, config)
+            removal.release(self.disks.ownership, guest_id, before, config)
 
         async with self.operations.mutex(guest_id):
             before = self.files.here(guest_id).config
@@ -74,8 +77,9 @@ class PendingChanges:
         if volumes := [each for each in detached if each in doomed]:
             try:
                 changes.check_removable(now, volumes[0])
+                await removal.check_storages(self.disks, guest_id, volumes)
                 async with self.operations.locked(task, guest_id, images=volumes):
-                    drop = partial(removal.drop_unused, self.ownership, guest_id, volumes)
+                    drop = partial(removal.drop_unused, self.disks.ownership, guest_id, volumes)
                     await self.files.change(guest_id, drop, task.user)
             except QuireError as error:
                 task.warn(f"Cannot delete {', '.join(volumes)}: {error.message}")

@@ -64,9 +64,7 @@ class PowerControl:
         self.devices = HostDevices(files, hypervisor, folder)
         self.hooks = Hooks(files, disks, folder.with_suffix(".vm-hooks"), hypervisor.running)
         self.firmware = FirmwareState(files, hypervisor, disks, activity.is_starting)
-        self.pending = PendingChanges(
-            files, operations, disks.ownership, activity, self.firmware, rule.quorum.is_present
-        )
+        self.pending = PendingChanges(files, operations, disks, activity, self.firmware, rule.quorum.is_present)
         self.launcher = Launcher(
             files,
             operations,

@@ -2,14 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Mapping
+import contextlib
+from collections.abc import Collection, Iterable, Mapping
 
+from cluster.errors import NotFound
 from cluster.guests import snapshots
 from cluster.guests.changes import check_removable
 from cluster.guests.config import GuestConfig
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.keys import is_mount
 from cluster.guests.ownership import has_generated_name
+from cluster.guests.volume_ids import storage_of
+from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.ownership import Ownership, settings_of
 
 
@@ -30,6 +34,13 @@ def check(
     for volume in unused_volumes(config, deleted):
         if owner_of(volume) == guest_id and volume not in attached:
             ownership.check("delete", guest_id, volume, ignoring=settings_of(guest_id))
+
+
+async def check_storages(disks: Disks, guest_id: int, volumes: Iterable[str]) -> None:
+    """Raises Unavailable before the guest is locked, because a failed deletion would leave the lock."""
+    for volume in (each for each in volumes if owner_of(each) == guest_id):
+        with contextlib.suppress(NotFound):
+            await disks.on_storage(storage_of(volume), "list", content="images", guest=guest_id)
 
 
 def drop_unused(ownership: Ownership, guest_id: int, volumes: Collection[str], config: GuestConfig) -> None:
