@@ -205,7 +205,7 @@ class TaskRunner(NodeService):
             with details.because(state.cause or part_of):
                 await work(context)
         except QuireError as error:
-            status = one_safe_line(error.message)
+            status = one_safe_line(_status_of(error))
             if isinstance(error, FailedWithStatus):
                 self._running[str(upid)] = replace(self._running[str(upid)], detail=one_safe_line(error.detail))
         except asyncio.CancelledError:
@@ -312,6 +312,12 @@ class TaskRunner(NodeService):
 def state_of(upid: Upid) -> TaskState:
     """A running task, as far as its name tells."""
     return TaskState(str(upid), upid.node, upid.pid, upid.pstart, upid.start_time_s, upid.type, upid.id, upid.user)
+
+
+def _status_of(error: QuireError) -> str:
+    """A task has no other place for the reasons of invalid parameters."""
+    reasons = [f"{name}: {reason}" for name, reason in error.fields.items() if reason not in error.message]
+    return " ".join([error.message, *reasons]) if reasons else error.message
 
 
 def _last_line(status: str) -> str:

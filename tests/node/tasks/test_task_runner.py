@@ -4,7 +4,7 @@ import asyncio
 
 import pytest
 
-from cluster.errors import Busy, NotFound, TaskFailed
+from cluster.errors import Busy, InvalidInput, NotFound, TaskFailed
 from cluster.model import TaskState
 from cluster.node.tasks import task_runner
 from cluster.node.tasks.log import TaskFiles, one_safe_line
@@ -50,6 +50,13 @@ async def test_a_task_that_fails_says_why_in_one_line(runner):
     state = await ended(runner, work)
     assert state.status == "no answer\\nfrom 10.0.0.2\\x1b[2J"
     assert texts(runner, state.upid) == ["TASK ERROR: no answer\\nfrom 10.0.0.2\\x1b[2J"]
+
+
+async def test_a_task_that_fails_for_a_parameter_names_it(runner):
+    async def work(task):
+        raise InvalidInput("Parameter verification failed.", fields={"usb0": "is unknown"})
+
+    assert (await ended(runner, work)).status == "Parameter verification failed. usb0: is unknown"
 
 
 async def test_warnings_are_counted_in_the_outcome(runner):
