@@ -108,7 +108,8 @@ class SimulatedVolumes:
     def link(self, guest: int, base: str, name: str = "") -> str:
         known = self.look(base)[0]
         made = self.allocate(guest, known.size, known.format if self.storage.can.is_pool else "qcow2", name)
-        name = f"{base}/{made}" if self.storage.can.names_base else made
+        own = base.rpartition("/")[2] if self.storage.can.is_pool else base  # it may be a linked clone itself
+        name = f"{own}/{made}" if self.storage.can.names_base else made
         self.kept[name] = dataclasses.replace(self.kept.pop(made), name=name, parent=f"../{base}")
         return name
 
