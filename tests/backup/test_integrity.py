@@ -122,6 +122,7 @@ WITH_LOG = {"increments lost": lose("scsi0.[12].qcow2")}
 WITH_MANIFEST = {
     "top layer lost": lose("scsi0.2.qcow2"),
     "copy interrupted": lose("scsi0.2.qcow2", "manifest.json"),
+    "copy just begun": lambda backup: (lose("*")(backup), (backup / "qemu-server.conf").write_text("#vzdump#ma")),
     "firewall lost": lose("qemu-server.fw"),
     "layer of another chain": rewrite("scsi0.1.qcow2", lambda data: data.replace(b"\2" * 512, b"\7" * 512)),
     "manifest truncated": rewrite("manifest.json", lambda data: data[:20]),
@@ -224,6 +225,18 @@ def test_a_truncated_container_backup_is_marked_and_refused(tmp_path: Path, comp
     assert dump.archives.list()[0].get("damaged")
     with pytest.raises(TaskFailed, match="The backup is damaged"):
         dump.archives.settings(name)
+
+
+def test_a_tar_archive_whose_copy_was_preallocated_and_interrupted_is_refused(tmp_path: Path) -> None:
+    file = tmp_path / "vzdump-lxc-101-2026_01_03-21_00_00.tar"
+    for name, content in {"a": os.urandom(50_000), "b": os.urandom(50_000), "zeros": bytes(100_000)}.items():
+        (tmp_path / name).write_bytes(content)
+    output("tar", "cf", str(file), "-C", str(tmp_path), "a", "b", "zeros")
+    assert not damage_of(file, thorough=True)
+    size = file.stat().st_size
+    for length in (70_000, size):
+        os.truncate(file, length)
+    assert "truncated" in damage_of(file, thorough=True)
 
 
 @pytest.mark.parametrize("own", ["", "nas:backup/{name}: "])

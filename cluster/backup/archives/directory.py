@@ -47,9 +47,9 @@ class DirectoryArchives:
         ]
 
     def truncation(self, name: str) -> str:
-        """Reads all of an archive whose size is not known. Empty for a whole one."""
+        """Reads all of an archive, unless its log shows that it is unchanged. Empty for a whole one."""
         try:
-            if damage.has_known_size(path := self._there(name)):
+            if damage.is_as_written(path := self._there(name)):
                 return ""
             if names.is_vma(name):
                 vma_files.restore(path, {}, 0, self._progress)
@@ -125,9 +125,9 @@ class DirectoryArchives:
         packer = {"": ["cat"], "gzip": ["gzip"], "lzo": ["lzop"], "zstd": ["zstd", "-q", f"-T{threads}"]}[compress]
         file = self._partial(name)
         tars.write(file, texts, tree, packer, limit_kib_s)
-        size = file.stat().st_size
+        size, sample = file.stat().st_size, manifest.sample(file)
         self._publish(name)
-        return {"size": size, "written": size}
+        return {"size": size, "written": size, "sample": sample}
 
     def settings(self, name: str, disks: Texts | None = None) -> dict[str, Any]:
         """Returns `type`, `config`, `firewall`, the `sizes` of a VM's disks by key, and the backup's `size`.

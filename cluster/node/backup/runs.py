@@ -37,7 +37,7 @@ from cluster.node.guests.tasks import Task
 from cluster.node.storage.volumes import NodeVolumes
 from cluster.node.storage.watch import StorageWatch
 from cluster.process.pool import ProcessPool
-from cluster.storage.backups.damage import log_path
+from cluster.storage.backups.damage import SAMPLE_LABEL, log_path
 from cluster.storage.definition import REPOSITORY
 from cluster.storage.names import BACKUP_TIME, folder_of, place_of
 
@@ -259,6 +259,8 @@ class Runs:
         )
         await self._records.note(task, guest_id, good=good, failure=None)
         task.log(f"{written['written'] / (1 << 20):.1f} MiB written")
+        if "sample" in written:
+            task.log(f"{SAMPLE_LABEL}: {written['sample']}")
         if options.storage and not name.endswith(".tar.zst"):  # community-scripts expect one line with this ending
             task.log(f"volume ID: {archive.volid(name)}")
         if options.remove and retention.read_retention(options.keep):

@@ -11,6 +11,7 @@ import re
 import tarfile
 from collections.abc import Collection
 from pathlib import Path
+from typing import IO
 
 from cluster.errors import TaskFailed
 from cluster.message import Message
@@ -18,8 +19,10 @@ from cluster.storage import names
 from cluster.storage.backups import chains, manifest
 
 CONFIG, FIREWALL = "qemu-server.conf", "qemu-server.fw"
+SAMPLE_LABEL = "sample digest"  # of a single file, in its log
 _INCREMENTAL = re.compile(r"(?m)^\S+ \S+ INFO: ([a-z]+[0-9]+): incremental backup$")
 _TAR_END = bytes(2 * tarfile.BLOCKSIZE)
+_TAR_PADDING_MAX = 4 * tarfile.RECORDSIZE
 _PROXMOX_SIZE = re.compile(r"(?m)^\S+ \S+ INFO: archive file size: ([0-9]{1,4}(?:\.[0-9]{2})?)([KMGT])B$")
 _VMA_HEADER, _VMA_EXTENT, _VMA_BLOCK, _VMA_BLOCKS_MAX = 12288, 512, 4096, 59 * 16
 
@@ -61,9 +64,9 @@ def check(backup: Path, disks: Collection[str] | None = None, *, thorough: bool 
     return found
 
 
-def has_known_size(backup: Path) -> bool:
-    """Otherwise only reading all of it shows whether it is truncated. Proxmox VE's logs round too much."""
-    return backup.is_dir() or bool(_logged_sizes(backup, _log_of(backup)))
+def is_as_written(backup: Path) -> bool:
+    """Otherwise only reading all of it shows whether it is whole, because the sizes in logs are rounded."""
+    return backup.is_dir() or f" INFO: {SAMPLE_LABEL}: {manifest.sample(backup)}\n" in _log_of(backup)
 
 
 def _saved_keys(backup: Path) -> list[str]:
@@ -72,13 +75,13 @@ def _saved_keys(backup: Path) -> list[str]:
 
     if not (text := manifest.read_text(backup / CONFIG)):
         raise manifest.missing(CONFIG)
-    if text.startswith(manifest.MARK) and not (backup / manifest.FILE).exists():
+    if manifest.MARK.startswith(text[: len(manifest.MARK)]) and not (backup / manifest.FILE).exists():
         raise manifest.missing(manifest.FILE)
     return [*backed_up_disks(parse(text.encode()).main)]
 
 
 def _check_file(archive: Path, thorough: bool) -> None:
-    """Truncation of a compressed stream shows only at its end; see `has_known_size`."""
+    """Truncation of a compressed stream shows only at its end; see `is_as_written`."""
     if not (size := archive.stat().st_size) or (thorough and _lacks_end(archive, size)):
         raise manifest.truncated(archive.name)
     log = _log_of(archive)
@@ -97,8 +100,24 @@ def _lacks_end(archive: Path, size: int) -> bool:
         if (start := file.read(_VMA_HEADER)).startswith(b"VMA\0"):
             file.seek(max(size - _VMA_EXTENT - _VMA_BLOCKS_MAX * _VMA_BLOCK, 0))
             return _lacks_vma_end(start, file.read(size - file.tell()))
-        file.seek(max(size - len(_TAR_END), 0))
-        return start[257:262] == b"ustar" and file.read(len(_TAR_END)) != _TAR_END
+        return start[257:262] == b"ustar" and _lacks_tar_end(file, size)
+
+
+def _lacks_tar_end(file: IO[bytes], size: int) -> bool:
+    """Many zeros at the end are the data of the last member, or the unwritten part of a preallocated copy."""
+    file.seek(max(size - _TAR_PADDING_MAX, 0))
+    if not (tail := file.read(_TAR_PADDING_MAX)).endswith(_TAR_END):
+        return True
+    if any(tail):
+        return False
+    file.seek(0)
+    try:
+        with tarfile.open(fileobj=file, mode="r:") as tar:
+            while tar.next():
+                tar.members.clear()  # type: ignore[attr-defined]  # it would keep millions
+            return size - tar.offset > _TAR_PADDING_MAX
+    except tarfile.TarError:
+        return True
 
 
 def _lacks_vma_end(header: bytes, tail: bytes) -> bool:

@@ -42,7 +42,7 @@ def invalid(name: str) -> TaskFailed:
 
 
 def write(folder: Path) -> Path:
-    files = {each.name: {"size": each.stat().st_size, "sample": _sample(each)} for each in sorted(folder.iterdir())}
+    files = {each.name: {"size": each.stat().st_size, "sample": sample(each)} for each in sorted(folder.iterdir())}
     (folder / FILE).write_text(f"{json.dumps({'files': files}, indent=1)}\n")
     return folder / FILE
 
@@ -68,7 +68,7 @@ def check(file: Path, manifest: Manifest, *, thorough: bool) -> None:
     entry, size = manifest.get(file.name), file.stat().st_size
     if entry is not None and size < entry.size:
         raise truncated(file.name)
-    if entry is None or size > entry.size or file.is_symlink() or (thorough and _sample(file) != entry.sample):
+    if entry is None or size > entry.size or file.is_symlink() or (thorough and sample(file) != entry.sample):
         raise invalid(file.name)
 
 
@@ -82,7 +82,7 @@ def read_text(file: Path) -> str | None:
         return stream.read(TEXT_BYTES_MAX)
 
 
-def _sample(file: Path) -> str:
+def sample(file: Path) -> str:
     with file.open("rb") as stream:
         last = max(os.fstat(stream.fileno()).st_size - SAMPLE_BYTES, 0)
         parts = (os.pread(stream.fileno(), SAMPLE_BYTES, last * each // (SAMPLES - 1)) for each in range(SAMPLES))

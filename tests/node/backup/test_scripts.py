@@ -10,6 +10,7 @@ from pathlib import Path
 
 import pytest
 
+from cluster.backup.archives.directory import DirectoryArchives
 from cluster.control import backup_requests as ask
 from cluster.control import guest_requests as guests
 from cluster.control.command_requests import CallApi
@@ -17,6 +18,8 @@ from cluster.control.container_requests import CreateContainer
 from cluster.errors import Forbidden, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.secret import Secret
+from cluster.storage.backups import damage
+from cluster.storage.definition import Storage
 from datacenter.api.local_call import local_call
 from lab.appliances import pack_vma
 from tests.cli import scripted
@@ -224,6 +227,23 @@ async def test_a_truncated_archive_without_its_log_displaces_no_whole_one(office
     await office.done(ask.Prune("local", "keep-last=1"))
     assert [file.exists() for file in files] == [False, True, False, True]
     assert f"{files[3].name} does not count for the retention" in office.log()
+
+
+@pytest.mark.parametrize("is_preallocated", [False, True])
+async def test_an_incomplete_copy_with_its_log_displaces_no_whole_one(office: Office, is_preallocated: bool) -> None:
+    archives = DirectoryArchives(Storage("local", "dir", str(office.local), ("backup",), (), False, False, {}), id)
+    folder, texts = Path(archives.prepare(300)), {"config": "rootfs: local:8\n", "firewall": os.urandom(99_000).hex()}
+    files = [folder / f"vzdump-lxc-300-2024_01_0{day}-21_00_00.tar.gz" for day in (1, 2)]
+    for file in files:
+        made = archives.write_container(name := f"backup/{file.name}", texts, {"paths": {}}, "gzip", 1, 0)
+        lines = f"creating vzdump archive '{file}'", "0.1 MiB written", f"sample digest: {made.get('sample')}"
+        archives.keep_log(name, [f"2024-01-01 21:00:00 INFO: {line}" for line in lines])
+    assert damage.is_as_written(files[0])
+    for size in (made["size"] - 3000, made["size"])[: 1 + is_preallocated]:
+        os.truncate(files[1], size)
+
+    await office.done(ask.Prune("local", "keep-last=1"))
+    assert files[0].exists()
 
 
 async def test_a_restore_enables_ha(simulated: Office) -> None:
