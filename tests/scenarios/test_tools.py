@@ -58,8 +58,8 @@ def test_volumes_are_allocated_rescanned_moved_and_freed(sh, cluster, tmp_path):
 
     sh("qm start 200")
     sh("qm set 200 --cores 2 --delete ciuser")
-    assert {"new cores: 2", "del ciuser: ada"} <= set(sh("qm pending 200").splitlines())
-    assert "ciuser: ada" in sh("qm cloudinit pending 200")
+    assert "new cores: 2" in sh("qm pending 200").splitlines()
+    assert "del ciuser: ada" in sh("qm cloudinit pending 200").splitlines()
     sh("qm cloudinit update 200")
     assert sh("qm cloudinit dump 200 user").startswith("#cloud-config")
     sh("qm sendkey 200 ret")

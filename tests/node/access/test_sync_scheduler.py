@@ -119,7 +119,10 @@ async def test_a_date_from_a_wrong_clock_does_not_stop_the_job(cluster):
 
 @pytest.mark.parametrize(
     ("change", "reason"),
-    [(RealmChange(ROOT, "office", password="wrong"), "No directory server"), (RealmRemove(ROOT, "office"), "an LDAP")],
+    [
+        (RealmChange(ROOT, "office", password="wrong"), "No directory server"),
+        (RealmRemove(ROOT, "office"), "not exist"),
+    ],
 )
 async def test_a_failure_is_shown_and_raises_an_alert(cluster, change, reason):
     await cluster.node.ask(change)
