@@ -17,9 +17,9 @@ from cluster.backup import job_file, job_runs
 from cluster.backup.job_file import Job
 from cluster.backup.job_runs import Outcome, Turn
 from cluster.control.realm_requests import RealmSync
-from cluster.errors import InvalidInput, NotFound, TaskFailed
+from cluster.errors import InvalidInput, NotFound
 from cluster.health import releases
-from cluster.message import Message, joined
+from cluster.message import Message
 from cluster.model import NodeState
 from cluster.node.access.realm_syncs import TASK, RealmSyncs
 from cluster.node.guests.config.files import Store
@@ -143,8 +143,7 @@ class SyncScheduler:
             try:
                 return self._syncs.start(RealmSync(ROOT, realm, options))
             except InvalidInput as error:
-                reasons = (Message("{key} {reason}.", key=key, reason=reason) for key, reason in error.fields.items())
-                failure = TaskFailed(joined([error.message, *reasons]))
+                failure = error
 
             async def fail(_task: TaskContext) -> None:
                 raise failure

@@ -78,11 +78,12 @@ class Option:
     default_key: str = ""
     lists: tuple[str, ...] = ()
     as_text: bool = False
+    may_be_empty: bool = False
 
     @property
-    def is_structured(self) -> bool:
-        """A property string or a list, which means nothing when it is empty."""
-        return bool(self.parts or self.lists)
+    def is_deleted_if_empty(self) -> bool:
+        """An empty property string or list means nothing."""
+        return bool(self.may_be_empty or self.parts or self.lists)
 
     def accepts(self, text: str) -> bool:
         if len(text) > TEXT_CHARACTERS_MAX:
@@ -139,7 +140,7 @@ OPTIONS = {
     "http_proxy": Option(_("a URL like http://proxy:3128"), _fits(r"http://[^\s,]{1,500}")),
     "template-server": Option(_("a URL like https://images.linuxcontainers.org"), URL),
     "console": Option(_("applet, vv, html5 or xtermjs"), OneOf("applet vv html5 xtermjs")),
-    "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}")),
+    "email_from": Option(_("an e-mail address"), _fits(r"[^\s@,]{1,64}@[^\s@,]{1,190}"), may_be_empty=True),
     "consent-text": Option(_("text of at most 64 KiB")),
     "max_workers": Option(_("a whole number of at least 1"), _fits(r"[1-9][0-9]{0,5}")),
     "fencing": Option(_("watchdog, hardware or both"), OneOf("watchdog hardware both")),

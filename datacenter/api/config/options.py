@@ -31,7 +31,6 @@ from datacenter.api.types import GuestId, OptionText, TagList, WordList
 FILE = "datacenter.cfg"
 DEFAULT_MAC_PREFIX = "BC:24:11"
 LOWEST, UPPER = 100, 1_000_000
-_EMPTY_DELETES = ("email_from",)  # the plain options that Proxmox VE accepts without a value
 
 
 class Changes(Parameters, kw_only=True):
@@ -102,9 +101,7 @@ async def change_options(call: Call, asked: Any) -> None:
         raise InvalidInput(HEADLINE, fields={"digest": "the options were changed by somebody else; read them again"})
     removed = listed(given.pop("delete", ""))
     described = given.pop("description", None)
-    for name in [
-        name for name, text in given.items() if not text and (OPTIONS[name].is_structured or name in _EMPTY_DELETES)
-    ]:
+    for name in [name for name, text in given.items() if not text and OPTIONS[name].is_deleted_if_empty]:
         del given[name]
         removed.append(name)
     # A stored value that is repeated or deleted need not be valid.
