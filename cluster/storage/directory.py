@@ -235,7 +235,7 @@ class DirectoryVolumes:
         """A template's image, which others may be linked to and nobody writes any more; → its new name."""
         path = self._path(name)
         base = f"{path.parent.name}/{base_name(path.name)}"
-        if path.exists() or not self._path(base).exists():
+        if path != self._path(base) and (path.exists() or not self._path(base).exists()):
             self._rename(self._there(name), base)
         self._path(base).chmod(BASE_MODE)
         durable.flush(self._path(base))

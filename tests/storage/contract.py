@@ -140,6 +140,7 @@ class DiskContract:
         for _ in range(2):
             driver("unprotect", name=base)
         driver.io(base, "write -P 2 0 1M")
+        assert driver("become_base", name=base) == base
         clone = driver("link", guest=driver.new_guest(), base=base)
         driver("unprotect", name=base)
         driver.io(clone, "read -P 2 0 1M")

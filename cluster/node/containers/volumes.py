@@ -60,6 +60,8 @@ class ContainerVolumes:
                     await self._host.grow(guest_id, (await self._disks.source(volume, device=True)).path)
                 except TaskFailed as error:
                     task.warn(f"The file system will be resized at the next start. {error.message}")
+                if is_base(volume) and found.config.main.get("template") == "1":
+                    await self._disks.act(volume, "become_base")
 
         return self._operations.start("resize", guest_id, user, work)
 

@@ -76,6 +76,7 @@ async def test_an_image_file_is_a_base_image_that_is_copied(site):
     await site.api("POST", f"{NODE}/lxc/102/move_volume", volume="rootfs", storage="thin", delete=1)
     assert await root_of(site, 102) == "thin:base-102-disk-0"
 
+    await site.api("PUT", f"{CT}/resize", disk="rootfs", size="+1M")
     assert not (image := site.local / "images/100/base-100-disk-0.raw").stat().st_mode & stat.S_IWUSR
     await site.api("PUT", f"{CT}/config", template=0)
     await site.api("POST", f"{CT}/status/start")
