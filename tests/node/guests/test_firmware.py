@@ -13,6 +13,8 @@ from cluster.guests import tpm_volume
 from cluster.guests.config import parse
 from cluster.guests.firmware import OVMF, STORE_2M, choose_ovmf
 from cluster.hypervisor.state_files import StateFiles
+from cluster.node.guests.lifecycle.settings import Wanted
+from cluster.node.guests.tasks import Account
 from cluster.node.guests.volumes.firmware import FirmwareState
 from cluster.node.guests.volumes.state_volumes import read_state, write_state
 from cluster.replica.tree import Tree
@@ -113,6 +115,25 @@ async def test_a_stop_saves_the_tpm_state_before_it_detaches_the_volume(office, 
     local.write(tpm_file, b"last")
     assert await do(office, "stop") == "OK"
     assert office.files.here(100).config.main["unused0"] == volume and await tpm_in(office, volume) == b"last"
+
+
+@pytest.mark.parametrize("options", ["", ",version=v1.2"])
+async def test_the_version_of_a_tpm_is_fixed_once_it_is_in_use(office, local, tpm_file, options):
+    async def change(value):
+        await office.settings.change(Account(""), 100, Wanted({"tpmstate0": value}))
+
+    volume = await add_tpm(office)
+    for value in (f"{volume}{options}", f"{volume},version=v2.0"):
+        await change(value)
+    for action in ("start", "stop"):
+        assert await do(office, action) == "OK"
+        with pytest.raises(InvalidInput) as refused:
+            await change(f"{volume}{options}")
+        assert "version" in refused.value.fields["tpmstate0"]
+        if action == "start":
+            local.write(tpm_file, b"disk keys")
+    await change("local:1,version=v1.2")
+    assert await tpm_in(office, volume) == b"disk keys"
 
 
 async def test_the_tpm_state_of_release_0_2_goes_to_every_vm_that_used_it(office, local, tpm_file):

@@ -82,6 +82,15 @@ async def test_the_requested_disk_is_deleted_after_unrelated_changes(shell):
     assert sorted((await started(shell)).values()) == ["sata0", "sata2"]
 
 
+async def test_a_pending_disk_of_a_template_becomes_a_base_image(shell):
+    await shell.run(shell.guests.power.start(100, ROOT))
+    await shell.set(100, sata2=f"local:{DISK}")
+    await shell.guests.hypervisor.stop(100)
+    await shell.run(shell.guests.provisioning.make_template(100, ROOT))
+    await shell.set(100, cores="2")
+    assert "/base-100-" in shell.volume(100, "sata2")
+
+
 async def test_a_vm_starts_and_keeps_the_disk_if_its_storage_is_unavailable(shell):
     await shell.create(101, sata0=f"local:{DISK}", sata1=f"nas:{DISK}", memory="64")
     name = shell.volume(101, "sata1")
