@@ -7,6 +7,7 @@ the description's permissions, not the code that decides: who has not what it sa
 from __future__ import annotations
 
 import json
+import re
 import time
 from collections.abc import AsyncIterator, Iterator
 from dataclasses import dataclass, field
@@ -150,12 +151,19 @@ def wrong(caller: Caller, case: Any, permission: Any, status: int, body: bytes) 
         return "its ticket or token was refused"
     if caller.user != "root@pam" and isinstance(case.body, dict) and case.body.get("migration_network"):
         return "chose a migration network" if status == 200 else ""
+    if status == 403 and any(each.encode() in body for each in conditional_privileges(case) - caller.held):
+        return ""
     if "description" not in permission:
         refused = status == 403
         return "" if refused != may(permission, caller.held) else "refused" if refused else "let in"
     if not caller.held and case.method != "GET" and status == 200 and not of_itself(case, caller):
         return "changed something, and may nothing"
     return ""
+
+
+def conditional_privileges(case: Any) -> set[str]:
+    """Those that the method's description requires only for some parameters."""
+    return set(re.findall(r"also requires ([\w.]+) on /", json.dumps(case.operation.definition.raw)))
 
 
 def of_itself(case: Any, caller: Caller) -> bool:
