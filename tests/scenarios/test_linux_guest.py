@@ -329,16 +329,17 @@ def test_cloud_init_sets_a_guest_up_again_only_when_its_settings_change(hosts, s
     def move_in(values, image, script=""):
         """Boots with the other system's drive as a plain CD, and then with the drive that Quire writes over it."""
         lab.path("alpha", f"{LOCAL}/template/iso").mkdir(parents=True, exist_ok=True)
-        lab.path("alpha", f"{LOCAL}/template/iso/seed.iso").write_bytes(image)
+        (seed := lab.path("alpha", f"{LOCAL}/template/iso/seed.iso")).write_bytes(image)
         meta = values.pop("meta")
         machine.do("config", **values, scsi1="local:iso/seed.iso,media=cdrom")
         before = boot(script)
         machine.do("config", scsi1="local:cloudinit")
         ask(machine.node, ChangeGuest(machine.vmid, set={"meta": meta}))
         drive = lab.path("alpha", path_of(machine.node, machine.config()["scsi1"]))
-        drive.write_bytes(image.ljust(drive.stat().st_size, b"\0"))
+        subprocess.run(["qemu-img", "convert", "-n", "-f", "raw", "-O", "qcow2", seed, drive], check=True)
         assert boot() == before
-        assert not drive.read_bytes().startswith(image)
+        compared = subprocess.run(["qemu-img", "compare", "-f", "raw", "-F", "qcow2", seed, drive], check=False)
+        assert compared.returncode == 1  # they differ
         return before
 
     def settings(config):
