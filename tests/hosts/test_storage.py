@@ -318,7 +318,7 @@ def test_referenced_volumes_survive_random_operations(node, kind):
         node.run("mkdir", place := f"/mnt/pve/{kind}/random")
         kind = "share"
     with tarfile.open(fileobj=(packed := io.BytesIO()), mode="w") as archive:
-        for name in ("tests/__init__.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
+        for name in ("tests/__init__.py", "tests/waiting.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
     succeeded = node.shell(f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} 150")
