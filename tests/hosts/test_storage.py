@@ -321,7 +321,10 @@ def test_referenced_volumes_survive_random_operations(node, kind):
         for name in ("tests/__init__.py", "tests/waiting.py", "tests/node/__init__.py", "tests/node/guests", "lab"):
             archive.add(ROOT / name, name)
     node.run("tar", "x", "-C", "/root", stdin=packed.getvalue())
-    succeeded = node.shell(f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} 150")
+    steps = 150 if kind == "share" else 250  # enough for the seed to reach a move and a rollback
+    succeeded = node.shell(
+        f"/usr/lib/quire/bin/python -m tests.node.guests.volume_sequences 1 1 {kind} {place} {steps}"
+    )
     assert "rollback" in succeeded and "move" in succeeded
 
 

@@ -66,6 +66,15 @@ class ThinReader(_Devices):
         self._group, thin_pool = pool.split("/")
         self.files = {"storage.cfg": f"lvmthin: nas\n\tvgname {self._group}\n\tthinpool {thin_pool}\n\tnodes alpha\n"}
 
+    def write(self, name, data):
+        """A template's new disk is a read-only base image before the checker has given it content."""
+        if not name.startswith("base-"):
+            super().write(name, data)
+            return
+        subprocess.run(["lvchange", "--permission", "rw", f"{self._group}/{name}"], check=True, capture_output=True)
+        super().write(name, data)
+        subprocess.run(["lvchange", "--permission", "r", f"{self._group}/{name}"], check=True, capture_output=True)
+
     def _device(self, name, snapshot):
         volume = f"{self._group}/snap_{name}_{snapshot}" if snapshot else f"{self._group}/{name}"
         if not os.path.exists(f"/dev/{volume}"):
