@@ -96,6 +96,11 @@ class Host:
     def console(self) -> str:
         return (self.folder / "console.log").read_text(errors="replace")
 
+    def check_kernel(self) -> None:
+        """A host that has panicked would otherwise only look slow."""
+        if "end Kernel panic" in (console := self.console()[-3000:]):
+            raise LabError(f"the kernel of {self.name} panicked: {console}")
+
     def add_disk(self, serial: str, size: int = 4 << 30) -> str:
         """Hotplug an empty disk, which lasts until the host is powered off. Returns its stable path."""
         with open(file := self.folder / f"{serial}.raw", "wb") as image:
@@ -164,8 +169,7 @@ class Host:
         """All commands share one connection, because a key exchange takes an emulated host seconds."""
         if not self.is_on():
             raise LabError(f"{self.name} is powered off")
-        if "end Kernel panic" in (console := self.console()[-3000:]):
-            raise LabError(f"the kernel of {self.name} panicked: {console}")
+        self.check_kernel()
         with self._master_lock:
             if self._master is None or self._master.poll() is not None:
                 command = self._ssh("-M", "-N")

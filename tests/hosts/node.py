@@ -48,9 +48,14 @@ class Node(Host):
 
     def finish(self, upid, status="OK"):
         """Wait for a task, which must end with `status`, and return its log."""
+
+        def exit_status():
+            self.check_kernel()
+            return self.api.get(f"{path}/status").get("exitstatus")
+
         node = upid.split(":")[1]
         path = f"/nodes/{node}/tasks/{urllib.parse.quote(upid, safe='')}"
-        ended = wait_for(f"the end of {upid}", lambda: self.api.get(f"{path}/status").get("exitstatus"))
+        ended = wait_for(f"the end of {upid}", exit_status)
         log = "\n".join(line["t"] for line in self.api.get(f"{path}/log", limit=500))
         assert ended == status, f"{upid} ended with {ended}:\n{log}"
         return log
