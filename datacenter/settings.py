@@ -9,6 +9,7 @@ from __future__ import annotations
 import secrets
 from pathlib import Path
 
+from cluster.tls_client import redis_options
 from datacenter import environment
 
 BASE_DIR = Path(__file__).resolve().parent.parent
@@ -101,7 +102,8 @@ def channel_layers(redis_url: str) -> dict[str, object]:
     """Redis uses the Pub/Sub layer, whose subscriptions survive a restart of the server."""
     if not redis_url:
         return {"default": {"BACKEND": "channels.layers.InMemoryChannelLayer", "CONFIG": {"capacity": 256}}}
-    config = {"hosts": [redis_url], "prefix": environment.text("QUIRE_REDIS_PREFIX", "quire")}
+    server = {"address": redis_url, **redis_options(redis_url)}
+    config = {"hosts": [server], "prefix": environment.text("QUIRE_REDIS_PREFIX", "quire")}
     return {"default": {"BACKEND": "channels_redis.pubsub.RedisPubSubChannelLayer", "CONFIG": config}}
 
 

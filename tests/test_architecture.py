@@ -61,6 +61,7 @@ SITE_MAY_SEE = {
     "cluster.deadline",
     "cluster.errors",
     "cluster.secret",
+    "cluster.tls_client",
 }
 # A thin adaptor over the daemon, run by manage.py.
 SITE_EXCEPTIONS = {"datacenter/management/commands/runnode.py"}
@@ -383,6 +384,59 @@ def test_programs_are_started_by_the_runner() -> None:
     }
     found = {name_of(path) for path in product if starts.search(path.read_text(encoding="utf-8"))}
     assert found == OUTSIDE_THE_RUNNER.keys()
+
+
+OWN_TLS_CONTEXT = {
+    "cluster/tls_client.py": "the client context",
+    "cluster/control/migration_tls.py": "both ends of a migration, which trust only the cluster's CA",
+    "cluster/witness/agent.py": "a server",
+}
+# Unless they are given a context, these use Python's default one.
+NEED_A_CONTEXT = ("HTTPSConnection", "HTTPSHandler", "urlopen", "SMTP_SSL", "starttls")
+# These build their own context, unless the files that use them prevent it.
+TLS_LIBRARIES = {
+    "acme": {"cluster/acme/authority.py", "cluster/acme/worker.py"},
+    "requests": {"cluster/acme/authority.py"},
+    "ldap3": {f"cluster/node/access/{name}.py" for name in ("ldap", "ldap_reader", "ldap_tls")},
+    "redis": {"datacenter/web/redis_rights.py"},
+    **{name: set[str]() for name in ("urllib3", "httpx", "aiohttp", "ftplib", "imaplib", "poplib", "xmlrpc")},
+}
+
+
+def has_own_tls_settings(call: ast.Call) -> bool:
+    name, given = ast.unparse(call.func).rpartition(".")[2], {each.arg: each.value for each in call.keywords}
+    if name in ("SSLContext", "create_default_context", "_create_unverified_context", "get_server_certificate"):
+        return True
+    if name == "build_opener":
+        return "HTTPSHandler(" not in ast.unparse(call)
+    if name in NEED_A_CONTEXT:
+        return "context" not in given
+    return isinstance(given.get("ssl"), ast.Constant) and bool(given["ssl"].value)
+
+
+def test_outgoing_tls_uses_the_client_context() -> None:
+    """The defaults of Python and of libraries differ between Debian 12 and 13."""
+    product = [*below("cluster"), *below("datacenter"), *below("quire"), *below("installer")]
+    found = {name_of(path) for path in product if any(map(has_own_tls_settings, nodes(path, ast.Call)))}
+    assert found == OWN_TLS_CONTEXT.keys()
+    used = {(top(module), name_of(path)) for path in product for module in imports(path)}
+    assert {(library, name) for library, name in used if name not in TLS_LIBRARIES.get(library, {name})} == set()
+
+
+@pytest.mark.parametrize(
+    "code",
+    [
+        "ssl.create_default_context()",
+        "SSLContext(ssl.PROTOCOL_TLS_CLIENT)",
+        "urllib.request.urlopen(url)",
+        "urllib.request.build_opener(NoRedirects)",
+        "http.client.HTTPSConnection(host, timeout=5)",
+        "connection.starttls()",
+        "asyncio.open_connection(host, port, ssl=True)",
+    ],
+)
+def test_a_connection_with_its_own_tls_settings_is_found(code: str) -> None:
+    assert has_own_tls_settings(ast.parse(code, mode="eval").body)
 
 
 def default_doubles(module: ast.Module) -> list[str]:

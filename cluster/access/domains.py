@@ -21,6 +21,7 @@ REQUIRED = {
     "openid": ("client-id", "issuer-url"),
 }
 LDAP_MODES = ("ldap", "ldaps", "ldap+starttls")
+TLS_VERSIONS = ("tlsv1", "tlsv1_1", "tlsv1_2", "tlsv1_3")
 KINDS = ("pam", "pve", *REQUIRED)
 FLAGS = ("default", "autocreate", "verify", "secure", "case-sensitive", "query-userinfo")
 _COMMON = ("comment", "default")
@@ -73,6 +74,11 @@ def ldap_mode(settings: Mapping[str, str]) -> str:
 
 def ldap_port(settings: Mapping[str, str]) -> str:
     return settings.get("port") or ("636" if ldap_mode(settings) == "ldaps" else "389")
+
+
+def requires_tls_1_3(settings: Mapping[str, str]) -> bool:
+    """`sslversion` is a minimum. TLS 1.2 satisfies all its other values, and older versions are never used."""
+    return settings.get("sslversion", "").lower() == "tlsv1_3"
 
 
 def ldap_hosts(settings: Mapping[str, str]) -> list[str]:
@@ -156,6 +162,9 @@ def change(realms: dict[str, Section], name: str, given: Mapping[str, str], dele
     defaults = given.get("sync-defaults-options", "")
     if defaults != section.properties.get("sync-defaults-options") and not realm_sync.are_defaults(defaults):
         errors["sync-defaults-options"] = Message("must be like {example}", example="scope=both,remove-vanished=acl")
+    version = given.get("sslversion", "")
+    if version != section.properties.get("sslversion") and version.lower() not in ("", *TLS_VERSIONS):
+        errors["sslversion"] = Message("must be one of {choices}", choices=", ".join(TLS_VERSIONS))
     errors.update({key: "has a line break" for key, value in given.items() if not value.isprintable()})
     kept = {key: value for key, value in section.properties.items() if key not in delete} | dict(given)
     errors.update({key: Message("is required") for key in REQUIRED.get(section.kind, ()) if not kept.get(key)})

@@ -6,26 +6,52 @@ An account has `directory`, `location`, its RSA `key` in PEM, `tos`, and its sta
 from __future__ import annotations
 
 import contextlib
-import ssl
 import time
 from collections.abc import Callable, Mapping, Sequence
 from datetime import datetime, timedelta
 from typing import Any
+from urllib.parse import urlsplit
 
 from acme import client, crypto_util, errors, messages
 from cryptography import x509
 from cryptography.hazmat.primitives import serialization
 from cryptography.hazmat.primitives.asymmetric import ec, rsa
 from josepy.jwk import JWKRSA
+from requests.adapters import HTTPAdapter
 
 from cluster.acme import challenges
 from cluster.acme.domains import STANDALONE
 from cluster.errors import TaskFailed
 from cluster.message import Message
+from cluster.tls_client import certificate_problem, client_context
 from cluster.version import VERSION
 
 REQUEST_S, VALIDATION_S, NONCE_TRIES = 20, 300, 5
 Account = dict[str, Any]
+
+
+class _TlsAdapter(HTTPAdapter):
+    """Makes requests use Quire's client context, and with it the host's trust store."""
+
+    def __init__(self) -> None:
+        super().__init__()
+        self._context = client_context()
+        self._context.hostname_checks_common_name = False  # as in urllib3's own context
+
+    def build_connection_pool_key_attributes(self, request: Any, verify: Any, cert: Any = None) -> Any:
+        server, _ = super().build_connection_pool_key_attributes(request, verify, cert)
+        return server, {"ssl_context": self._context, "cert_reqs": "CERT_REQUIRED"}
+
+    def cert_verify(self, conn: Any, url: str, verify: Any, cert: Any) -> None:
+        """The inherited method would add certifi's CAs to the context."""
+
+    def send(self, request: Any, *args: Any, **kwargs: Any) -> Any:
+        try:
+            return super().send(request, *args, **kwargs)
+        except OSError as error:
+            if problem := certificate_problem(error, str(urlsplit(request.url).hostname)):
+                raise TaskFailed(problem) from None
+            raise
 
 
 class _Network(client.ClientNetwork):
@@ -43,9 +69,8 @@ class _Network(client.ClientNetwork):
 class Authority:
     def __init__(self, account: Account, log: Callable[[str], None], warn: Callable[[str], None]) -> None:
         self._account, self._log, self._warn = account, log, warn
-        # The host's trust store, so that a private CA works after update-ca-certificates.
-        trust: Any = ssl.get_default_verify_paths().cafile or True
-        self._net: Any = _Network(verify_ssl=trust, user_agent=f"Quire/{VERSION}", timeout=REQUEST_S)
+        self._net: Any = _Network(user_agent=f"Quire/{VERSION}", timeout=REQUEST_S)
+        self._net.session.mount("https://", _TlsAdapter())
         if "key" in account:
             self._net.key = JWKRSA.load(account["key"].encode())
             self._net.account = messages.RegistrationResource(body=messages.Registration(), uri=account["location"])

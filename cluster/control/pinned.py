@@ -26,6 +26,7 @@ from cluster.errors import FingerprintMismatch, InvalidInput, PeerError
 from cluster.formats.addresses import unbracketed
 from cluster.message import Message
 from cluster.model import PREVIOUS_SERVER_NAME
+from cluster.tls_client import client_context
 
 PORT = 8006
 DEADLINE_S = 30.0
@@ -266,11 +267,7 @@ class _PinnedConnection(http.client.HTTPConnection):
 def tls_context() -> ssl.SSLContext:
     """For connections whose certificate is compared with a fingerprint before a byte is sent: that says more than a
     chain."""
-    context = ssl.SSLContext(ssl.PROTOCOL_TLS_CLIENT)
-    context.minimum_version = ssl.TLSVersion.TLSv1_2
-    context.check_hostname = False
-    context.verify_mode = ssl.CERT_NONE
-    return context
+    return client_context(verify=False)
 
 
 def mismatch(where: str, expected: str, shown: str) -> FingerprintMismatch:

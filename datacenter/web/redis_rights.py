@@ -9,6 +9,7 @@ from __future__ import annotations
 import logging
 
 from cluster.deadline import time_limit
+from cluster.tls_client import redis_options
 
 logger = logging.getLogger(__name__)
 
@@ -24,7 +25,7 @@ async def runs_scripts(url: str) -> bool | None:
     from redis.asyncio import Redis  # a node without a Redis needs none of it
     from redis.exceptions import NoPermissionError, RedisError
 
-    client = Redis.from_url(url)
+    client = Redis.from_url(url, **redis_options(url))
     try:
         async with time_limit(WITHIN_S):
             await client.execute_command("EVAL", "return 1", 0)

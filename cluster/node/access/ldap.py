@@ -11,12 +11,13 @@ import ssl
 from collections.abc import Iterator, Mapping
 from contextlib import contextmanager
 from pathlib import Path
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING
 
-from cluster.access.domains import ldap_hosts, ldap_mode, ldap_port
+from cluster.access.domains import ldap_hosts, ldap_mode, ldap_port, requires_tls_1_3
 from cluster.errors import Unavailable
 from cluster.formats.text import read_text
-from cluster.message import Message
+from cluster.message import Message, joined
+from cluster.tls_client import OLDEST, client_context
 
 if TYPE_CHECKING:
     import ldap3
@@ -51,7 +52,7 @@ def is_right(
         try:
             return _is_right(server, settings, kind, secret, name, password)
         except LDAPException as error:
-            log.warning("Directory server %s failed: %s", server.host, why(error))
+            log.warning("Directory server %s failed: %s", server.host, why(server, error))
     raise Unavailable(UNAVAILABLE)
 
 
@@ -73,13 +74,16 @@ def check_connection(settings: Settings, secret: bytes, authorities: bytes | Non
     """Raises Unavailable unless a server accepts the realm's bind DN, or an anonymous bind if it has none."""
     from ldap3.core.exceptions import LDAPException
 
-    failures = []
+    failures, tls_problems = [], []
     for server in servers(settings, authorities):
         try:
             with reading(server, settings, secret):
                 return
         except LDAPException as error:
-            failures.append(f"{server.host}: {why(error)}")
+            failures.append(f"{server.host}: {why(server, error)}")
+            tls_problems.append(tls_problem(server))
+    if tls_problems and all(tls_problems):
+        raise Unavailable(joined(tls_problems))
     raise Unavailable(
         Message(
             "The connection check failed ({reason}). Check the server, the bind DN and its password.",
@@ -92,10 +96,15 @@ def principal(name: str, domain: str) -> str:
     return name if "@" in name else f"{name}@{domain}"
 
 
-def why(error: Exception) -> str:
+def tls_problem(server: ldap3.Server) -> str:
+    """Why the last TLS handshake with the server failed; empty if it did not."""
+    return str(server.tls.problem) if server.tls else ""
+
+
+def why(server: ldap3.Server, error: Exception) -> str:
     """Omits the error's text, which may contain the credentials."""
-    if "CERTIFICATE_VERIFY_FAILED" in str(error) or "certificate" in str(error):
-        return "its certificate is not trusted for this name; see `capath` and `verify`"
+    if problem := tls_problem(server):
+        return problem
     code = getattr(error, "result", None)
     return f"result {code} ({getattr(error, 'description', '')})" if code else type(error).__name__
 
@@ -145,34 +154,28 @@ def reading(server: ldap3.Server, settings: Settings, secret: bytes) -> Iterator
 def servers(settings: Settings, authorities: bytes | None) -> list[ldap3.Server]:
     """Raises Unavailable if the CA certificates are missing."""
     import ldap3
-    from ldap3.core.exceptions import LDAPException
 
     from cluster.node.access.ldap_tls import Tls
 
     mode, port = ldap_mode(settings), int(ldap_port(settings))
     try:
-        tls = Tls(**_trust(settings, authorities)) if mode != "ldap" else None
-    except (LDAPException, UnicodeDecodeError):
+        context = _context(settings, authorities) if mode != "ldap" else None
+    except (OSError, ValueError):
         log.warning("The CA certificates for directory server %s cannot be read.", settings.get("server1"))
         raise Unavailable(UNAVAILABLE) from None
-    return [
-        ldap3.Server(host, port, use_ssl=mode == "ldaps", tls=tls, connect_timeout=TIMEOUT_S, get_info=ldap3.NONE)
-        for host in ldap_hosts(settings)
-    ]
+    options = {"use_ssl": mode == "ldaps", "connect_timeout": TIMEOUT_S, "get_info": ldap3.NONE}
+    return [ldap3.Server(host, port, tls=context and Tls(context), **options) for host in ldap_hosts(settings)]
 
 
-def _trust(settings: Settings, authorities: bytes | None) -> dict[str, Any]:
-    """The TLS verification settings. Raises LDAPException, UnicodeDecodeError."""
-    from ldap3.core.exceptions import LDAPSSLConfigurationError
-
+def _context(settings: Settings, authorities: bytes | None) -> ssl.SSLContext:
+    """Raises OSError or ValueError if the CA certificates cannot be loaded."""
+    oldest = ssl.TLSVersion.TLSv1_3 if requires_tls_1_3(settings) else OLDEST
     if settings.get("verify") == "0":
-        return {"validate": ssl.CERT_NONE}
-    path = settings.get("capath", "")
+        return client_context(verify=False, oldest=oldest)
     if authorities_path(settings):
-        if not authorities:
-            raise LDAPSSLConfigurationError("there is no such file in the configuration")
-        return {"validate": ssl.CERT_REQUIRED, "ca_certs_data": authorities.decode("ascii")}
-    return {"validate": ssl.CERT_REQUIRED, "ca_certs_path" if Path(path).is_dir() else "ca_certs_file": path or None}
+        return client_context(authorities=(authorities or b"").decode("ascii"), oldest=oldest)
+    path = settings.get("capath")
+    return client_context(authorities=Path(path) if path else None, oldest=oldest)
 
 
 def _entry(server: ldap3.Server, settings: Settings, secret: bytes, name: str) -> str | None:

@@ -13,6 +13,7 @@ from cluster.access import names
 from cluster.access.distinguished_names import Index, first_value
 from cluster.access.realm_sync import NUMBERS, TEXTS, Entries
 from cluster.errors import Unavailable
+from cluster.message import joined
 from cluster.node.access import ldap
 from cluster.node.access.ldap import Settings
 
@@ -44,14 +45,16 @@ class Reader:
         """Raises Unavailable if no server can be read completely."""
         from ldap3.core.exceptions import LDAPException
 
-        for server in ldap.servers(self.settings, authorities):
+        servers = ldap.servers(self.settings, authorities)
+        for server in servers:
             self.skipped.clear()
             try:
                 with ldap.reading(server, self.settings, secret) as connection:
                     return self._read(connection)
             except LDAPException as error:
-                log.warning("Directory server %s failed: %s", server.host, ldap.why(error))
-        raise Unavailable("No directory server of this realm could be read. See the node's log for the cause.")
+                log.warning("Directory server %s failed: %s", server.host, ldap.why(server, error))
+        cause = joined(map(ldap.tls_problem, servers)) or "See the node's log for the cause."
+        raise Unavailable(f"No directory server of this realm could be read. {cause}")
 
     def _read(self, connection: ldap3.Connection) -> Entries:
         until_s = time.monotonic() + READING_S_MAX

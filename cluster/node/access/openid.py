@@ -26,6 +26,7 @@ from cluster.node.access.directory import Directory
 from cluster.node.access.passwords import BoundedPool
 from cluster.node.access.tickets import TicketKeys
 from cluster.node.access.webauthn import encoded
+from cluster.tls_client import certificate_problem, client_context
 
 AT_ONCE, TIMEOUT_S, RESPONSE_BYTES_MAX = 4, 5.0, 1 << 20
 LEEWAY_S = 60
@@ -198,16 +199,18 @@ def _fetch(request: urllib.request.Request) -> Document:
     parts = urlsplit(request.full_url)
     if parts.scheme != "https" and not (parts.scheme == "http" and parts.hostname in LOOPBACK):
         raise Unavailable(Message("The provider's URL must use HTTPS."))
+    opener = urllib.request.build_opener(_NoRedirects, urllib.request.HTTPSHandler(context=client_context()))
     try:
-        with urllib.request.build_opener(_NoRedirects).open(request, timeout=TIMEOUT_S) as answer:
+        with opener.open(request, timeout=TIMEOUT_S) as answer:
             found = json.loads(answer.read(RESPONSE_BYTES_MAX))
     except urllib.error.HTTPError as error:
         error.close()
         if error.code in (400, 401, 403):
             raise Unauthenticated(REFUSED) from None
         raise Unavailable(Message("The provider returned an invalid response.")) from None
-    except (OSError, ValueError, RecursionError):
-        raise Unavailable(Message("The provider cannot be reached, or did not return JSON.")) from None
+    except (OSError, ValueError, RecursionError) as error:
+        problem = certificate_problem(error, str(parts.hostname))
+        raise Unavailable(problem or Message("The provider cannot be reached, or did not return JSON.")) from None
     if not isinstance(found, dict):
         raise Unavailable(Message("The provider returned an invalid response."))
     return found

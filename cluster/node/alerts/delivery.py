@@ -6,6 +6,7 @@ response is bounded.
 
 from __future__ import annotations
 
+import base64
 import http.client
 import json
 import os
@@ -30,8 +31,10 @@ from cluster.message import Message
 from cluster.node.outgoing.connection import TIMEOUT_S, Resolve, open_line
 from cluster.process import blocking
 from cluster.store_files.masks import MASK
+from cluster.tls_client import client_context, untrusted
 
 ANSWER_BYTES_MAX = 300
+_AUTH_SUCCEEDED, _AUTH_CONTINUES = 235, 334
 _JSON = ("Content-Type", "application/json")
 _URL_CHARACTERS = string.punctuation.replace("#", "")
 NTFY_BYTES_MAX = 4096  # of a message; ntfy makes an attachment of a longer one, or refuses it
@@ -76,10 +79,16 @@ def deliver(target: Section, secret: str, values: Mapping[str, str], resolve: Re
         return Delivery(False, Message("{server} refused {refused}", server=server, refused=refused))
     except smtplib.SMTPException as error:
         return Delivery(False, Message("The mail server refused: {reason}", reason=_plain(str(error))))
+    except ssl.SSLCertVerificationError as error:
+        return Delivery(False, untrusted(_host(target), error.verify_code, error.verify_message))
     except (OSError, ValueError, http.client.HTTPException) as error:
         may_quote_request = target.kind != "smtp" and not isinstance(error, OSError)
         reason = ("" if may_quote_request else _plain(str(error))) or type(error).__name__
         return Delivery(False, Message("{target} cannot be reached: {reason}", target=target.name, reason=reason))
+
+
+def _host(target: Section) -> str:
+    return target.properties["server"] if target.kind == "smtp" else str(urlsplit(target.properties["url"]).hostname)
 
 
 def _mail(target: Section, values: Mapping[str, str]) -> EmailMessage:
@@ -106,7 +115,7 @@ def _sendmail(target: Section, values: Mapping[str, str]) -> Delivery:
 
 def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Delivery:
     given, mode, port = target.properties, smtp_mode(target), int(smtp_port(target))
-    to, context, mail = recipients(given["to"]), ssl.create_default_context(), _mail(target, values)
+    to, context, mail = recipients(given["to"]), client_context(), _mail(target, values)
 
     def connect(host: str, port: int) -> socket.socket:
         return open_line(host, port, target.is_on("local"), context if mode == "tls" else None, resolve)
@@ -115,7 +124,7 @@ def _smtp(target: Section, secret: str, values: Mapping[str, str], resolve: Reso
         if mode == "starttls":
             line.starttls(context=context)
         if given.get("username"):
-            line.login(given["username"], secret)
+            line.authenticate(given["username"], secret)
         refused = line.send_message(mail, to_addrs=to)
     params = {"server": given["server"], "recipients": ", ".join(one for one in to if one not in refused)}
     if not refused:
@@ -141,6 +150,25 @@ class _MailLine(smtplib.SMTP):
     def _get_socket(self, host: str, port: int, timeout: float) -> socket.socket:
         return self._connect(host, port)
 
+    def authenticate(self, user: str, password: str) -> None:
+        """`login` supports only ASCII, but credentials are UTF-8 (RFC 4616)."""
+        if (user + password).isascii():
+            self.login(user, password)
+            return
+        self.ehlo_or_helo_if_needed()
+        offered = self.esmtp_features.get("auth", "").upper().split()
+        if "PLAIN" in offered:
+            mechanism, responses = "PLAIN", [f"\0{user}\0{password}"]
+        elif "LOGIN" in offered:
+            mechanism, responses = "LOGIN", [user, password]
+        else:
+            raise smtplib.SMTPNotSupportedError("it offers neither AUTH PLAIN nor AUTH LOGIN")
+        code, reply = self.docmd("AUTH", mechanism)
+        while code == _AUTH_CONTINUES and responses:
+            code, reply = self.docmd(base64.b64encode(responses.pop(0).encode(errors="replace")).decode())
+        if code != _AUTH_SUCCEEDED:
+            raise smtplib.SMTPAuthenticationError(code, reply)
+
 
 @dataclass(frozen=True, slots=True)
 class _Request:
@@ -153,7 +181,7 @@ class _Request:
 def _http(target: Section, secret: str, values: Mapping[str, str], resolve: Resolve) -> Delivery:
     request = _webhook(target, secret, values) if target.kind == "webhook" else _request(target, secret, values)
     server, parts = urlsplit(target.properties["url"]), urlsplit(request.url)  # no variable can change the server
-    secure = ssl.create_default_context() if server.scheme == "https" else None
+    secure = client_context() if server.scheme == "https" else None
     line = http.client.HTTPConnection(str(server.hostname), server.port or (443 if secure else 80))
     path = (parts.path or "/") + (f"?{parts.query}" if parts.query else "")
     if target.kind == "gotify":

@@ -21,6 +21,7 @@ from cluster.message import Message
 from cluster.metric_servers import lines
 from cluster.metric_servers.config import Server
 from cluster.node.outgoing.connection import ADDRESSES_MAX, may_be_reached
+from cluster.tls_client import certificate_problem, client_context
 
 T = TypeVar("T")
 
@@ -83,7 +84,8 @@ class Client:
             raise Unavailable(Message("The server's response is not valid HTTP.")) from None
         except (OSError, UnicodeError) as error:
             self._tls = None  # the administrator may install a CA certificate
-            raise Unavailable(Message("The connection failed: {reason}", reason=_reason(error))) from None
+            problem = certificate_problem(error, self._server.host)
+            raise Unavailable(problem or Message("The connection failed: {reason}", reason=_reason(error))) from None
 
     def _prepare(self) -> None:
         server = self._server
@@ -96,9 +98,7 @@ class Client:
             raise Unavailable(reason)
         self._addresses = allowed[:ADDRESSES_MAX]
         if server.protocol == "https" and self._tls is None:
-            self._tls = ssl.create_default_context()
-            if not server.verifies:
-                self._tls.check_hostname, self._tls.verify_mode = False, ssl.CERT_NONE
+            self._tls = client_context(verify=server.verifies)
 
     def _batches(self, points: Sequence[lines.Point], time_s: int) -> list[bytes]:
         server = self._server
@@ -185,8 +185,6 @@ def _check_status(head: bytes) -> None:
 
 
 def _reason(error: Exception) -> str:
-    if isinstance(error, ssl.SSLCertVerificationError):
-        return error.verify_message
     if isinstance(error, OSError) and error.errno and not isinstance(error, ssl.SSLError | socket.gaierror):
         return os.strerror(error.errno)
     return getattr(error, "strerror", None) or type(error).__name__

@@ -33,6 +33,7 @@ from cluster.formats.download_urls import check_url, url_fault
 from cluster.message import Message
 from cluster.node.outgoing.connection import Barred, Resolve, check_proxied, open_line
 from cluster.node.outgoing.proxy import Proxy
+from cluster.tls_client import certificate_problem, client_context
 
 LOOK_S, FILE_S = 30.0, 6 * 3600.0
 BREAKS_MAX = 10  # of the line, one after another without a byte between
@@ -113,9 +114,7 @@ class WebFiles:
 
     def _opener(self, verify: bool) -> OpenerDirector:
         """Only what is needed: no proxies of the environment, no files, no FTP."""
-        secure = ssl.create_default_context()
-        if not verify:
-            secure.check_hostname, secure.verify_mode = False, ssl.CERT_NONE
+        secure = client_context(verify=verify)
         opener = OpenerDirector()
         opener.addheaders = [("User-Agent", AGENT)]
         for handler in (
@@ -140,7 +139,12 @@ class _Lines(AbstractHTTPHandler):
         return self.do_open(self._kind(http.client.HTTP_PORT, None, proxy), request)
 
     def https_open(self, request: Request) -> Any:
-        return self.do_open(self._kind(http.client.HTTPS_PORT, self._secure, self._proxy_for(request)), request)
+        try:
+            return self.do_open(self._kind(http.client.HTTPS_PORT, self._secure, self._proxy_for(request)), request)
+        except URLError as error:
+            if problem := certificate_problem(error, str(urlsplit(request.full_url).hostname)):  # may be a redirect's
+                raise Unavailable(problem) from None
+            raise
 
     http_request = https_request = AbstractHTTPHandler.do_request_
 

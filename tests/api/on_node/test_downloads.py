@@ -70,7 +70,7 @@ async def test_https_and_acme_are_tunneled_and_still_verify_the_server(site, pro
     site.daemon.downloads._web = WebFiles(local=True)
     with pebble.pebble(tmp_path) as certificate:
         query = f"{NODE}/query-url-metadata"
-        assert "CERTIFICATE_VERIFY_FAILED" in await site.failure("GET", query, url=pebble.DIRECTORY)
+        assert "update-ca-certificates" in await site.failure("GET", query, url=pebble.DIRECTORY)
         monkeypatch.setenv("SSL_CERT_FILE", str(certificate))
         for path, name in ((query, "url"), ("/cluster/acme/tos", "directory")):
             proxied.clear()

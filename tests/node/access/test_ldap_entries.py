@@ -87,12 +87,6 @@ def test_active_directory_adds_the_domain_only_to_a_plain_name():
 
 
 def test_certificates_are_verified_unless_the_realm_turns_that_off(tmp_path):
-    required = {"validate": ssl.CERT_REQUIRED}
-    for settings, expected in (
-        ({}, required),
-        ({"verify": "0"}, {"validate": ssl.CERT_NONE}),
-        ({"verify": "1", "capath": str(tmp_path)}, required | {"ca_certs_path": str(tmp_path)}),
-        ({"capath": f"{tmp_path}/ca.pem"}, required | {"ca_certs_file": f"{tmp_path}/ca.pem"}),
-        ({"capath": "/etc/pve/ca.pem"}, required | {"ca_certs_data": "PEM"}),
-    ):
-        assert {key: value for key, value in ldap._trust(settings, b"PEM").items() if value is not None} == expected
+    for settings, is_verified in (({}, True), ({"verify": "0"}, False), ({"capath": str(tmp_path)}, True)):
+        context = ldap._context(settings, None)
+        assert (context.verify_mode == ssl.CERT_REQUIRED, context.check_hostname) == (is_verified, is_verified)

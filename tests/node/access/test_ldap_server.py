@@ -2,17 +2,22 @@
 
 from __future__ import annotations
 
+import shutil
+import subprocess
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path
 
 import pytest
 
+from cluster.access import domains
 from cluster.control import access_requests as ask
 from cluster.control import realm_requests
 from cluster.control.session_requests import Login
 from cluster.errors import InvalidInput, Unauthenticated, Unavailable
+from cluster.formats.sections import Section
 from cluster.node.access import ldap
+from cluster.node.access.ldap_reader import Reader
 from tests.node.access.slapd import ADDRESS, BASE, ELSEWHERE, MARKS, ROOT, Server, running, server
 from tests.node.alone import Alone, alone
 
@@ -98,8 +103,44 @@ def test_a_certificate_nobody_vouches_for_lets_nobody_in(
     for more in ({}, {"verify": "1"}, {"capath": str(server.folder / "other.pem")}, {"capath": "/nowhere"}):
         with pytest.raises(Unavailable):
             right(over_tls(server, mode, **more), "alice", "correct horse")
-    assert "its certificate is not trusted" in caplog.text and "correct horse" not in caplog.text
+    assert f"The certificate of {ADDRESS} is not trusted" in caplog.text and "correct horse" not in caplog.text
     assert right(over_tls(server, mode, verify="0"), "alice", "correct horse"), "somebody wants it so"
+
+
+@pytest.mark.parametrize("mode", ["ldaps", "ldap+starttls"])
+def test_the_connection_check_and_a_sync_name_a_certificate_problem_and_its_fix(server: Server, mode: str) -> None:
+    unknown = over_tls(server, mode)
+    misnamed = over_tls(server, mode, capath=str(server.folder / "ca.pem"), server1="localhost")
+    for settings, fix in ((unknown, "set the realm's capath"), (misnamed, "Use a name")):
+        for connect in (partial(ldap.check_connection, settings), Reader("office", "ldap", settings).read):
+            with pytest.raises(Unavailable, match=f"certificate of {settings['server1']} is not trusted.*{fix}"):
+                connect(b"reading", None)
+
+
+@pytest.mark.parametrize("mode", ["ldaps", "ldap+starttls"])
+def test_sslversion_is_the_oldest_version_that_a_realm_accepts(server: Server, tmp_path: Path, mode: str) -> None:
+    assert right(over_tls(server, mode, verify="0", sslversion="tlsv1_3"), "alice", "correct horse")
+    without_1_3 = over_tls(server, mode, verify="0", server1="127.0.0.4")
+    with running(server, tmp_path, "127.0.0.4", "TLSCipherSuite NORMAL:-VERS-TLS1.3\n"):
+        for version in ("tlsv1", "tlsv1_1", "tlsv1_2", "stored by an earlier release"):
+            assert right(without_1_3 | {"sslversion": version}, "alice", "correct horse")
+        with pytest.raises(Unavailable, match=r"supports TLS 1\.3"):
+            ldap.check_connection(without_1_3 | {"sslversion": "tlsv1_3"}, b"reading", None)
+
+
+def test_an_unknown_sslversion_is_refused_unless_it_is_stored_already(server: Server) -> None:
+    realms = {"office": Section("ldap", "office", server.settings(sslversion="any"))}
+    for given in ({"comment": "Staff"}, {"sslversion": "any"}, {"sslversion": "tlsv1_1"}, {"sslversion": ""}):
+        domains.change(realms, "office", given, ())
+    with pytest.raises(InvalidInput) as refused:
+        domains.change(realms, "office", {"sslversion": "1.3"}, ())
+    assert "tlsv1_3" in refused.value.fields["sslversion"]
+
+
+def test_capath_may_be_a_directory(server: Server, tmp_path: Path) -> None:
+    shutil.copy(server.folder / "ca.pem", tmp_path)
+    subprocess.run(["openssl", "rehash", tmp_path], check=True, timeout=60)
+    assert right(over_tls(server, "ldaps", capath=str(tmp_path)), "alice", "correct horse")
 
 
 def test_a_certificate_for_another_name_lets_nobody_in(server: Server) -> None:
