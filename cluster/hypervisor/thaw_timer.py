@@ -14,10 +14,15 @@ from cluster.errors import NotFound, QuireError
 from cluster.hypervisor.library import Libvirt
 from cluster.hypervisor.libvirt_connection import Connection, checked, taken
 
-FROZEN, THAWED = b"f", b"t"
+FREEZING, FROZEN, THAWED = b"w", b"f", b"t"  # each of the first two restarts the timer
 FREEZE_S, FROZEN_S = 60, 60.0  # Windows takes up to a minute to freeze, and a busy pool as long for its snapshots
 THAW, THAW_S = b'{"execute": "guest-fsfreeze-thaw"}', 10
-TRIES, AGAIN_S = 120, 5.0
+AGAIN_S, REFUSALS_MAX, SILENT_S = 5.0, 120, 24 * 3600.0
+
+
+def is_refusal(error: QuireError) -> bool:
+    """Whether the agent responded. libvirt's error for its silence varies by version."""
+    return "unable to execute QEMU agent command" in error.message
 
 
 def guard(line: int, thaw: Callable[[], object], frozen_s: float = FROZEN_S, again_s: float = AGAIN_S) -> None:
@@ -26,12 +31,15 @@ def guard(line: int, thaw: Callable[[], object], frozen_s: float = FROZEN_S, aga
         if heard == THAWED:
             return
         wait_s = frozen_s
-    for _ in range(TRIES):
+    # The agent is silent while it freezes, and may still finish hours after the daemon has stopped waiting.
+    refusals, deadline_s = 0, time.monotonic() + SILENT_S
+    while refusals < REFUSALS_MAX and time.monotonic() < deadline_s:
         try:
             thaw()
         except NotFound:
             return
-        except QuireError:
+        except QuireError as error:
+            refusals += is_refusal(error)
             time.sleep(again_s)
         else:
             return

@@ -27,7 +27,7 @@ from cluster.node.guests.assembly import Guests
 from cluster.node.guests.config.files import Found
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Volumes
-from cluster.node.guests.volumes.quiescing import quiesced
+from cluster.node.guests.volumes.quiescing import backup_reporter, quiesced
 
 
 @dataclass(frozen=True, slots=True)
@@ -84,7 +84,7 @@ class GuestBackup:
                 await self.locks.start(self.task, guest_id, paused=True)
             else:
                 await hypervisor.pause(guest_id)
-        async with quiesced(hypervisor, guest_id, self.config.main, self.task.warn):
+        async with quiesced(hypervisor, guest_id, self.config.main, backup_reporter(self.task)):
             bitmaps = [self._bitmap(each) for each in (self.name, *self.bases)]
             exports = await hypervisor.backups.begin(guest_id, paths, self.buffer, bitmaps[0], bitmaps[1:])
         async with self._restarting(is_required=mode == "snapshot"):

@@ -8,7 +8,7 @@ from typing import Any
 from cluster.errors import InvalidInput, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.guests.properties import is_true, parse_properties
 from cluster.hypervisor.base import Hypervisor
-from cluster.hypervisor.thaw_timer import FREEZE_S
+from cluster.hypervisor.thaw_timer import FREEZE_S, is_refusal
 from cluster.node.guests.config.files import GuestFiles
 
 # The agent's commands, without their `guest-` prefix.
@@ -19,7 +19,6 @@ READ_ONLY_COMMANDS = frozenset({
 _KEY = re.compile(r"[a-z0-9_]+(-[a-z0-9_]+)*")
 KEY_LENGTH_MAX = 64
 QUERY_S, WORK_S, SHUTDOWN_S = 5, 25, 3
-_REFUSED = "unable to execute QEMU agent command"  # libvirt's prefix for an error response
 
 
 class GuestAgent:
@@ -58,12 +57,12 @@ class GuestAgent:
             ) from None
 
     async def shut_down(self, guest_id: int) -> None:
-        """The agent responds only on failure. libvirt reports its silence as an error, which varies by version."""
+        """The agent responds only on failure."""
         await self.call(guest_id, "ping")
         try:
             await self._hypervisor.ask_agent(guest_id, "guest-shutdown", None, SHUTDOWN_S)
         except (NotFound, TaskFailed, Unavailable) as error:
-            if _REFUSED in error.message:
+            if is_refusal(error):
                 raise
 
     async def press(self, guest_id: int, key: str) -> None:

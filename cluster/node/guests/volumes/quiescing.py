@@ -8,7 +8,7 @@ from collections.abc import AsyncIterator, Awaitable, Callable, Mapping
 from cluster.errors import NotFound
 from cluster.guests.agent import may_freeze
 from cluster.hypervisor.base import Hypervisor, Run
-from cluster.hypervisor.freezing import NO_AGENT, NO_FREEZE
+from cluster.hypervisor.freezing import FOUND_FROZEN, NO_AGENT, NO_FREEZE, STILL_FREEZING
 from cluster.node.guests.tasks import Task
 from cluster.shielding import shielded
 
@@ -40,8 +40,14 @@ async def quiesced(
 
 
 def reporter(task: Task) -> Callable[[str], None]:
-    """Clients expect the status OK from a snapshot or clone of a VM whose agent is not running or cannot freeze."""
-    return lambda line: task.log(line) if line in (NO_AGENT, NO_FREEZE) else task.warn(line)
+    """Clients expect the status OK from a snapshot or clone of a VM whose agent is not running or cannot freeze, or
+    that they have frozen themselves."""
+    only_logged = (NO_AGENT, NO_FREEZE, FOUND_FROZEN, STILL_FREEZING)
+    return lambda line: task.log(line) if line in only_logged else task.warn(line)
+
+
+def backup_reporter(task: Task) -> Callable[[str], None]:
+    return lambda line: task.log(line) if line == STILL_FREEZING else task.warn(line)
 
 
 async def resume_interrupted(hypervisor: Hypervisor, guest_id: int, values: Mapping[str, str]) -> None:
