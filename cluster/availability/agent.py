@@ -81,6 +81,7 @@ class Agent:
             if action.sid in self._to_guard(observed) and not self.lease.is_valid(observed.clock_s):
                 return None  # a missing lease does not count against `max_restart`
             if error == STORAGE_OUTAGE:
+                self._failures.setdefault(action.uid, 0)  # not counted either, but the next start is a delayed retry
                 return None
             if service.source and self._waits_for_locks(service, error, observed):
                 return None

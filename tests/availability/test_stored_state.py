@@ -63,9 +63,9 @@ def test_guests_start_in_their_order_and_stop_in_reverse_within_the_worker_limit
 
 
 def test_a_failed_start_is_repeated_max_restart_times_unless_the_storage_is_down():
-    for error, expected in {"Failed.": [0, 5, 10], STORAGE_OUTAGE: [0, 300, 600, 900]}.items():
+    for error, expected in {"Failed.": [0, 5, 10], STORAGE_OUTAGE: [0, 5, 10, 15, 20]}.items():
         agent, times = Agent("a", stored({VM: STARTED}, "\tmax_restart 2\n")), []
-        for clock_s in expected if error == STORAGE_OUTAGE else range(21):
+        for clock_s in range(21):
             for action in actions(agent, clock_s=clock_s):
                 agent.on_completed(Completed(action, error), replace(OBSERVED, clock_s=clock_s))
                 times.append(clock_s)
