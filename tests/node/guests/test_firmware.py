@@ -57,6 +57,12 @@ async def do(office, action, guest_id=100):
     return outcome
 
 
+def new_tpm_state(folder, version):
+    command = ["swtpm_setup", "--tpmstate", folder, *(["--tpm2"] if version == "2.0" else [])]
+    subprocess.run(command, check=True, capture_output=True, timeout=60)
+    return next(folder.glob("*.permall")).read_bytes()
+
+
 async def tpm_in(office, volume):
     return tpm_volume.unpack(await read_state(office.disks, volume))
 
@@ -117,23 +123,36 @@ async def test_a_stop_saves_the_tpm_state_before_it_detaches_the_volume(office, 
     assert office.files.here(100).config.main["unused0"] == volume and await tpm_in(office, volume) == b"last"
 
 
-@pytest.mark.parametrize("options", ["", ",version=v1.2"])
-async def test_the_version_of_a_tpm_is_fixed_once_it_is_in_use(office, local, tpm_file, options):
-    async def change(value):
-        await office.settings.change(Account(""), 100, Wanted({"tpmstate0": value}))
+@pytest.mark.parametrize(("version", "other"), [("2.0", ""), ("2.0", ",version=v1.2"), ("1.2", ",version=v2.0")])
+@pytest.mark.parametrize("is_detached", [False, True])
+async def test_a_tpm_never_starts_with_a_state_of_the_other_version(
+    office, local, tmp_path, version, other, is_detached
+):
+    async def change(given, *delete):
+        await office.settings.change(Account(""), 100, Wanted(given, delete))
 
     volume = await add_tpm(office)
-    for value in (f"{volume}{options}", f"{volume},version=v2.0"):
-        await change(value)
-    for action in ("start", "stop"):
-        assert await do(office, action) == "OK"
-        with pytest.raises(InvalidInput) as refused:
-            await change(f"{volume}{options}")
-        assert "version" in refused.value.fields["tpmstate0"]
-        if action == "start":
-            local.write(tpm_file, b"disk keys")
-    await change("local:1,version=v1.2")
-    assert await tpm_in(office, volume) == b"disk keys"
+    await write_state(office.disks, volume, tpm_volume.pack(state := new_tpm_state(tmp_path, version)))
+    await change({"tpmstate0": f"{volume},version=v{version}"})
+    if is_detached:
+        await change({}, "tpmstate0")
+    await change({"tpmstate0": f"{volume}{other}"})
+    assert f"{volume},version=v{version}" in await do(office, "start")
+    assert await office.hypervisor.running() == {} and await tpm_in(office, volume) == state
+
+    await change({"tpmstate0": f"{volume},version=v{version}"})
+    assert await do(office, "start") == "OK"
+    assert local.tpm_path(UUID, version).read_bytes() == state
+
+
+async def test_a_pending_tpm_version_cannot_replace_the_state_of_a_running_vm(office, local, tpm_file, tmp_path):
+    volume = await add_tpm(office)
+    assert await do(office, "start") == "OK"
+    await office.settings.change(Account(""), 100, Wanted({"tpmstate0": volume}))
+    local.write(tpm_file, state := new_tpm_state(tmp_path, "2.0"))
+    assert await do(office, "stop") == "OK"
+    assert "TPM 2.0" in await do(office, "start")
+    assert await tpm_in(office, volume) == state
 
 
 async def test_the_tpm_state_of_release_0_2_goes_to_every_vm_that_used_it(office, local, tpm_file):

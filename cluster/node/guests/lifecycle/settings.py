@@ -13,7 +13,6 @@ from cluster.guests.changes import Plan
 from cluster.guests.config import GuestConfig, Values
 from cluster.guests.config_volumes import check_has_disk
 from cluster.guests.drives import DriveWish, Wish, grown, read_wish
-from cluster.guests.firmware import TPM_DISK, tpm_version
 from cluster.guests.keys import is_drive, series_name
 from cluster.guests.ownership import record_of
 from cluster.guests.pending import force_deletions
@@ -34,8 +33,6 @@ from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes import removal
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.guests.volumes.live_copies import LiveCopies, grow_running
-from cluster.node.guests.volumes.state_volumes import read_state
-from cluster.node.guests.volumes.working_copies import volume_of
 
 
 @dataclass(frozen=True, slots=True)
@@ -169,18 +166,8 @@ class Settings:
         snapshots.check_unlocked(found.config, wanted.despite)
         removal.check(self._disks.ownership, found.guest_id, found.config, values, wanted.delete)
         await self._devices.resolver.check_settings(changed_values(values, found.config.main))
-        await self._check_tpm_version(found, values)
         for warning in schema.warnings(found.kind, values):
             task.log(f"WARN: {warning}")
-
-    async def _check_tpm_version(self, found: Found, values: Values) -> None:
-        """A TPM of the other version cannot read the state, so the guest would lose its keys."""
-        stored, volume = found.config.main, volume_of(values, TPM_DISK)
-        if not volume or volume != volume_of(stored, TPM_DISK) or tpm_version(values) == tpm_version(stored):
-            return
-        if found.guest_id in await self._hypervisor.running() or await read_state(self._disks, volume):
-            reason = Message("must keep version=v{version}; add a new TPM to change it", version=tpm_version(stored))
-            raise wrong_field(TPM_DISK, reason)
 
     async def _doomed(self, found: Found, wanted: Wanted) -> list[str]:
         """The volumes to delete. Raises Unavailable."""

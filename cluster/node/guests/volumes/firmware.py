@@ -13,7 +13,7 @@ from weakref import WeakValueDictionary
 
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, QuireError, TaskFailed
-from cluster.guests import adoption, creation, snapshots
+from cluster.guests import adoption, creation, snapshots, tpm_volume
 from cluster.guests.config import Values
 from cluster.guests.firmware import (
     EFI_DISK,
@@ -24,6 +24,7 @@ from cluster.guests.firmware import (
     is_uefi,
     ovmf_warnings,
     store_size,
+    tpm_version,
 )
 from cluster.guests.properties import parse_properties, render_properties
 from cluster.guests.source import Source
@@ -81,6 +82,7 @@ class FirmwareState:
                 if path := self._copies.path(guest_id, config.main, TPM_DISK):
                     volume = volume_of(config.main, TPM_DISK)
                     state = await self._copies.stored(TPM_DISK, volume)
+                    tpm_volume.check_version(state, volume, tpm_version(config.main))
                     await self._copies.check_out(guest_id, TPM_DISK, volume, path, state)
                 firmware = await self.load_variables(task, guest_id, config.main, firmware)
         except OSError as error:
