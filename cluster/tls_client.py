@@ -8,6 +8,7 @@ from __future__ import annotations
 
 import ssl
 from pathlib import Path
+from typing import Any
 
 from cluster.message import Message, joined
 
@@ -48,7 +49,7 @@ def client_context(
     return context
 
 
-def redis_options(url: str) -> dict[str, object]:
+def redis_options(url: str) -> dict[str, Any]:
     """The same settings for redis-py, which accepts no context."""
     if not url.startswith("rediss://"):
         return {}
