@@ -13,6 +13,7 @@ from concurrent.futures import Future
 from urllib.parse import SplitResult, urlsplit
 
 from cluster.errors import InvalidInput, Unavailable
+from cluster.tls_client import client_context
 from installer.answer import BYTES_MAX
 
 TIMEOUT_S = 60.0
@@ -63,9 +64,7 @@ def fetch(url: str, fingerprint: str, system: Mapping[str, object], timeout_s: f
 
 
 def _post(url: SplitResult, pinned: str, body: str, timeout_s: float) -> bytes:
-    context = ssl.create_default_context()
-    if pinned:
-        context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
+    context = client_context(verify=not pinned)
     connection = http.client.HTTPSConnection(url.netloc, timeout=timeout_s, context=context)
     try:
         connection.connect()
