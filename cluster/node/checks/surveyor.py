@@ -31,7 +31,7 @@ from cluster.node.options import Options
 
 RESOLVE_S, VERSION_S = 3.0, 5.0
 SSH_PORT = 22
-TIME_SERVICES = {"chronyd": "chrony", "ntpd": "ntpd", "systemd-timesyn": "systemd-timesyncd", "openntpd": "openntpd"}
+TIME_SERVICES = {"chronyd": "chrony", "ntpd": "ntpd", "systemd-timesyncd": "systemd-timesyncd", "openntpd": "openntpd"}
 QDEVICE = "qdevice/net"  # certificates for a witness, below corosync's folder
 PACKAGE = ("dpkg-query", "-W", "-f", "${db:Status-Status} ${Version}", "corosync")
 _VERSION = re.compile(r"version '([0-9][^']{0,30})'")

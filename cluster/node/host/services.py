@@ -23,7 +23,7 @@ UNITS = (
 GROUPS = Path("/sys/fs/cgroup")
 DISABLED, ENABLED, STATIC, MASKED, MISSING = "disabled", "enabled", "static", "masked", "not-found"
 
-# the name in the API, the unit, the process name
+# the name in the API, the unit, and the process name, which psutil does not shorten as the kernel does
 KNOWN = (
     ("chrony", "chrony", "chronyd"),
     ("corosync", "corosync", "corosync"),
@@ -33,8 +33,8 @@ KNOWN = (
     ("quire", "quire", "quire"),
     ("redis", "redis-server", "redis-server"),
     ("sshd", "ssh", "sshd"),
-    ("systemd-journald", "systemd-journald", "systemd-journal"),
-    ("systemd-timesyncd", "systemd-timesyncd", "systemd-timesyn"),
+    ("systemd-journald", "systemd-journald", "systemd-journald"),
+    ("systemd-timesyncd", "systemd-timesyncd", "systemd-timesyncd"),
 )
 
 

@@ -1,13 +1,15 @@
-"""What a node says of the engine that is installed on this host: corosync's own word, and the package manager's."""
+"""What a node reports about the programs on this host: the versions of corosync, and the time service."""
 
 from __future__ import annotations
 
 import subprocess
 from pathlib import Path
 
+import psutil
 import pytest
 
-from cluster.node.checks.surveyor import NodeSurveyor
+from cluster.node.checks.surveyor import NodeSurveyor, time_source
+from cluster.node.host.services import list_services
 from cluster.node.options import Options
 
 
@@ -26,3 +28,15 @@ async def test_a_node_without_corosync_says_nothing_of_it(tmp_path: Path) -> Non
 
 def said(*command: str) -> str:
     return subprocess.run(command, capture_output=True, text=True, timeout=20).stdout
+
+
+def test_a_time_service_is_found_although_the_kernel_shortens_its_name(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    (program := tmp_path / "systemd-timesyncd").symlink_to("/bin/cat")
+    with subprocess.Popen([program], stdin=subprocess.PIPE, stdout=subprocess.PIPE, bufsize=0) as running:
+        running.stdin.write(b"started")
+        running.stdout.read(1)
+        monkeypatch.setattr(psutil, "pids", lambda: [running.pid])  # this machine may have a time service too
+        assert time_source() == "systemd-timesyncd"
+        assert [each["name"] for each in list_services((), tmp_path) if each["state"] == "running"] == [program.name]
