@@ -7,7 +7,8 @@ export dependencies=$1
 
 packages=(
   linux-image-amd64 initramfs-tools busybox zstd intel-microcode amd64-microcode
-  firmware-{linux-free,bnx2,bnx2x,cavium,misc-nonfree,myricom,netxen,qlogic,realtek}
+  firmware-{linux-free,misc-nonfree,amd-graphics,intel-graphics}
+  firmware-{bnx2,bnx2x,cavium,intel-misc,myricom,netronome,netxen,qlogic,realtek}
   grub-efi-amd64 grub-efi-amd64-signed grub-pc-bin shim-signed efibootmgr mokutil
   lvm2 thin-provisioning-tools mdadm dosfstools e2fsprogs xfsprogs fdisk squashfs-tools mtools
   ifupdown bridge-utils ethtool openssh-server dbus libpam-systemd systemd-timesyncd tzdata-legacy

@@ -1,11 +1,11 @@
 #!/usr/bin/env bash
 # Adds Quire to the tree from base.sh, which stays unchanged. Run as root, in an empty directory and a private mount
 # namespace.
-#   system.sh TREE ZSTD_LEVEL PACKAGE...
+#   system.sh TREE COMPILED_STORE ZSTD_LEVEL PACKAGE...
 # Leaves the system that the installer copies to disk, and its kernel and initramfs.
 set -euo pipefail
-base=$1 level=$2
-shift 2
+base=$1 compiled=$2 level=$3
+shift 3
 inside() { env -i PATH=/usr/sbin:/usr/bin LC_ALL=C.UTF-8 DEBIAN_FRONTEND=noninteractive chroot root "$@"; }
 
 mkdir root upper work
@@ -17,6 +17,11 @@ printf '#!/bin/sh\nexit 101\n' | install /dev/stdin root/usr/sbin/policy-rc.d
 inside dpkg --install --recursive /tmp
 [[ -e root/usr/lib/systemd/system/quire-first-boot.service ]] ||
   { echo 'The quire package is older than this checkout. Run script/build-deb again.' >&2; exit 1; }
+
+mkdir -p root/usr/lib/quire/app/.compiled
+cp -r "$compiled"/* root/usr/lib/quire/app/.compiled/
+inside /usr/lib/quire/bin/python -B -c 'from cluster import compiled; raise SystemExit(not compiled.use())' ||
+  { echo "The compiled store does not match the image's Python. Delete the --cache directory." >&2; exit 1; }
 
 # LXC's NAT bridge would claim 10.0.3.0/24, which may be part of the site's network, and turn on forwarding.
 inside systemctl --quiet mask lxc-net.service
@@ -65,6 +70,7 @@ install /dev/stdin root/etc/initramfs-tools/hooks/image <<'END'
 [ "$1" != prereqs ] || exit 0
 . /usr/share/initramfs-tools/hook-functions
 manual_add_modules isofs loop squashfs overlay
+manual_add_modules efivarfs # mdadm's boot script mounts it, but its hook adds it only on a host with UEFI
 END
 # By default, only the build host's processor would get its microcode, and only its root file system a checker.
 cat >root/etc/initramfs-tools/conf.d/image <<END
