@@ -20,12 +20,15 @@ _SETTINGS = (
     flag("gone", "With --reinstall and exactly half of the votes, declare the old installation permanently lost"),
     option("cidr", "Node's IP address and prefix length"),
     option("gateway", "Default gateway (default: this node's, if both are in one subnet)"),
-    option("nic", "Name or MAC address of the NIC for vmbr0 (default: the only connected NIC)"),
+    option("nic", "Name or MAC address of the management NIC, or several for a bond (default: like this node)"),
+    flag("plain-network", "Use one untagged NIC instead of this node's bond and VLAN"),
     option("domain", "DNS domain (default: this node's)"),
-    option("dns", "DNS servers, separated by commas (default: this node's)"),
+    option("dns", "DNS servers, separated by commas, or none (default: this node's)"),
     option("disks", "Device name or serial number of the system disk, or two of them for a mirror"),
     option("filesystem", "Root file system (default: ext4)", ("ext4", "xfs")),
     flag("overwrite", "Erase the system disk even if it holds data"),
+    flag("copy-ssh-keys", "Copy root's authorized SSH keys from this node"),
+    flag("copy-keyboard", "Copy this node's keyboard layout, or with --reinstall the former one"),
     number("hours", "Hours until the join token expires (default: 24)", minimum=1),
 )
 

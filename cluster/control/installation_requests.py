@@ -27,24 +27,31 @@ class CreateAnswerFile(Request[AnswerFile], tag="answer-file.create"):
     gone: bool = False  # without quorum, declare the node permanently lost and retire it now
     cidr: str = ""
     gateway: str = ""
-    nic: str = ""
+    nic: str = ""  # several for a bond
+    plain_network: bool = False  # one untagged NIC instead of this node's bond and VLAN
     links: dict[int, str] = {}
     domain: str = ""
     dns: str = ""
     disks: str = ""
     filesystem: Literal["ext4", "xfs"] = "ext4"
     overwrite: bool = False
+    copy_ssh_keys: bool = False
+    copy_keyboard: bool = False
     hours: int = 24
     dry_run: bool = False  # only check the settings, and return the warnings
     user: str = "root@pam"
 
 
 class Defaults(TypedDict):
-    """`cidr` is empty unless the network can be restored. `links` has the subnet of each that needs an address."""
+    """`cidr` is empty unless the network can be restored. `links` has the subnet of each that needs an address.
+
+    `uplink` lists the bridges, VLANs and bonds that a new node gets for its address, and `nics` the NICs beneath."""
 
     cidr: str
     subnet: str
     links: dict[int, str]
+    uplink: str
+    nics: str
     domain: str
     dns: str
     disks: str

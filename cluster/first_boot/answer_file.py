@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import re
-from collections.abc import Iterator, Mapping
+from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from datetime import UTC, datetime
 from typing import Any
@@ -12,7 +12,7 @@ from msgspec.structs import replace
 
 from cluster.control.installation_requests import CreateAnswerFile
 from cluster.corosync import names
-from cluster.first_boot import answer_pinning, former_network, member_network, section, toml_text
+from cluster.first_boot import answer_pinning, former_network, member_network, root_login, section, toml_text
 from cluster.first_boot.answer_network import Network
 from cluster.first_boot.custom import FormerFile
 from cluster.first_boot.interfaces import MAC
@@ -50,8 +50,16 @@ class Draft:
         return HEADER + toml_text.render(self.sections | completed)
 
 
-def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | None, taken: Mapping[str, str]) -> Draft:
-    """`former` is the record of the node to reinstall, and `taken` has the owner of each of the others' addresses."""
+def draft(
+    request: CreateAnswerFile,
+    member: HostRecord,
+    former: HostRecord | None,
+    taken: Mapping[str, str],
+    authorized_keys: str = "",
+) -> Draft:
+    """`former` is the record of the node to reinstall, and `taken` has the owner of each of the others' addresses.
+
+    The SSH keys are always the member's, because a dead node's may include some that were revoked since."""
     source, disks = former or member, former.disks if former else Disks()
     if request.reinstall and not request.cidr:
         network = former_network.restored(request, former or HostRecord())
@@ -64,8 +72,9 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
                 field, Message("{address} is already an address of {name}.", address=address, name=taken[address])
             )
     pinning, name_warnings = answer_pinning.choose(network, source)
+    login, login_warnings = _login(request, authorized_keys, source.keyboard or member.keyboard)
     sections: dict[str, dict[str, Any]] = {
-        "global": {"fqdn": _fqdn(request, source), "timezone": source.timezone},
+        "global": {"fqdn": _fqdn(request, source), "timezone": source.timezone} | login,
         "network": _network(request, source, network) | {"interface-name-pinning": pinning},
         "disk-setup": _disk_setup(request, disks),
     }
@@ -80,7 +89,9 @@ def draft(request: CreateAnswerFile, member: HostRecord, former: HostRecord | No
     if network.skipped:
         text = section.toml_of(ClusterSection(interfaces=network.skipped))
         cluster = replace(cluster, former_files=(FormerFile(SKIPPED_INTERFACES, text),))
-    warnings = [*network.warnings, *name_warnings, *_disk_warnings(request, former)]
+    warnings = [*network.warnings, *name_warnings, *login_warnings, *_disk_warnings(request, former)]
+    if not sections["network"]["dns"]:
+        warnings.append(Message("The node will have no DNS server."))
     return Draft(sections, cluster, warnings, tuple(addresses.values()))
 
 
@@ -92,17 +103,29 @@ def _fqdn(request: CreateAnswerFile, source: HostRecord) -> str:
     return names.link_address(f"{request.name}.{domain}", "domain", allow_loopback=True)
 
 
-def _network(request: CreateAnswerFile, source: HostRecord, network: Network) -> dict[str, Any]:
-    servers = [values.address("dns", each, 6 if ":" in each else 4) for each in values.words(request.dns)]
-    if not 1 <= len(servers or source.dns_servers) <= 3:
+def _login(request: CreateAnswerFile, authorized_keys: str, keyboard: str) -> tuple[dict[str, Any], list[str]]:
+    keys, key_warnings = root_login.copied_keys(authorized_keys) if request.copy_ssh_keys else ([], [])
+    layout, layout_warnings = root_login.copied_keyboard(keyboard) if request.copy_keyboard else ("", [])
+    return {"keyboard": layout, "root-ssh-keys": keys}, [*key_warnings, *layout_warnings]
+
+
+def _dns_servers(given: str, source: HostRecord) -> Sequence[str]:
+    if given.strip().lower() == "none":
+        return ()
+    servers = [values.address("dns", each, 6 if ":" in each else 4) for each in values.words(given)]
+    if len(servers) > 3:
         raise refused("dns", Message("Enter one to three DNS servers."))
     if local := [each for each in servers if not is_dns_server(each)]:
         raise refused("dns", Message("{address} is not a host address.", address=local[0]))
+    return servers or source.dns_servers
+
+
+def _network(request: CreateAnswerFile, source: HostRecord, network: Network) -> dict[str, Any]:
     return {
         "source": "from-answer",
         "cidr": str(network.address),
         "gateway": network.gateway,
-        "dns": servers or source.dns_servers,
+        "dns": _dns_servers(request.dns, source),
         "search": "" if request.domain else " ".join(source.dns_search),
         "filter": _nic_filter(network, is_recorded=not request.nic),
     }

@@ -59,3 +59,8 @@ def checked_nic(text: str) -> str:
     if text and (not NAME.fullmatch(text) or "." in text):
         raise refused("nic", Message("Enter the name or the MAC address of a NIC."))
     return text
+
+
+def nic_name(nic: str) -> str:
+    """A provisional name for a MAC address. The first boot replaces it with the real one."""
+    return f"enx{nic.replace(':', '')}" if MAC.fullmatch(nic) else nic

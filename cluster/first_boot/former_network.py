@@ -30,6 +30,8 @@ def restored(request: CreateAnswerFile, former: HostRecord) -> Network:
         raise refused("cidr", Message("The former network settings are not recorded. Enter the node's address."))
     if request.gateway or request.links:
         raise refused("cidr", Message("To change the gateway or a link, also enter the node's address."))
+    if request.plain_network:
+        raise refused("cidr", Message("To replace the recorded interfaces, also enter the node's address."))
     uplink = next((each for each in topology.beneath(layout, holder.name) if each.type == "eth"), None)
     nic = checked_nic(request.nic) or (uplink.mac or uplink.name if uplink else "")
     gateway = gateway_of(holder, address)

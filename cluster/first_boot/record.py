@@ -49,6 +49,7 @@ class HostRecord(msgspec.Struct, frozen=True, kw_only=True, omit_defaults=True):
     dns_servers: tuple[str, ...] = ()
     dns_search: tuple[str, ...] = ()
     timezone: str = "UTC"
+    keyboard: str = ""  # in XKB's notation, like de or ch(fr)
     time_servers: tuple[str, ...] = ()
     disks: Disks = Disks()
 

@@ -76,15 +76,7 @@ def _fields(name: str, defaults: Defaults) -> Iterator[Field]:
             label = gettext("Link {number}").format(number=number)
             yield Field(f"link{number}", label, required=True, hint=_subnet_hint(subnet))
         yield Field("gateway", _("Gateway"), placeholder=_("auto"), layout=ADVANCED)
-    yield Field(
-        "nic",
-        _("Management NIC"),
-        placeholder=_("auto"),
-        hint=_("The new MAC address, if the NIC was replaced.")
-        if is_restored
-        else _("Name or MAC address. Required if several NICs are connected."),
-        layout=ADVANCED if is_restored else Layout(),
-    )
+    yield from _nic_fields(defaults)
     yield Field(
         "disks",
         _("System disk"),
@@ -93,15 +85,32 @@ def _fields(name: str, defaults: Defaults) -> Iterator[Field]:
         hint=_("Serial number or device name, like sda. Enter two for a mirror."),
     )
     yield Field("password", _("Root password"), "password", required=True, autocomplete="new-password")
+    yield Field("copy-ssh-keys", _("Copy root's SSH keys"), "check", layout=INLINE)
+    yield Field("copy-keyboard", _("Copy keyboard layout"), "check", layout=INLINE)
     if name and not defaults["writable"]:
         hint = _("Restores quorum by retiring the node now. It must be powered off.")
         yield Field("gone", _("Declare the old installation permanently lost"), "check", hint=hint)
-    yield Field("dns", _("DNS servers"), placeholder=defaults["dns"], layout=ADVANCED if defaults["dns"] else Layout())
+    layout = ADVANCED if defaults["dns"] else Layout()
+    yield Field("dns", _("DNS servers"), placeholder=defaults["dns"] or _("none"), layout=layout)
     file_systems = (("ext4", "ext4"), ("xfs", "XFS"))
     yield Field("filesystem", _("File system"), "choice", choices=file_systems, layout=ADVANCED_INLINE)
     yield Field("hours", _("Valid for (hours)"), "number", value=24, optional=True, layout=ADVANCED_INLINE)
     hint = _("Requires serial numbers. Never erases another installation from the Quire image.")
     yield Field("overwrite", _("Erase the system disk even if it holds data"), "check", hint=hint, layout=ADVANCED)
+
+
+def _nic_fields(defaults: Defaults) -> Iterator[Field]:
+    label = _("Management NIC")
+    if defaults["cidr"]:
+        hint = _("The new MAC address, if the NIC was replaced.")
+        yield Field("nic", label, placeholder=_("auto"), hint=hint, layout=ADVANCED)
+    elif defaults["uplink"]:
+        hint = gettext("Names or MAC addresses. The node gets these interfaces on top: {names}.")
+        yield Field("nic", label, placeholder=defaults["nics"], hint=hint.format(names=defaults["uplink"]))
+        yield Field("plain-network", _("Use one untagged NIC, without bond and VLAN"), "check")
+    else:
+        hint = _("Name or MAC address. Required if several NICs are connected.")
+        yield Field("nic", label, placeholder=_("auto"), hint=hint)
 
 
 def _subnet_hint(subnet: str) -> str:

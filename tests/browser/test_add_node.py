@@ -2,6 +2,7 @@
 
 import subprocess
 import time
+import tomllib
 
 import pytest
 from msgspec.structs import replace
@@ -37,12 +38,16 @@ def submit(dialog):
     dialog.get_by_role("button", name="Create answer file").click()
 
 
-def download(page):
+def downloaded_text(page):
     with page.expect_download(timeout=SOON_MS) as started:
         page.get_by_role("link", name="Download").click(timeout=SOON_MS)
     assert started.value.suggested_filename == "answer.toml"
     assert PASSWORD not in (text := started.value.path().read_text())
-    return settings_in(text)
+    return text
+
+
+def download(page):
+    return settings_in(downloaded_text(page))
 
 
 def test_add_node_shows_the_node_arriving(cluster, visitor):
@@ -131,3 +136,36 @@ def test_a_reinstallation_file_replaces_its_node_only_once(cluster):
         # The second reason applies until the member has noticed that the join is complete.
         with pytest.raises(Refused, match="is used up|cannot replace this installation"):
             alpha.post(f"/cluster/config/tokens/nodes/{path}", **shown, **params)
+
+
+def test_add_node_copies_the_bond_and_on_request_the_keys_and_the_keyboard(cluster, visitor):
+    alpha, key = cluster.first, "ssh-ed25519 AAAAC3Nz ops"
+    address = address_of(alpha).rpartition(".")[0] + ".99"
+    alpha.post("/nodes/alpha/network", iface="bond0", type="bond", slaves="ens1f0 ens1f1", bond_mode="802.3ad")
+    alpha.put("/nodes/alpha/network/vmbr0", type="bridge", bridge_ports="bond0")
+    assert alpha.task_end(alpha.put("/nodes/alpha/network")) == "OK"
+    command = [PVECM, "--socket", alpha.socket, "answer-file", "delta", "--cidr", address, "--disks", "sda"]
+
+    def printed(*options):
+        return tomllib.loads(subprocess.check_output([*command, *options], input=PASSWORD, text=True, timeout=60))
+
+    page = opened(cluster, visitor, "alpha")
+    dialog = pages.open_dialog(page, "Add node")
+    expect(dialog.get_by_label("Management NIC")).to_have_attribute("placeholder", "ens1f0, ens1f1")
+    for field, text in {"name": "delta", "cidr": address, "nic": "ens1, ens2", "disks": "sda"}.items():
+        dialog.locator(f"[name={field}]").fill(text)
+    for label in ("SSH keys", "keyboard layout"):
+        dialog.get_by_label(label).check()
+    submit(dialog)
+    expect(dialog).to_contain_text("contains no SSH key", timeout=SOON_MS)
+    look(page, "add-node-bond")
+    for path, text in {"root/.ssh/authorized_keys": key, "etc/default/keyboard": "XKBLAYOUT=de"}.items():
+        (file := cluster.state / "alpha/simulated-root" / path).parent.mkdir(parents=True, exist_ok=True)
+        file.write_text(text)
+    submit(dialog)
+    options = ("--nic", "ens1,ens2", "--copy-ssh-keys", "--copy-keyboard")
+    for answers in tomllib.loads(downloaded_text(page)), printed(*options):
+        assert (answers["global"]["root-ssh-keys"], answers["global"]["keyboard"]) == ([key], "de")
+        (bond,) = (each for each in answers["cluster"]["interface"] if each["type"] == "bond")
+        assert (bond["ports"], bond["bond-mode"]) == (["ens1", "ens2"], "802.3ad")
+    assert "bond0" not in str(printed("--plain-network"))

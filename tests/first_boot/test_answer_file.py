@@ -44,22 +44,23 @@ def test_a_new_node_gets_the_dns_time_and_link_settings_of_the_cluster():
     assert parsed.cluster.links == {0: "192.0.2.14", 1: "10.1.0.14"}
     assert parsed.network.filter == {"ID_NET_NAME": ("eno1",)}
     assert parsed.cluster.time_servers == MEMBER.time_servers
-    after = network_after(parsed, nic("eno1", 7), nic("eno3", 8))
+    after = network_after(parsed, nic("eno1", 7), nic("eno2", 6), nic("eno3", 8))
     assert (after["eno3"].mtu, after["eno3.50"].ipv4) == (9000, static("10.1.0.14/24"))
-    with pytest.raises(NotFound, match="no NIC eno3. Its NICs are eno1"):
-        network_after(parsed, nic("eno1", 7))
+    with pytest.raises(NotFound, match="no NIC eno3. Its NICs are eno1, eno2"):
+        network_after(parsed, nic("eno1", 7), nic("eno2", 6))
 
 
 @pytest.mark.parametrize("name", ["ens9", "ens9.7"])
 def test_a_link_can_use_another_interface(name):
     parsed = generated(replace(NEW, links={1: f"10.1.0.14,interface={name}"}))
-    assert network_after(parsed, nic("eno1", 7), nic("ens9", 8))[name].ipv4 == static("10.1.0.14/24")
+    assert network_after(parsed, nic("eno1", 7), nic("eno2", 6), nic("ens9", 8))[name].ipv4 == static("10.1.0.14/24")
 
 
 @pytest.mark.parametrize(("given", "port"), [("", "eno1"), ("ens9", "ens9"), ("02:00:00:00:00:07", "ens9")])
 def test_a_new_node_gets_the_name_mtu_and_vlans_of_the_management_bridge(given, port):
     member = replace(MEMBER, interfaces=tuple(replace(each, mtu=9000) for each in MEMBER.interfaces))
-    after = network_after(generated(replace(NEW, nic=given), member=member), nic(port, 7), nic("eno3", 8))
+    parsed = generated(replace(NEW, nic=given, plain_network=True), member=member)
+    after = network_after(parsed, nic(port, 7), nic("eno3", 8))
     bridge = after["lan"]
     assert (bridge.ports, bridge.mtu, after[port].mtu) == ((port,), 9000, 9000) and "vmbr0" not in after
     assert bridge.vlan_aware and bridge.vlan_ids == MEMBER.layout["lan"].vlan_ids
@@ -100,6 +101,12 @@ def test_interfaces_that_cannot_be_restored_are_named():
         *(("link1", {"links": {1: each}}) for each in ("", "10.1.0.12", "192.0.2.14/24", "10.1.0.14,interface=a b")),
         ("link2", {"links": {1: "10.1.0.14", 2: "10.2.0.14/24"}}),
         ("gateway", {"gateway": "10.0.0.1"}),
+        *(("gateway", {"gateway": each}) for each in ("192.0.2.0", "192.0.2.255")),
+        *(("nic", {"nic": each}) for each in ("bond0", "eno1, en*")),
+        ("nic", {"nic": "eno1, eno2", "plain_network": True}),
+        ("link1", {"nic": "eno1, eno3"}),
+        ("cidr", {"reinstall": True, "cidr": "", "links": {}, "plain_network": True}),
+        ("dns", {"dns": "none, 192.0.2.53"}),
         ("domain", {"domain": 'a"\n[b]'}),
         ("dns", {"dns": "dns.example.com"}),
         ("dns", {"dns": "127.0.0.1"}),

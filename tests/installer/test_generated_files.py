@@ -92,7 +92,7 @@ def test_a_new_node_is_pinned_like_the_member(nic, interface):
     request = replace(ADD, nic=nic, links={1: f"10.1.0.14{interface}"})
     result = planned(request, node=with_names("nic0", "nic1", "nic2"), present=(4, 5, 6))
     assert (result.host.nic.name, result.host.port) == ("eno4", "nic0")
-    assert result.answer.cluster.interfaces[0].name == "nic2.50"
+    assert "nic2.50" in [each.name for each in result.answer.cluster.interfaces]
 
 
 def test_custom_names_of_the_member_cause_a_warning():

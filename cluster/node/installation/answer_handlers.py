@@ -11,7 +11,7 @@ from cluster.control import installation_requests as requests
 from cluster.control.membership_requests import JoinInfo, JoinInformation, RetireNode
 from cluster.corosync import names
 from cluster.errors import Conflict, NoQuorum, NotFound
-from cluster.first_boot import answer_file, custom, identity, record
+from cluster.first_boot import answer_file, custom, identity, member_uplink, record
 from cluster.first_boot.answer_network import located
 from cluster.first_boot.record import HostRecord
 from cluster.health.releases import BINDS_TOKENS
@@ -54,10 +54,13 @@ class AnswerFileHandlers:
 
         member = await self.recorder.current()
         former = self._former(names.node_name(request.name, "name")) if request.name else None
+        uplink, nics = member_uplink.of_member(member)
         return {
             "cidr": str(located(former, former.address)[0] or "") if former else "",
             "subnet": subnet(member.address),
             "links": {number: subnet(each) for number, each in member.links.items() if each != member.address},
+            "uplink": ", ".join(each.name for each in uplink),
+            "nics": ", ".join(each.name for each in nics),
             "domain": next(iter((former or member).dns_search), ""),
             "dns": ", ".join((former or member).dns_servers),
             "disks": ", ".join(former.disks.system) if former else "",
@@ -76,7 +79,8 @@ class AnswerFileHandlers:
         information = await self.joins.join_information(JoinInfo())
         former = self._former(name) if request.reinstall else None
         taken = await self.workflows.tokens.reserved_addresses(without=name) | _addresses(information, name)
-        draft = answer_file.draft(request, await self.recorder.current(), former, taken)
+        keys = await asyncio.to_thread(self.recorder.host.authorized_keys) if request.copy_ssh_keys else ""
+        draft = answer_file.draft(request, await self.recorder.current(), former, taken, keys)
         if request.reinstall:
             draft = _with_custom(draft, custom.decode(self._recorded(custom.path_of(name))))
             ceph.check_erasable(self.store.tree, name, await self.host.online_nodes())

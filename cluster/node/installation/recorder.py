@@ -90,6 +90,7 @@ class HostRecorder(NodeService):
             dns_servers=tuple(servers[:3]),
             dns_search=tuple(search),
             timezone=self.system.clock()["timezone"],
+            keyboard=self.host.keyboard(),
             time_servers=self.host.time_servers(),
             disks=await self.host.disks(list(self.storages.enabled())),
         )

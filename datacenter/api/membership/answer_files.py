@@ -25,11 +25,14 @@ class AnswerParameters(Parameters, kw_only=True):
     cidr: Text = ""
     gateway: Text = ""
     nic: Text = ""
+    plain_network: bool = msgspec.field(default=False, name="plain-network")
     domain: Text = ""
     dns: Text = ""
     disks: Text = ""
     filesystem: Literal["ext4", "xfs"] = "ext4"
     overwrite: bool = False
+    copy_ssh_keys: bool = msgspec.field(default=False, name="copy-ssh-keys")
+    copy_keyboard: bool = msgspec.field(default=False, name="copy-keyboard")
     hours: Annotated[int, msgspec.Meta(ge=1, le=720, description="a number of hours from 1 to 720")] = 24
     link0: Text = ""
     link1: Text = ""
