@@ -2,13 +2,14 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from typing import NoReturn
 
 from cluster.errors import InvalidInput
 from installer import filters, values
 from installer.layout import DISK_MIN_MIB, GIB
-from installer.model import VOLUME_GROUP, Disk, DiskSetup, Machine, Region
+from installer.model import BLUESTORE, VOLUME_GROUP, Disk, DiskSetup, Machine, Region
 from installer.table import refuse
 
 INCOMPLETE, COMPLETE = "quire-incomplete", "quire-system"  # the names of the system partition
@@ -17,6 +18,7 @@ _MEMBERS = {"LVM2_member", "linux_raid_member"}
 _OWN_SIGNATURES = {"vfat", *_MEMBERS}
 _VMFS_TYPES = ("aa31e02a-400f-11db-9590-000c2911d1b8", "fb")
 _CEPH_TYPE_PREFIXES = ("4fbd7e29-", "45b0969e-", "cafecafe-", "30cd0809-", "5ce17fce-")  # data, journal, block, DB, WAL
+_CEPH_GROUP = re.compile(r"ceph-([a-z]+-)*[0-9a-f]{8}(-[0-9a-f]{4}){3}-[0-9a-f]{12}")  # as ceph-volume names it
 
 
 class AlreadyInstalled(InvalidInput):
@@ -114,7 +116,8 @@ def _is_selected(disk: Disk, setup: DiskSetup) -> bool:
 
 
 def _has_group(disk: Disk) -> bool:
-    return any(each.group == VOLUME_GROUP for each in disk.regions)
+    """One that LVM would find at the next boot."""
+    return any(each.group == VOLUME_GROUP and not each.hidden for each in disk.regions)
 
 
 def _conflict(other: Disk) -> str:
@@ -123,7 +126,7 @@ def _conflict(other: Disk) -> str:
         advice = "which may hold guest disks. Disconnect that disk, or rename the group with vgrename."
         return f"{other.name} already has a volume group {VOLUME_GROUP}, {advice}"
     for each in other.regions:
-        if each.error and (each.name == COMPLETE or _MEMBERS.intersection(each.signatures)):
+        if each.error and not each.hidden and (each.name == COMPLETE or _MEMBERS.intersection(each.signatures)):
             advice = f"but cannot be read ({each.error}). Disconnect that disk."
             return f"{other.name} may have a volume group {VOLUME_GROUP}, {advice}"
     return ""
@@ -148,7 +151,8 @@ def _why_expired(until_s: float | None, now_s: float) -> str:
 def _holds_nothing_else(disk: Disk) -> bool:
     """An administrator may have added a data partition in the space that `hdsize` left."""
     return len(disk.regions) <= 3 and all(
-        _OWN_SIGNATURES.issuperset(each.signatures) and each.group in ("", VOLUME_GROUP) for each in disk.regions
+        _OWN_SIGNATURES.issuperset(each.signatures) and each.group in ("", VOLUME_GROUP) and not each.hidden
+        for each in disk.regions
     )
 
 
@@ -164,8 +168,8 @@ def _is_same_device(one: Disk, other: Disk) -> bool:
 
 def _protected(region: Region) -> str:
     kind = region.partition_type
-    on_lvm = region.group.startswith("ceph") or any(each.startswith("ceph.") for each in region.volume_tags)
-    if "ceph_bluestore" in region.signatures or on_lvm or kind.startswith(_CEPH_TYPE_PREFIXES):
+    on_lvm = _CEPH_GROUP.fullmatch(region.group) or any(each.startswith("ceph.") for each in region.volume_tags)
+    if BLUESTORE in region.signatures or on_lvm or kind.startswith(_CEPH_TYPE_PREFIXES):
         return "a Ceph OSD"
     if kind in _VMFS_TYPES or any(each.startswith("VMFS") for each in region.signatures):
         return "a VMFS datastore"

@@ -11,6 +11,7 @@ from cluster.secret import Secret
 
 Filter = Mapping[str, tuple[str, ...]]  # udev property → alternative patterns
 VOLUME_GROUP = identity.GROUP
+BLUESTORE, DAMAGED_TABLE = "ceph_bluestore", "a damaged partition table"  # among the signatures of a region
 
 
 @dataclass(frozen=True)
@@ -71,6 +72,7 @@ class Region:
     name: str = ""
     uuid: str = ""  # see cluster/first_boot/identity.py
     volume_tags: tuple[str, ...] = ()  # of the logical volumes on it
+    hidden: bool = False  # the table lists this partition, but the kernel has rejected it
     error: str = ""  # why the other fields may be incomplete
 
 
@@ -108,6 +110,11 @@ class Nic:
     carrier: bool = False
     udev: Mapping[str, str] = field(default_factory=dict)
     lease: Lease | None = None
+
+    @property
+    def is_usb(self) -> bool:
+        """On a server, this is the link to its BMC, which is always up and often offers a lease."""
+        return self.udev.get("ID_BUS") == "usb"
 
 
 @dataclass(frozen=True)

@@ -16,6 +16,7 @@ from installer import disk_choice, disk_inventory, executor, programs, sources
 from installer.programs import run
 from tests.installer.examples import ANSWER, disk, plan
 
+OSD_GROUP, BLUESTORE = "ceph-0b7e4c1a-52b7-4d3c-9d41-0123456789ab", b"bluestore block device\n"
 ISOLATED = ("--driverloaded=n", "--config=backup { backup=0 archive=0 }")
 pytestmark = [
     pytest.mark.slow,
@@ -48,6 +49,14 @@ def create_osd_in_own_group(device):
     create_group("fast", device)
     for name, tag in ("other", "unrelated"), ("osd", "ceph.osd_id=3"):
         run("lvcreate", *ISOLATED, "--devices", device, "-an", "-Zn", "-L8m", "-n", name, "--addtag", tag, "fast")
+
+
+def create_raw_osd_in_volume(device):
+    """As `ceph-volume raw prepare` leaves it, without tags."""
+    create_group("ceph-vg", device)
+    for name in ("other", "osd"):
+        run("lvcreate", *ISOLATED, "--devices", device, "-an", "-Zn", "-L8m", "-n", name, "ceph-vg")
+    write(device, 9 << 20, BLUESTORE)
 
 
 def write(device, offset, data):
@@ -112,11 +121,24 @@ def test_a_failed_probe_does_not_hide_another_installation(loop, monkeypatch, fa
         plan_for(loop, "overwrite = true")
 
 
+def test_a_partition_table_that_sfdisk_fails_to_read_is_not_taken_for_a_damaged_one(loop, monkeypatch):
+    def run_or_fail(*words):
+        if words[0] == "sfdisk":
+            raise Unavailable("sfdisk timed out")
+        return run(*words)
+
+    run("sfdisk", loop, given="label: gpt\nsize=8MiB\n")
+    monkeypatch.setattr(programs, "run", run_or_fail)
+    with pytest.raises(InvalidInput, match="cannot be read"):
+        plan_for(loop, "overwrite = true")
+
+
 @pytest.mark.parametrize(
     ("reason", "prepare"),
     [
-        ("holds a Ceph OSD", lambda loop: create_group("ceph-0b7e", loop)),
-        ("holds a Ceph OSD", lambda loop: write(loop, 0, b"bluestore block device\n")),
+        ("holds a Ceph OSD", lambda loop: create_group(OSD_GROUP, loop)),
+        ("holds a Ceph OSD", lambda loop: write(loop, 0, BLUESTORE)),
+        ("holds a Ceph OSD", create_raw_osd_in_volume),
         ("holds a Ceph OSD", create_osd_in_own_group),
         ("holds a VMFS", lambda loop: write(loop, 1 << 20, struct.pack("<II", 0xC001D00D, 5))),
         ("is the installation medium", lambda loop: run("mkfs.ext4", "-L", "QUIRE_0123ABCD", loop, "8M")),
@@ -125,6 +147,85 @@ def test_a_failed_probe_does_not_hide_another_installation(loop, monkeypatch, fa
 )
 def test_protected_contents_are_recognized(loop, reason, prepare):
     prepare(loop)
+    with pytest.raises(InvalidInput, match=reason):
+        plan_for(loop, "overwrite = true")
+
+
+def test_a_debian_host_that_is_named_after_ceph_is_ordinary_data(loop):
+    create_group("ceph1-vg", loop)
+    run("lvcreate", *ISOLATED, "--devices", loop, "-an", "-Zn", "-L8m", "-n", "root", "ceph1-vg")
+    assert plan_for(loop, "overwrite = true")
+    with pytest.raises(InvalidInput, match="(?s)holds data.*volume group ceph1-vg"):
+        plan_for(loop)
+
+
+def zero_the_start(loop):
+    run("sfdisk", "--no-tell-kernel", loop, given="label: gpt\nsize=1GiB\n")
+    write(loop, 0, bytes(10 << 20))
+
+
+def dissolve_raid_set(loop, table, prepare=lambda partition: None):
+    """The disk keeps the start of a larger volume. The kernel has no device for its partitions."""
+    image = Path("/sys/block", Path(loop).name, "loop/backing_file").read_text().strip()
+    os.truncate(image, 50 << 30)
+    run("sfdisk", image, given=table)
+    partition = run("losetup", "--find", "--show", "--offset=1MiB", "--sizelimit=20GiB", image).strip()
+    try:
+        prepare(partition)
+    finally:
+        run("losetup", "--detach", partition)
+    os.truncate(image, 13 << 30)
+    run("blockdev", "--flushbufs", loop)
+
+
+def create_own_group(partition):
+    create_group("pve", partition)
+
+
+def damage_group(partition):
+    """Most of the metadata was in a stripe on another disk."""
+    create_own_group(partition)
+    write(partition, 4608, bytes(8192))
+
+
+@pytest.mark.parametrize(
+    "prepare",
+    [
+        zero_the_start,
+        lambda loop: dissolve_raid_set(loop, "label: gpt\nsize=20GiB\nsize=20GiB\n", create_own_group),
+        lambda loop: dissolve_raid_set(loop, "label: gpt\nsize=20GiB\n", damage_group),
+        lambda loop: dissolve_raid_set(loop, f"label: gpt\nsize=20GiB, name={disk_choice.INCOMPLETE}\n"),
+        lambda loop: dissolve_raid_set(loop, "label: dos\nsize=20GiB\ntype=extended\nsize=8GiB\n"),
+    ],
+    ids=["backup GPT", "GPT of a RAID set", "striped LVM metadata", "incomplete", "MBR of a RAID set"],
+)
+def test_a_disk_with_a_damaged_partition_table_holds_old_data(loop, tmp_path, prepare):
+    prepare(loop)
+    with pytest.raises(InvalidInput, match="holds data"):
+        plan_for(loop)
+    assert not plan(ANSWER, disk("sda"), read(loop)).warnings  # it may stay connected
+    executor.execute(plan_for(loop, "overwrite = true").steps[:1], tmp_path, print)
+    run("partx", "--update", loop)
+    assert disk_choice.contents(read(loop)) == "an incomplete installation"
+
+
+def test_an_mbr_partition_without_a_device_is_still_protected(loop):
+    dissolve_raid_set(loop, "label: dos\nsize=20GiB\n", create_osd_in_own_group)
+    with pytest.raises(InvalidInput, match="holds a Ceph OSD"):
+        plan_for(loop, "overwrite = true")
+
+
+@pytest.mark.parametrize(
+    ("reason", "entry", "prepare"),
+    [
+        ("holds a Ceph OSD", "", lambda partition: write(partition, 0, BLUESTORE)),
+        ("holds a Ceph OSD", "", create_osd_in_own_group),
+        ("holds a VMFS", "\nsize=20GiB, type=AA31E02A-400F-11DB-9590-000C2911D1B8", lambda partition: None),
+        ("already installed", f", name={disk_choice.COMPLETE}", create_own_group),
+    ],
+)
+def test_a_partition_of_a_rejected_gpt_is_still_protected(loop, reason, entry, prepare):
+    dissolve_raid_set(loop, f"label: gpt\nsize=20GiB{entry}\n", prepare)
     with pytest.raises(InvalidInput, match=reason):
         plan_for(loop, "overwrite = true")
 
