@@ -8,6 +8,7 @@ from collections.abc import Sequence
 from pathlib import Path
 
 from cluster.errors import QuireError
+from cluster.secret import Secret
 from installer import answer, prepare_iso, sources
 
 
@@ -19,7 +20,8 @@ def _validate(options: argparse.Namespace) -> None:
 
 def _prepare(options: argparse.Namespace) -> None:
     output = options.output or Path(f"{str(options.image).removesuffix('.iso')}-auto-from-{options.fetch_from}.iso")
-    source = sources.Source(options.fetch_from, options.partition_label, options.url, options.cert_fingerprint)
+    token = Secret(options.answer_auth_token)
+    source = sources.Source(options.fetch_from, options.partition_label, options.url, options.cert_fingerprint, token)
     answers, hook = (sources.read_file(each) if each else None for each in (options.answer_file, options.on_first_boot))
     prepare_iso.prepare(options.image, output, source, answers, hook)
     print(f"Wrote {output}. A server that boots it is installed without confirmation.")
@@ -40,6 +42,7 @@ def _parser() -> argparse.ArgumentParser:
     prepare.add_argument("--partition-label", default=sources.LABEL, help="default: %(default)s")
     prepare.add_argument("--url", default="", help="an HTTPS URL; default: DHCP option 250")
     prepare.add_argument("--cert-fingerprint", default="", help="SHA-256 of the server's certificate")
+    prepare.add_argument("--answer-auth-token", default="", help="a bearer token for the server")
     prepare.add_argument("--on-first-boot", type=Path, help="the script for the section [first-boot]")
     prepare.add_argument("--output", type=Path, help="default: IMAGE-auto-from-SOURCE.iso")
     prepare.set_defaults(run=_prepare)

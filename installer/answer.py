@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import json
 import re
 import tomllib
 from typing import Any
 
-from cluster.first_boot import section
+from cluster.first_boot import root_login, section
 from cluster.formats.text import read_text
 from cluster.secret import Secret
 from installer import layout, values
@@ -44,7 +45,7 @@ def parse(data: bytes) -> Answer:
         timezone=table.text("timezone", values.timezone, "UTC"),
         country=table.text("country", values.country),
         mailto=table.text("mailto", values.email),
-        ssh_keys=table.texts("root-ssh-keys", values.ssh_key),
+        ssh_keys=_ssh_keys(table),
         power_off=table.text("reboot-mode", choice("reboot", "power-off")) == "power-off",
         reboot_on_error=table.flag("reboot-on-error"),
         network=_network(top.table("network", _NETWORK)),
@@ -66,7 +67,8 @@ def _document(data: bytes) -> dict[str, Any]:
     if len(data) > BYTES_MAX:
         refuse("answer.toml", "The file is larger than 1 MiB.")
     try:
-        return tomllib.loads(read_text(data).text)
+        text = read_text(data).text
+        return _json(text) if text.lstrip().startswith("{") else tomllib.loads(text)
     except (ValueError, RecursionError) as error:
         # The parser's own message may quote part of a password.
         place = re.search(r"at line \d+, column \d+|at end of document", str(error))
@@ -74,12 +76,32 @@ def _document(data: bytes) -> dict[str, Any]:
         refuse("answer.toml", f"Invalid TOML{f' {place[0]}' if place else ''}. {hint}")
 
 
+def _json(text: str) -> dict[str, Any]:
+    """As answer servers send it, with null for a key that is not set."""
+
+    def table(pairs: list[tuple[str, Any]]) -> dict[str, Any]:
+        if len(dict(pairs)) < len(pairs):
+            raise ValueError("duplicate key")
+        return {key: value for key, value in pairs if value is not None}
+
+    try:
+        document: dict[str, Any] = json.loads(text, object_pairs_hook=table)
+        json.dumps(document, ensure_ascii=False).encode()  # a lone surrogate would fail after the disk is erased
+    except (ValueError, RecursionError):
+        refuse("answer.toml", "Invalid JSON. Each key may appear only once, and strings must be valid Unicode.")
+    return document
+
+
+def _ssh_keys(table: Table) -> tuple[str, ...]:
+    with checking(f"{table.prefix}root-ssh-keys"):
+        return tuple(map(values.ssh_key, root_login.key_lines("\n".join(table.texts("root-ssh-keys")))))
+
+
 def _name(table: Table) -> tuple[str, str]:
     table.require("fqdn")
     if not isinstance(table.values["fqdn"], dict):
         return table.text("fqdn", values.fqdn), ""
     fqdn = table.table("fqdn", "source domain")
-    fqdn.require("source")
     fqdn.text("source", choice("from-dhcp"))
     return "", fqdn.text("domain", lambda text: text and values.domain(text))
 
@@ -123,6 +145,9 @@ def _filter(parent: Table) -> Filter:
 
 def _disks(table: Table) -> DiskSetup:
     table.require("filesystem")
+    for unused, other in ("disk-list", "filter"), ("filter", "disk-list"):
+        if table.values.get(unused) in ([], {}) and table.values.get(other):  # answer servers send both
+            del table.values[unused]
     selector = table.one_of("disk-list", "filter")
     names = tuple(each.removeprefix("/dev/") for each in table.texts("disk-list"))
     if len(set(names)) < len(names):

@@ -7,11 +7,11 @@ import os
 import select
 import termios
 import textwrap
-from collections.abc import Iterable
+from collections.abc import Iterable, Iterator
 
 from cluster.process import blocking
 
-WIDTH = 79
+WIDTH, ROWS = 79, 24
 INPUT_S, OUTPUT_S = 7 * 24 * 3600, 2
 _IFLAG, _CFLAG, _LFLAG, _CC = 0, 2, 3, 6
 _IUTF8 = 0o40000  # termios has this constant only from Python 3.13 on
@@ -27,11 +27,13 @@ class Console:
                 self.terminals[terminal] = path
 
     def show(self, text: str = "") -> None:
-        # Disk labels are foreign input, and could contain escape sequences.
-        lines = "".join(each if each.isprintable() or each == "\n" else "?" for each in text).split("\n")
-        for line in lines:
-            indent = " " * (len(line) - len(line.lstrip()))
-            self._write(textwrap.fill(line, WIDTH, subsequent_indent=indent, break_on_hyphens=False) + "\n")
+        for line in wrapped(text):
+            self._write(f"{line}\n")
+
+    @property
+    def rows(self) -> int:
+        """Of the smallest terminal. A serial port does not report its size."""
+        return min((termios.tcgetwinsize(each)[0] or ROWS for each in self.terminals), default=ROWS)
 
     def heading(self, title: str) -> None:
         self.show(f"\n{title}\n{'-' * len(title)}")
@@ -84,6 +86,14 @@ class Console:
             with contextlib.suppress(OSError):
                 while data and select.select([], [terminal], [], OUTPUT_S)[1]:
                     data = data[os.write(terminal, data) :]
+
+
+def wrapped(text: str) -> Iterator[str]:
+    """The lines that `show` prints."""
+    # Disk labels are foreign input, and could contain escape sequences.
+    for line in "".join(each if each.isprintable() or each == "\n" else "?" for each in text).split("\n"):
+        indent = " " * (len(line) - len(line.lstrip()))
+        yield from textwrap.wrap(line, WIDTH, subsequent_indent=indent, break_on_hyphens=False) or [""]
 
 
 def _set_mode(terminal: int, echo: bool) -> None:

@@ -2,17 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator, Sequence
 from dataclasses import replace
 
 from cluster.errors import InvalidInput
+from cluster.first_boot.root_login import KEYBOARDS
 from cluster.secret import Secret
 from installer import disk_choice, network_choice, planner, values
-from installer.console import Console
-from installer.model import Addressing, Answer, DiskSetup, Machine, Network
+from installer.console import Console, wrapped
+from installer.model import Addressing, Answer, DiskSetup, Machine, Network, Nic
 from installer.table import Check
 
-NONE = "none"
+NONE, LIST = "none", "list"
+_QUESTION_ROWS = 4  # below the last page of a list
 
 
 class Cancelled(Exception):
@@ -40,7 +42,7 @@ class Dialog:
 
     def _answer(self) -> Answer:
         self._console.heading("Step 1 of 5: Keyboard and time zone")
-        self._console.show(f"  Layouts: {' '.join(sorted(values.KEYBOARDS))}\n")
+        self._console.show(f"  Layouts: {' '.join(sorted(KEYBOARDS))}\n")
         self._set_keyboard(keyboard := self._ask("Keyboard layout", values.keyboard, "en-us"))
         timezone = self._ask("Time zone, such as Europe/Vienna", values.timezone, "UTC")
         disks, network = self._disks(), self._network()
@@ -50,18 +52,20 @@ class Dialog:
 
     def _disks(self) -> DiskSetup:
         self._console.heading("Step 2 of 5: Disk")
-        usable = []
-        for disk in self._machine.disks:
-            self._console.show(disk_choice.listing([disk]))
-            if reason := disk_choice.why_unusable(disk, self._machine):
-                self._console.show(f"      Not available: {reason}")
-            else:
-                usable.append(disk)
+        reasons = {disk.name: disk_choice.why_unusable(disk, self._machine) for disk in self._machine.disks}
+        usable = [disk for disk in self._machine.disks if not reasons[disk.name]]
+        # The usable disks come last, so that they are on the screen with the question.
+        entries = [
+            f"{disk_choice.listing([disk])}\n      Not available: {reasons[disk.name]}"
+            for disk in self._machine.disks
+            if reasons[disk.name]
+        ] + [disk_choice.listing([disk]) for disk in usable]
+        self._show_list(entries)
         if not usable:
             raise InvalidInput("No disk is available for the installation.")
-        self._console.show()
         default = usable[0].name if len(usable) == 1 and not usable[0].regions else ""
-        names = self._ask("Disk, or two disks for a mirror", lambda text: " ".join(self._setup(text).names), default)
+        question = "Disk, or two disks for a mirror"
+        names = self._ask(question, lambda text: " ".join(self._setup(text).names), default, entries)
         filesystem = self._ask("File system, ext4 or xfs", values.choice("ext4", "xfs"), "ext4")
         return replace(self._setup(names), filesystem=filesystem)
 
@@ -81,9 +85,8 @@ class Dialog:
     def _network(self) -> Network:
         self._console.heading("Step 3 of 5: Network")
         nics = {nic.name.lower(): nic for nic in self._machine.nics}
-        self._console.show("".join(f"  {network_choice.describe(nic)}\n" for nic in nics.values()))
-        likely = max(nics.values(), key=lambda nic: (bool(nic.lease and nic.lease.addressing.gateway), nic.carrier))
-        nic = nics[self._ask("Interface", values.choice(*nics), likely.name)]
+        self._show_list(entries := [f"  {network_choice.describe(nic)}" for nic in nics.values()])
+        nic = nics[self._ask("Interface", values.choice(*nics), max(nics.values(), key=_likelihood).name, entries)]
         offered = nic.lease.addressing if nic.lease else Addressing("")
         cidr = self._ask("Address, such as 192.0.2.11/24", values.cidr, offered.cidr)
         gateway = self._optional("Gateway", values.gateway_of(cidr), offered.gateway)
@@ -105,14 +108,45 @@ class Dialog:
         value = self._ask(f'{question}, or "{NONE}"', lambda text: text if text == NONE else check(text), default)
         return "" if value == NONE else value
 
-    def _ask(self, question: str, check: Check, default: str = "") -> str:
+    def _ask(self, question: str, check: Check, default: str = "", entries: Sequence[str] = ()) -> str:
         default = self._earlier.get(question, default)
         while True:
-            text = self._console.read(f"{question} [{default}]: " if default else f"{question}: ").strip()
-            if text == "cancel":
-                raise Cancelled
+            text = self._read(f"{question} [{default}]: " if default else f"{question}: ")
+            if text == LIST and entries:
+                self._show_list(entries)
+                continue
             try:
                 self._earlier[question] = check(text or default)
                 return self._earlier[question]
             except ValueError as error:
                 self._console.show(f"  {error}")
+
+    def _show_list(self, entries: Sequence[str]) -> None:
+        """Page by page, because the console has no scrollback."""
+        pages = list(_pages(entries, self._console.rows - _QUESTION_ROWS))
+        for number, page in enumerate(pages):
+            if number:
+                self._read("Press Enter for more: ")
+            self._console.show("\n".join(page))
+        self._console.show(f'\nType "{LIST}" to see the list again.' if len(pages) > 1 else "")
+
+    def _read(self, prompt: str) -> str:
+        if (text := self._console.read(prompt).strip()) == "cancel":
+            raise Cancelled
+        return text
+
+
+def _pages(entries: Sequence[str], rows: int) -> Iterator[list[str]]:
+    page, used = list[str](), 0
+    for entry in entries:
+        height = len(list(wrapped(entry)))
+        if page and used + height > rows:
+            yield page
+            page, used = [], 0
+        page.append(entry)
+        used += height
+    yield page
+
+
+def _likelihood(nic: Nic) -> tuple[bool, bool, bool]:
+    return not nic.is_usb, bool(nic.lease and nic.lease.addressing.gateway), nic.carrier

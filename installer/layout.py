@@ -24,9 +24,7 @@ class Layout:
 
 def divide(sizes: Mapping[str, int], disk_mib: int, memory_mib: int) -> Layout:
     """`sizes` are the `lvm` keys of the answer file."""
-    total = sizes.get("hdsize", disk_mib)
-    if total > disk_mib:
-        refuse("disk-setup.lvm.hdsize", f"The disk has only {disk_mib / GIB:.2f} GiB.")
+    total = min(sizes.get("hdsize", disk_mib), disk_mib)
     if total < DISK_MIN_MIB:
         refuse("disk-setup.lvm.hdsize", f"The installation needs at least {DISK_MIN_MIB // GIB} GiB.")
     swap = sizes.get("swapsize", min(max(memory_mib, 4 * GIB), 8 * GIB, total // 8))
@@ -44,3 +42,9 @@ def divide(sizes: Mapping[str, int], disk_mib: int, memory_mib: int) -> Layout:
         refuse("disk-setup.lvm", "These sizes leave less than 6 GiB for the root volume or 1 GiB for local-lvm.")
     metadata = min(max(pool // 100, 64), 15 * GIB) if with_pool else 0
     return Layout(partition, root, swap, pool - 2 * metadata, metadata)  # LVM keeps a spare metadata volume
+
+
+def warnings(sizes: Mapping[str, int], disk_mib: int) -> list[str]:
+    if sizes.get("hdsize", 0) > disk_mib:
+        return [f"disk-setup.lvm.hdsize is larger than the disk, so all of its {disk_mib / GIB:.1f} GiB are used."]
+    return []

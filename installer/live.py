@@ -7,6 +7,7 @@ import sys
 import time
 from collections.abc import Sequence
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 
 from cluster.errors import InvalidInput, QuireError, Unavailable
@@ -97,13 +98,14 @@ class Installation:
         nic, lease, source = sources.server(self._source, nics)
         nic_inventory.connect(nic, lease.addressing, Path("/etc/resolv.conf"))
         system = sources.system_information(nics, Path("/sys/class/dmi/id"))
+        fetch = partial(download.fetch, source.url, source.fingerprint, system, token=source.token)
         for _ in range(FETCH_ATTEMPTS - 1):
             try:
-                return download.fetch(source.url, source.fingerprint, system)
+                return fetch()
             except Unavailable as error:
                 self._console.show(f"{error.message} Retrying in {RETRY_S} s.")
                 time.sleep(RETRY_S)
-        return download.fetch(source.url, source.fingerprint, system)
+        return fetch()
 
     def _with_leases(self, machine: Machine, timeout_s: int = nic_inventory.DHCP_S) -> Machine:
         self._console.show("Requesting an address with DHCP...")
@@ -135,8 +137,12 @@ def _attempt(console: Console, options: Sequence[str], interactive: bool) -> str
         return installation.run(interactive)
     except Cancelled:
         reason = "The dialog was cancelled."
-    except AlreadyInstalled as error:
-        reason, installation.reboot_on_error = error.message, False
+    except InvalidInput as error:
+        # The console has no scrollback, so a list of disks or NICs goes above the reason.
+        reason, _, listing = error.message.partition("\n\n")
+        console.show(f"\n{listing}")
+        if isinstance(error, AlreadyInstalled):
+            installation.reboot_on_error = False
     except QuireError as error:
         reason = error.message
     except Exception as error:  # a traceback would reach only one of the consoles

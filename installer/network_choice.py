@@ -41,21 +41,26 @@ def choose(answer: Answer, nics: Sequence[Nic]) -> HostNetwork:
         warnings.append(f"The leased address {own.ip} becomes static. Reserve it for {nic.mac} on the DHCP server.")
     if not nic.carrier:
         warnings.append(f"{nic.name} has no link.")
+    if nic.is_usb and not all(each.is_usb for each in nics):
+        warnings.append(f"{nic.name} is a USB interface. On a server, that is usually the link to its BMC.")
     # Hosting providers route like this, so it is not an error.
     if addressing.gateway and (via := ip_address(addressing.gateway)) not in own.network and not via.is_link_local:
         warnings.append(f"The gateway {via} is outside {own.network}.")
     fqdn = answer.fqdn or _leased_name(nic.lease, answer.default_domain)
+    if answer.default_domain and fqdn.partition(".")[2].lower() != answer.default_domain.lower():
+        warnings.append("global.fqdn.domain has no effect: the DHCP server sent a domain.")
     return HostNetwork(fqdn, nic, addressing, pinned, tuple(warnings))
 
 
 def describe(nic: Nic) -> str:
     lease = f"  DHCP {nic.lease.addressing.cidr}" if nic.lease else ""
-    return f"{nic.name}  {nic.mac}  {'link up' if nic.carrier else 'no link'}{lease}"
+    return f"{nic.name}  {nic.mac}  {'link up' if nic.carrier else 'no link'}{'  USB' if nic.is_usb else ''}{lease}"
 
 
 def leased(nics: Sequence[Nic]) -> list[tuple[Nic, Lease]]:
-    """Those with a gateway come first, because a BMC's USB interface also offers a lease."""
-    return sorted(((nic, nic.lease) for nic in nics if nic.lease), key=lambda each: not each[1].addressing.gateway)
+    """Those with a gateway come first, and then those that are not USB."""
+    found = ((nic, nic.lease) for nic in nics if nic.lease)
+    return sorted(found, key=lambda each: (not each[1].addressing.gateway, each[0].is_usb))
 
 
 def _port(network: Network, nics: Sequence[Nic], pinned: Mapping[str, str]) -> tuple[Nic, Addressing]:
@@ -67,17 +72,23 @@ def _port(network: Network, nics: Sequence[Nic], pinned: Mapping[str, str]) -> t
     matching = [nic for nic in nics if is_selected(nic)]
     if not matching:
         refuse("network.filter", f"No network interface matches.\n\n{listing}")
+    if network.static:
+        by_mac = {key: patterns for key, patterns in network.filter.items() if key == "ID_NET_NAME_MAC"}
+        matching = [nic for nic in matching if filters.matches(by_mac, nic.udev)] or matching
+    working = [nic for nic in matching if (nic.carrier if network.static else nic.lease)]
+    candidates = [nic for nic in matching if not nic.is_usb] or matching
+    connected = [nic for nic in candidates if nic in working]
+    if working and not connected:
+        reason = f"Only the USB interface {working[0].name} has a {'link' if network.static else 'lease'}"
+        advice = "Connect another interface, or select one with filter.ID_NET_NAME."
+        refuse("network.filter", f"{reason}, and it may lead to the server's BMC. {advice}\n\n{listing}")
     if not network.static:
-        for nic, lease in leased(matching):
+        for nic, lease in leased(connected):
             return nic, lease.addressing
         refuse("network.source", f'No DHCP server responded. Check the cable, or use "from-answer".\n\n{listing}')
-    by_mac = {key: patterns for key, patterns in network.filter.items() if key == "ID_NET_NAME_MAC"}
-    matching = [nic for nic in matching if filters.matches(by_mac, nic.udev)] or matching
-    connected = [nic for nic in matching if nic.carrier] or matching
-    connected = [nic for nic in connected if nic.udev.get("ID_BUS") != "usb"] or connected  # a BMC's is always up
-    if len(connected) > 1:
+    if len(connected or candidates) > 1:
         refuse("network.filter", f"Several interfaces match. Select one with filter.ID_NET_NAME.\n\n{listing}")
-    return connected[0], network.static
+    return (connected or candidates)[0], network.static
 
 
 def _leased_name(lease: Lease | None, default_domain: str) -> str:

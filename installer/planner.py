@@ -26,7 +26,8 @@ class Plan:
 def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"") -> Plan:
     """`seed` is random. Raises InvalidInput."""
     disks = disk_choice.choose(answer.disks, machine)
-    sizes = layout.divide(answer.disks.sizes_mib, min(disk.size_mib for disk in disks), machine.memory_mib)
+    disk_mib = min(disk.size_mib for disk in disks)
+    sizes = layout.divide(answer.disks.sizes_mib, disk_mib, machine.memory_mib)
     system = SystemDisks(disks, sizes, answer.disks.filesystem, seed)
     host = network_choice.choose(answer, machine.nics)
     answer = replace(answer, cluster=cluster_interfaces.checked(answer.cluster, host, machine.nics))
@@ -47,8 +48,9 @@ def plan(answer: Answer, machine: Machine, seed: bytes, *, hook: bytes = b"") ->
         Step("Configuring the system", configuration),
         Step("Installing the boot loader", [*system.boot_loader(), *system.finish(machine.uefi)]),
     ]
+    disk_warnings = [*disk_choice.warnings(machine.disks), *layout.warnings(answer.disks.sizes_mib, disk_mib)]
     network_warnings = [*host.warnings, *cluster_interfaces.warnings(answer.cluster, host)]
-    return Plan(answer, system, host, [*disk_choice.warnings(machine.disks), *network_warnings, *notes(answer)], steps)
+    return Plan(answer, system, host, [*disk_warnings, *network_warnings, *notes(answer)], steps)
 
 
 def check_hook(answer: Answer, hook: bytes) -> None:

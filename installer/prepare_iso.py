@@ -2,9 +2,7 @@
 
 from __future__ import annotations
 
-import json
 import tempfile
-from dataclasses import asdict
 from pathlib import Path
 
 from cluster.errors import InvalidInput
@@ -18,7 +16,7 @@ def prepare(image: Path, output: Path, source: Source, answers: bytes | None, ho
     _check_image(image)
     if output.exists():
         raise InvalidInput(f"{output} already exists. Delete it, or choose another --output.")
-    files = {sources.SETTINGS: json.dumps(asdict(source)).encode(), sources.ANSWER: answers, sources.HOOK: hook}
+    files = sources.files_of(source) | {sources.ANSWER: answers, sources.HOOK: hook}
     with tempfile.TemporaryDirectory(dir=output.absolute().parent) as folder:
         partial = Path(folder, "image.iso")
         partial.touch(0o600)  # the answers contain secrets
@@ -34,13 +32,14 @@ def prepare(image: Path, output: Path, source: Source, answers: bytes | None, ho
 def _check_options(source: Source, answers: bytes | None, hook: bytes | None) -> None:
     if (answers is not None) != (source.mode == "iso"):
         raise InvalidInput("--answer-file and --fetch-from iso must be used together.")
-    if (source.url or source.fingerprint) and source.mode != "http":
-        raise InvalidInput("--url and --cert-fingerprint need --fetch-from http.")
+    if (source.url or source.fingerprint or source.token) and source.mode != "http":
+        raise InvalidInput("--url, --cert-fingerprint and --answer-auth-token need --fetch-from http.")
     if not source.label or (source.label != sources.LABEL and source.mode != "partition"):
         raise InvalidInput("--partition-label needs a label and --fetch-from partition.")
     if source.url:
         download.checked_url(source.url)
     download.checked_fingerprint(source.fingerprint)
+    download.checked_token(source.token)
     if hook is not None and (len(hook) > answer.BYTES_MAX or not hook.startswith(b"#!") or b"\r\n" in hook[:256]):
         raise InvalidInput("--on-first-boot needs a script of at most 1 MiB, with a #! line and Unix line endings.")
     if answers is not None:

@@ -6,16 +6,18 @@ import contextlib
 import json
 import tempfile
 from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from dataclasses import dataclass, field, replace
 from pathlib import Path
 
 from cluster.errors import InvalidInput
+from cluster.secret import Secret
 from cluster.version import VERSION
 from installer import network_choice, programs
 from installer.answer import BYTES_MAX
 from installer.model import Lease, Nic
 
 SETTINGS, ANSWER, HOOK = "source.json", "answer.toml", "first-boot"  # in the image's directory /quire
+TOKEN = "answer-auth-token"  # not in SETTINGS, where an unknown key would stop an older image
 LABEL = "proxmox-ais"
 _NO_REPLAY = {"ext3": ",noload", "ext4": ",noload", "xfs": ",norecovery"}
 _DMI = {
@@ -31,10 +33,18 @@ class Source:
     label: str = LABEL
     url: str = field(default="", repr=False)
     fingerprint: str = ""
+    token: Secret = field(default_factory=Secret)
 
 
 def configured(medium: Path) -> Source:
-    return Source(**json.loads((medium / SETTINGS).read_bytes())) if (medium / SETTINGS).exists() else Source()
+    settings = json.loads((medium / SETTINGS).read_bytes()) if (medium / SETTINGS).exists() else {}
+    return Source(**settings, token=Secret((medium / TOKEN).read_text() if (medium / TOKEN).exists() else ""))
+
+
+def files_of(source: Source) -> dict[str, bytes]:
+    """The reverse of `configured`."""
+    settings = {key: value for key, value in vars(source).items() if key != "token"}
+    return {SETTINGS: json.dumps(settings).encode(), TOKEN: source.token.reveal().encode()}
 
 
 def read_file(path: Path) -> bytes:
@@ -75,7 +85,8 @@ def server(source: Source, nics: Sequence[Nic]) -> tuple[Nic, Lease, Source]:
         if source.url:
             return nic, lease, source
         if lease.url:
-            return nic, lease, Source(url=lease.url.reveal(), fingerprint=source.fingerprint or lease.fingerprint)
+            fingerprint = source.fingerprint or lease.fingerprint
+            return nic, lease, replace(source, url=lease.url.reveal(), fingerprint=fingerprint)
     raise InvalidInput("The answer file has no URL. Set DHCP option 250, or use prepare-iso --url.")
 
 
@@ -87,7 +98,8 @@ def system_information(nics: Sequence[Nic], dmi: Path) -> dict[str, object]:
         return {key: path.read_text(errors="replace").strip() for key, path in paths.items() if path.exists()}
 
     return {
-        "product": {"fullname": "Quire", "product": "pve"},
+        "$schema": {"version": "1.0"},  # a later version would announce support for network.bond and network.vlan
+        "product": {"fullname": "Quire", "product": "pve", "enable_btrfs": False},
         "iso": {"release": VERSION, "isorelease": "1"},
         "dmi": {part: read(files) for part, files in _DMI.items()},
         "network_interfaces": [{"link": nic.name, "mac": nic.mac} for nic in nics],

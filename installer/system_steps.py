@@ -9,10 +9,10 @@ from collections.abc import Iterator, Sequence
 import msgspec
 
 from cluster.first_boot import section
+from cluster.first_boot.root_login import KEYBOARDS, KEYS_PATH
 from installer.actions import TARGET, Command, File, command, in_target, unique
 from installer.model import Answer
 from installer.network_choice import HostNetwork
-from installer.values import KEYBOARDS
 
 _HOOK = "quire-first-boot-hook"
 _ORDERINGS = {
@@ -71,7 +71,7 @@ def settings(answer: Answer) -> Iterator[Command | File]:
     options = ["--encrypted"] if answer.password_is_hashed else []
     yield in_target("chpasswd", *options, given=f"root:{answer.password.reveal()}\n")
     if answer.ssh_keys:
-        yield File("/root/.ssh/authorized_keys", "".join(f"{each}\n" for each in answer.ssh_keys), 0o600)
+        yield File(KEYS_PATH, "".join(f"{each}\n" for each in answer.ssh_keys), 0o600)
 
 
 def boot_options(options: Sequence[str], uefi: bool) -> File:

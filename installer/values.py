@@ -10,18 +10,9 @@ from datetime import UTC, datetime
 
 from cluster.corosync import names
 from cluster.errors import InvalidInput
+from cluster.first_boot.root_login import KEYBOARDS, SSH_KEY
 from installer.table import Check
 
-# Proxmox VE's name → XKB layout and variant
-KEYBOARDS = {name: (name, "") for name in "de dk es fi fr hu is it jp lt mk nl no pl pt se si tr".split()} | {  # noqa: SIM905
-    "de-ch": ("ch", ""),
-    "en-gb": ("gb", ""),
-    "en-us": ("us", ""),
-    "fr-be": ("be", ""),
-    "fr-ca": ("ca", ""),
-    "fr-ch": ("ch", "fr"),
-    "pt-br": ("br", ""),
-}
 _LABEL = r"[A-Za-z0-9](?:[A-Za-z0-9-]{0,61}[A-Za-z0-9])?"
 
 
@@ -49,7 +40,7 @@ email = matching(rf"(?=.{{1,254}}$)\w[\w.+~-]*@{_LABEL}(\.{_LABEL})*", "an email
 domain = matching(rf"(?=.{{1,253}}$){_LABEL}(\.{_LABEL})*", "a DNS name of letters, digits, hyphens and dots")
 search_domain = matching(r"[\w-][\w.-]{0,252}", "a DNS domain")
 mac = matching("(?i)[0-9a-f]{2}(:[0-9a-f]{2}){5}", "a MAC address")
-ssh_key = matching(r"(.* )?(ssh|ecdsa|sk)-\S+ AAAA[\w+/=]+( .*)?", "an OpenSSH public key on one line")
+ssh_key = matching(SSH_KEY.pattern, "an OpenSSH public key on one line")
 password_hash = matching(
     r"\$(?:(?:y|gy|7|5)\$[\w./$=]+\$[\w./]{43}|6\$[^:\s]+\$[\w./]{86}|2[aby]\$\d\d\$[\w./]{53})",
     "a complete password hash from mkpasswd or `openssl passwd -6`",
@@ -118,8 +109,7 @@ def cidr(text: str) -> str:
     parsed = ipaddress.ip_interface(f"{host}/{prefix}")
     if parsed.ip.is_link_local:
         raise ValueError("A node cannot use a link-local address.")
-    if parsed.version == 4 and int(prefix) < 31 and parsed.ip in (parsed.network[0], parsed.network[-1]):
-        raise ValueError("This is the subnet's network or broadcast address.")
+    _refuse_reserved(parsed.ip, parsed.network)
     return str(parsed)
 
 
@@ -128,6 +118,14 @@ def gateway_of(own_cidr: str) -> Check:
         own, gateway = ipaddress.ip_interface(own_cidr), ipaddress.ip_address(address(text))
         if gateway.version != own.version or gateway == own.ip:
             raise ValueError(f"The gateway must be another host's IPv{own.version} address.")
+        _refuse_reserved(gateway, own.network)
         return str(gateway)
 
     return check
+
+
+def _refuse_reserved(
+    host: ipaddress.IPv4Address | ipaddress.IPv6Address, subnet: ipaddress.IPv4Network | ipaddress.IPv6Network
+) -> None:
+    if subnet.version == 4 and subnet.prefixlen < 31 and host in (subnet[0], subnet[-1]):
+        raise ValueError("This is the subnet's network or broadcast address.")

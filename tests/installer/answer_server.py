@@ -12,7 +12,8 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 class Handler(BaseHTTPRequestHandler):
     def do_POST(self):
         self.server.requests.append(json.loads(self.rfile.read(int(self.headers["Content-Length"]))))
-        self.send_response(302 if self.path.startswith("/moved") else 200)
+        is_denied = self.headers["Authorization"] != self.server.authorization
+        self.send_response(401 if is_denied else 302 if self.path.startswith("/moved") else 200)
         self.send_header("Content-Length", len(self.server.answer) + self.path.startswith("/truncated"))
         self.end_headers()
         self.wfile.write(self.server.answer)
@@ -31,6 +32,7 @@ def answer_server(folder, address, answer):
     with HTTPServer((address, 0), Handler) as server:
         server.socket = context.wrap_socket(server.socket, server_side=True)
         server.answer, server.requests, server.certificate = answer, [], certificate
+        server.authorization = None
         server.url = f"https://{address}:{server.server_port}"
         server.fingerprint = hashlib.sha256(ssl.PEM_cert_to_DER_cert(certificate.read_text())).digest().hex(":")
         thread = threading.Thread(target=server.serve_forever, args=(0.02,))

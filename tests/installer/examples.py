@@ -23,6 +23,7 @@ disk-list = ["sda"]
 NOW_S = 1_800_000_000
 OLD, NEWER = "kQ3xOd-5Zc1-Vb0e-Tn7w-Hy2m-Lp9a-Rs4uJf", "7d1c02aa-93be-41f0-8c55-6e0b7a3d9f12"
 LEASE = Lease(Addressing("192.0.2.100/24", "192.0.2.1", ("192.0.2.2",)), "leased", "example.net")
+BMC_LEASE = Lease(Addressing("16.1.15.2/30"))
 
 
 def disk(name, *regions, gib=480, **options):
@@ -36,6 +37,10 @@ def installed(name, state="quire-system", *more, uuid=OLD):
 
 def nic(name="eno1", carrier=True, lease=LEASE):
     return Nic(name, f"02:00:00:00:00:0{name[-1]}", carrier, {"ID_NET_NAME": name}, lease)
+
+
+def usb_nic(lease=BMC_LEASE):
+    return Nic("enx0a94ef000009", "0a:94:ef:00:00:09", True, {"ID_NET_NAME": "enx0a94ef000009", "ID_BUS": "usb"}, lease)
 
 
 def machine(*disks, nics=None):

@@ -1,5 +1,8 @@
 """validate-answer accepts files as editors save them, and names the key of each mistake."""
 
+import json
+import tomllib
+
 import pytest
 
 from installer import answer
@@ -22,7 +25,38 @@ def added(section, line):
     return ANSWER.replace(f"[{section}]", f"[{section}]\n{line}")
 
 
+def as_json(**sections):
+    return json.dumps({name: table | sections.get(name, {}) for name, table in tomllib.loads(ANSWER).items()})
+
+
+def test_json_from_an_answer_server_has_the_same_meaning():
+    """Proxmox VE's types write null and empty collections for the settings that are not set."""
+    unset = {"global": {"root-ssh-keys": [], "root-password-hashed": None}, "disk-setup": {"filter": {}, "zfs": None}}
+    assert answer.parse(as_json(**unset).encode()) == answer.parse(ANSWER.encode())
+    by_filter = {"global": {"fqdn": {"domain": None}}, "disk-setup": {"disk-list": [], "filter": {"ID_SERIAL": "S1"}}}
+    parsed = answer.parse(as_json(**by_filter).encode())
+    assert (parsed.fqdn, parsed.disks.filter) == ("", {"ID_SERIAL": ("S1",)})
+
+
+def test_empty_lines_and_comments_among_the_ssh_keys_are_skipped():
+    one, other = "ssh-ed25519 AAAAC3Nz one", "ssh-rsa\tAAAAB3Nz"
+    keys = json.dumps(["", f"# Operations\n{one}\r\n\n{other}\n"])
+    assert answer.parse(added("global", f"root-ssh-keys = {keys}").encode()).ssh_keys == (one, other)
+
+
+@pytest.mark.parametrize(("cidr", "gateway"), [("192.0.2.1/31", "192.0.2.0"), ("192.0.2.11/23", "192.0.2.255")])
+def test_a_gateway_may_end_in_0_or_255(cidr, gateway):
+    text = ANSWER.replace('"192.0.2.1"', f'"{gateway}"').replace("192.0.2.11/24", cidr)
+    assert answer.parse(text.encode()).network.static.gateway == gateway
+
+
 MISTAKES = {
+    "network.gateway: This is the subnet's network": ANSWER.replace('"192.0.2.1"', '"192.0.2.0"'),
+    "network.gateway: This is the subnet's network or broadcast": ANSWER.replace('"192.0.2.1"', '"192.0.2.255"'),
+    "answer.toml: Invalid JSON": as_json()[:-1],
+    "answer.toml: Invalid JSON. Each key": as_json().replace('"disk-list"', '"disk-list": ["sdb"], "disk-list"'),
+    "answer.toml: Invalid JSON. Each key may": as_json(**{"global": {"root-ssh-keys": ["ssh-rsa AAAAB \ud800"]}}),
+    "disk-setup.disk-list: Set either": ANSWER + 'filter.ID_SERIAL = "S1"',
     "global.timezon: This key is unknown or not supported. Did you mean timezone?": added("global", 'timezon = "UTC"'),
     "global.timezone: Expected a time zone": added("global", 'timezone = "../../etc/passwd"'),
     "global.root-password: Set either": added("global", 'root-password-hashed = "x"'),

@@ -25,3 +25,13 @@ def test_reboot_on_error_repeats_neither_a_complete_installation_nor_a_write(mon
     monkeypatch.setattr(live, "READING_S", 0)
     console = Mock(read=lambda prompt: "poweroff")
     assert live._attempt(console, (), interactive=False) == ("reboot" if reboots else "poweroff")
+
+
+def test_the_reason_for_a_stop_is_on_the_screen_however_many_disks_there_are(monkeypatch):
+    disks = [disk(f"nvme{number}n1") for number in range(30)]
+    monkeypatch.setattr(sources, "configured", Mock())
+    monkeypatch.setattr(live.Installation, "run", lambda installation, interactive: plan(ANSWER, *disks))
+    shown = []
+    live._attempt(Mock(read=lambda prompt: "poweroff", show=shown.append, heading=shown.append), (), interactive=False)
+    lines = "\n".join(shown).splitlines()
+    assert "This matches no disk" in str(lines[-10:]) and "S-nvme0n1" in str(lines)

@@ -1,6 +1,7 @@
 """The planner refuses every choice that could destroy data, and writes the settings that the answers contain."""
 
 import re
+from dataclasses import replace
 
 import pytest
 
@@ -8,8 +9,8 @@ from cluster.errors import InvalidInput
 from cluster.first_boot import section
 from installer import layout, planner
 from installer.disk_choice import INCOMPLETE
-from installer.model import Region
-from tests.installer.examples import ANSWER, NEWER, OLD, PASSWORD, disk, files, installed, nic, plan
+from installer.model import Addressing, Region
+from tests.installer.examples import ANSWER, LEASE, NEWER, OLD, PASSWORD, disk, files, installed, nic, plan, usb_nic
 
 OVERWRITE, REINSTALL = ANSWER + "overwrite = true\n", ANSWER + f'overwrite-uuid = "{OLD}"\n'
 BOTH = REINSTALL + "overwrite = true\n"
@@ -27,7 +28,10 @@ def filtered(lines):
         ("matches no disk", [disk("sdb")]),
         ("SAN LUN", [disk("sda", remote=True)]),
         ("SAN LUN", [disk(name, udev={"ID_WWN": "0x6001"}) for name in ("sda", "sdb")]),
-        ("holds a Ceph OSD", [disk("sda", Region(("LVM2_member",), group="ceph-1f0e"))]),
+        (
+            "holds a Ceph OSD",
+            [disk("sda", Region(("LVM2_member",), group="ceph-block-dbs-1f0e4c1a-52b7-4d3c-9d41-0123456789ab"))],
+        ),
         ("holds a VMFS", [disk("sda", Region(("VMFS_volume_member",)))]),
         ("smaller than 12 GiB", [disk("sda", gib=8)]),
         ("BIOS cannot boot", [disk("sda", sector_bytes=4096)]),
@@ -119,6 +123,43 @@ def test_the_interface_of_a_static_address_is_never_guessed():
     assert plan(ANSWER, nics=(nic(carrier=False), nic("eno2"))).host.port == "eno2"
     with pytest.raises(InvalidInput, match="network.filter: Several"):
         plan(ANSWER, nics=(nic(), nic("eno2")))
+
+
+def with_nic_filter(text, pattern):
+    return text.replace("[network]", f'[network]\nfilter.ID_NET_NAME = "{pattern}"')
+
+
+@pytest.mark.parametrize("text", [ANSWER, DHCP, with_nic_filter(ANSWER, "en*")], ids=["static", "dhcp", "wide filter"])
+def test_a_usb_interface_does_not_stand_in_for_a_nic_that_is_down(text):
+    with pytest.raises(InvalidInput, match="network.filter: Only the USB interface enx0a94ef000009"):
+        plan(text, nics=(nic(carrier=False, lease=None), usb_nic()))
+
+
+@pytest.mark.parametrize("bmc", [usb_nic(), usb_nic(LEASE)], ids=["no router", "router"])
+def test_a_lease_without_a_router_is_preferred_to_that_of_a_usb_interface(bmc):
+    isolated = replace(LEASE, addressing=Addressing("192.0.2.100/24"))
+    assert plan(DHCP, nics=(bmc, nic(lease=isolated))).host.port == "eno1"
+
+
+@pytest.mark.parametrize("text", [ANSWER, DHCP], ids=["static", "dhcp"])
+def test_a_usb_interface_is_used_if_it_is_selected_or_the_only_one(text):
+    adapter = usb_nic(LEASE)
+    assert plan(text, nics=(adapter,)).host.nic == adapter
+    selected = plan(with_nic_filter(text, adapter.name), nics=(nic(), adapter))
+    assert selected.host.nic == adapter and "is a USB interface" in planner.summary(selected)
+
+
+def test_the_domain_of_the_answer_file_is_a_fallback_and_is_not_ignored_silently():
+    text = DHCP.replace('fqdn = "alpha.example.com"', 'fqdn.source = "from-dhcp"\nfqdn.domain = "custom.local"')
+    for domain, fqdn, warns in ("example.net", "leased.example.net", True), ("", "leased.custom.local", False):
+        planned = plan(text, nics=(nic(lease=replace(LEASE, domain=domain)),))
+        assert planned.host.fqdn == fqdn and ("fqdn.domain has no effect" in planner.summary(planned)) == warns
+
+
+def test_hdsize_is_limited_to_the_disk():
+    limited = plan(ANSWER + "lvm.hdsize = 230", disk("sda", gib=223))
+    assert limited.system.layout == plan(ANSWER, disk("sda", gib=223)).system.layout
+    assert "hdsize is larger than the disk" in planner.summary(limited)
 
 
 def test_two_installations_share_no_identity(tmp_path):

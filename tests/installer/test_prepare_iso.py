@@ -30,6 +30,13 @@ def test_the_copy_holds_the_answers_and_is_private(capsys):
     assert "already been prepared" in capsys.readouterr().err
 
 
+def test_the_copy_holds_the_token_of_the_answer_server():
+    assert main(["prepare-iso", "quire.iso", "--fetch-from", "http", "--answer-auth-token", "site:s3cret"]) == 0
+    run("xorriso", "-osirrox", "on", "-indev", "quire-auto-from-http.iso", "-extract", "/quire", "medium")
+    source = sources.configured(Path("medium"))
+    assert source.token.reveal() == "site:s3cret" and "s3cret" not in repr(source)
+
+
 @pytest.mark.parametrize(
     ("arguments", "reason"),
     [
@@ -38,6 +45,8 @@ def test_the_copy_holds_the_answers_and_is_private(capsys):
         ("quire.iso --fetch-from iso --answer-file missing", "missing: No such file"),
         ("quire.iso --fetch-from http --url http://127.0.0.1/", "https://"),
         ("quire.iso --fetch-from http --cert-fingerprint AB:CD", "SHA-256"),
+        ("quire.iso --fetch-from partition --answer-auth-token a:b", "need --fetch-from http"),
+        ("quire.iso --fetch-from http --answer-auth-token ä", "printable ASCII"),
         ("quire.iso --fetch-from http --on-first-boot empty", "#! line"),
         ("quire.iso --fetch-from http --output quire.iso", "already exists"),
         ("answer.toml --fetch-from http", "not a Quire installer image"),

@@ -46,4 +46,5 @@ def test_the_file_is_planned_or_refused(file):
         return
     host = plan(file.read_text(), nics=nics).host
     assert host.port == ("mgmt" if "pinning" in name else "enp129s0f1np1" if name == "specific_nic" else "eno1")
+    # Proxmox VE would prefer the file's domain to the lease's; see "Differences from Proxmox VE".
     assert (host.fqdn == "leased.example.net") == ("from_dhcp" in name)
