@@ -36,16 +36,12 @@ class Server(Node):
         return disk
 
     def answer_file(self, sections):
-        return self.with_ssh_key(
-            f'[global]\nfqdn = "{self.name}.example.com"\nroot-password = "{PASSWORD}"\n'
-            f'timezone = "Europe/Vienna"\nkeyboard = "de"\nmailto = "admin@example.com"\n{sections}'
-        )
-
-    def with_ssh_key(self, answers):
         """Writes answer.toml, with the key through which the test inspects the server."""
         key = (self.folder / "key.pub").read_text().strip()
-        file = self.folder / "answer.toml"
-        file.write_text(answers.replace("[global]\n", f'[global]\nroot-ssh-keys = ["{key}"]\n'))
+        (file := self.folder / "answer.toml").write_text(
+            f'[global]\nfqdn = "{self.name}.example.com"\nroot-password = "{PASSWORD}"\nroot-ssh-keys = ["{key}"]\n'
+            f'timezone = "Europe/Vienna"\nkeyboard = "de"\nmailto = "admin@example.com"\n{sections}'
+        )
         return file
 
     def prepared(self, image, *options):

@@ -7,13 +7,15 @@ from pathlib import Path
 
 import pytest
 
+from cluster import compiled
 from demo.visitor import ROOT
 from installer.actions import MEDIUM
 from lab import guest
 from lab.debian_hosts import dhcp, qemu, switch
 from lab.debian_hosts.cache import HOSTS
 from lab.debian_hosts.host import PASSWORD
-from tests.hosts import package
+from tests.hosts import image_files, package
+from tests.hosts.health import assert_only_warnings
 from tests.hosts.lab import NUMBERS, wait_until_online
 from tests.hosts.node import wait_for
 from tests.hosts.server import Server
@@ -25,6 +27,9 @@ FOR_EMULATION = (
     " systemd.default_timeout_start_sec=900 systemd.default_device_timeout_sec=900 udev.event_timeout=900"
 )
 IDENTITIES = "/etc/machine-id /etc/ssh/ssh_host_*_key.pub /etc/iscsi/initiatorname.iscsi /etc/nvme/host*"
+UNSYNCHRONIZED = {"time-source": "although systemd-timesyncd is running"}  # the lab has no time server
+FIRMWARE = "usr/lib/firmware"
+E810_FIRMWARE = f"{FIRMWARE}/intel/ice/ddp/ice.pkg"
 MIRROR = """
 [network]
 source = "from-dhcp"
@@ -73,8 +78,12 @@ def written_answers(server):
 
 
 def generated_answers(member, server, **settings):
+    """The test's key for the new server reaches it from the member."""
+    member.run("tee", "--append", "/root/.ssh/authorized_keys", stdin=(server.folder / "key.pub").read_bytes())
+    settings |= {"copy-ssh-keys": 1, "copy-keyboard": 1}
     created = member.api.post("/cluster/config/answer-file", name=server.name, password=PASSWORD, **settings)
-    return server.with_ssh_key(created["content"])
+    (file := server.folder / "answer.toml").write_text(created["content"])
+    return file
 
 
 def install(server, image, disks, answers):
@@ -113,11 +122,23 @@ def wait_for_storage(server, name):
     wait_for(f"{name} is active", lambda: server.api.get(f"/nodes/{server.name}/storage/{name}/status")["active"])
 
 
-def assert_healthy(server):
+def host_checks(server):
+    """libvirt probes QEMU for a long time after a boot, and a busy node may miss the deadline of the checks."""
+
+    def response():
+        checks = server.api.get(f"/nodes/{server.name}/checks")
+        return any((each["code"], each["severity"]) == ("libvirt", "ok") for each in checks) and checks
+
+    return wait_for("libvirt responds to the host checks", response)
+
+
+def assert_healthy(server, **warnings):
     assert server.wait_until_booted() == "running", server.failed_units()
     assert ("SecureBoot enabled" in server.run("mokutil", "--sb-state", check=False)) == server.secure_boot
-    checks = server.api.get(f"/nodes/{server.name}/checks")
-    assert [each for each in checks if each["severity"] == "error"] == []
+    assert_only_warnings(host_checks(server), UNSYNCHRONIZED | warnings)
+    daemon = server.run("systemctl", "show", "--property=MainPID", "--value", "quire-node.service").strip()
+    assert compiled.LIBRARY in server.run("cat", f"/proc/{daemon}/maps")
+    assert 'XKBLAYOUT="de"' in server.run("cat", "/etc/default/keyboard")
     server.run("test", "!", "-e", "/etc/quire/first-boot.json")
     assert "lxcbr0" not in server.run("ls", "/sys/class/net")
     assert server.shell("find /var/lib/quire -path '*/not-restored/*' -type f") == ""
@@ -143,6 +164,13 @@ def identities(server):
 
 def recorded(member, name):
     return json.loads(member.run("cat", f"/etc/pve/nodes/{name}/host-settings.json"))
+
+
+def test_the_image_has_the_firmware_and_the_modules_that_servers_need(image):
+    system, initramfs = image_files.listed(image)
+    assert {E810_FIRMWARE, f"{FIRMWARE}/amdgpu", f"{FIRMWARE}/i915", f"{FIRMWARE}/netronome"} - system == set()
+    assert {E810_FIRMWARE} - initramfs == set()  # the driver is loaded there, and would stay in its safe mode
+    assert "efivarfs.ko" in {Path(each).name.removesuffix(".xz") for each in initramfs}
 
 
 def test_two_empty_servers_form_a_cluster_and_one_is_reinstalled(image, new_server):
@@ -243,7 +271,8 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
     ):
         leases.assign(server.mac, server.address)
         options = ["--url", web.url, "--cert-fingerprint", web.fingerprint, "--on-first-boot", hook]
-        prepared = server.prepared(image, "--fetch-from", "http", *options)
+        web.authorization = "Bearer site:secret"
+        prepared = server.prepared(image, "--fetch-from", "http", "--answer-auth-token", "site:secret", *options)
         server.boot(disks, cdrom=prepared)
         assert "becomes static" in server.expect("Copying the system")
         assert web.requests[0]["network_interfaces"][0]["mac"] == server.mac
@@ -259,7 +288,7 @@ def test_an_interrupted_installation_is_repeated_but_a_complete_one_is_kept(imag
         assert package.run("cksum", *disks) == before and data.read_bytes() == untouched
     for disk in reversed(mirror):
         first_boot(server, [disk], discard_writes=True)
-        assert_healthy(server)
+        assert_healthy(server, raid="is degraded, with 1 of 2 disks")
         assert server.shell("ls /sys/class/net/vmbr0/brif; cat /root/hook").split() == ["nic0", "ran"]
         assert recorded(server, "beta")["disks"]["system_uuid"] in refusal
         assert server.api.get("/access/users/root@pam")["email"] == "admin@example.com"
