@@ -113,6 +113,13 @@ def is_dns_server(address: str) -> bool:
     return not (parsed.is_loopback or parsed.is_unspecified or parsed.is_multicast)
 
 
+def configured_keyboard(text: str) -> str:
+    """The first layout of /etc/default/keyboard, in XKB's notation."""
+    settings = dict(re.findall(r"""(?m)^[ \t]*XKB(LAYOUT|VARIANT)=["']?([\w-]{0,40})""", text, re.ASCII))
+    layout, variant = settings.get("LAYOUT", ""), settings.get("VARIANT", "")
+    return f"{layout}({variant})" if layout and variant else layout
+
+
 def is_mirrored(disks: Sequence[BlockDevice]) -> bool:
     return any(each["type"] == "raid1" and _holds_root(each) for disk in disks for each in _stack(disk))
 

@@ -42,13 +42,6 @@ def copied_keys(text: str) -> tuple[list[str], list[str]]:
     return keys, [skipped] if keys != lines else []
 
 
-def configured_keyboard(text: str) -> str:
-    """The first layout of /etc/default/keyboard, in XKB's notation."""
-    settings = dict(re.findall(r"""(?m)^[ \t]*XKB(LAYOUT|VARIANT)=["']?([\w-]{0,40})""", text, re.ASCII))
-    layout, variant = settings.get("LAYOUT", ""), settings.get("VARIANT", "")
-    return f"{layout}({variant})" if layout and variant else layout
-
-
 def copied_keyboard(configured: str) -> tuple[str, list[str]]:
     """The name in the answer file, and the warnings."""
     if not configured:

@@ -85,8 +85,8 @@ def _fields(name: str, defaults: Defaults) -> Iterator[Field]:
         hint=_("Serial number or device name, like sda. Enter two for a mirror."),
     )
     yield Field("password", _("Root password"), "password", required=True, autocomplete="new-password")
-    yield Field("copy-ssh-keys", _("Copy root's SSH keys"), "check", layout=INLINE)
-    yield Field("copy-keyboard", _("Copy keyboard layout"), "check", layout=INLINE)
+    yield Field("copy-ssh-keys", _("Copy root's SSH keys"), "check")
+    yield Field("copy-keyboard", _("Copy keyboard layout"), "check")
     if name and not defaults["writable"]:
         hint = _("Restores quorum by retiring the node now. It must be powered off.")
         yield Field("gone", _("Declare the old installation permanently lost"), "check", hint=hint)

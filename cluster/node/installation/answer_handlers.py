@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import asyncio
 from dataclasses import dataclass, replace
+from typing import TYPE_CHECKING
 
 import msgspec
 
@@ -11,7 +12,7 @@ from cluster.control import installation_requests as requests
 from cluster.control.membership_requests import JoinInfo, JoinInformation, RetireNode
 from cluster.corosync import names
 from cluster.errors import Conflict, NoQuorum, NotFound
-from cluster.first_boot import answer_file, custom, identity, member_uplink, record
+from cluster.first_boot import custom, identity, record
 from cluster.first_boot.answer_network import located
 from cluster.first_boot.record import HostRecord
 from cluster.health.releases import BINDS_TOKENS
@@ -36,6 +37,9 @@ from cluster.node.store.local_store import LocalStore
 from cluster.node.store.operations import writes
 from cluster.secret import Secret
 
+if TYPE_CHECKING:
+    from cluster.first_boot.answer_file import Draft
+
 PASSWORD_MIN = 8
 
 
@@ -49,6 +53,8 @@ class AnswerFileHandlers:
 
     @handles(requests.AnswerDefaults, require.root)
     async def defaults(self, request: requests.AnswerDefaults) -> requests.Defaults:
+        from cluster.first_boot import member_uplink  # rarely used, so not at the start
+
         def subnet(address: str) -> str:
             return str(found.network) if (found := located(member, address)[0]) else ""
 
@@ -69,6 +75,8 @@ class AnswerFileHandlers:
 
     @handles(requests.CreateAnswerFile, require.root)
     async def create(self, request: requests.CreateAnswerFile) -> requests.AnswerFile:
+        from cluster.first_boot import answer_file  # rarely used, so not at the start
+
         name = names.node_name(request.name, "name")
         replaces = await self._installation_to_replace(name, request.reinstall)
         if older := ", ".join(await self.host.members_before(BINDS_TOKENS)):
@@ -147,7 +155,7 @@ class AnswerFileHandlers:
         return self.store.tree.read(path) or self.store.tree.read(f"{ASIDE}/{path}")
 
 
-def _with_custom(draft: answer_file.Draft, settings: custom.CustomSettings) -> answer_file.Draft:
+def _with_custom(draft: Draft, settings: custom.CustomSettings) -> Draft:
     warning = Message(
         "Custom settings in these files must be restored manually, from copies on the new installation: {paths}.",
         paths=", ".join(each.path for each in settings.files),

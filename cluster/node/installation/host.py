@@ -12,7 +12,7 @@ from pathlib import Path
 
 from msgspec.structs import replace
 
-from cluster.first_boot import custom, identity, record, root_login
+from cluster.first_boot import custom, identity, record
 from cluster.first_boot.record import BlockDevice, Disks, HostRecord
 from cluster.first_boot.section import Mount
 from cluster.host_disks import commands, facts, pools
@@ -42,10 +42,10 @@ class InstalledHost:
         return clock.synchronised() is not False
 
     def keyboard(self) -> str:
-        return root_login.configured_keyboard(text_of(self._root / "etc/default/keyboard"))
+        return record.configured_keyboard(text_of(self._root / "etc/default/keyboard"))
 
     def authorized_keys(self) -> str:
-        return text_of(self._root / root_login.KEYS_PATH.lstrip("/"))
+        return text_of(self._root / "root/.ssh/authorized_keys")
 
     def upstream_dns(self) -> list[str]:
         """The servers behind systemd-resolved's local stub."""
