@@ -172,6 +172,7 @@ def test_the_installers_planner_is_pure() -> None:
         "cluster.formats.text",
         "cluster.first_boot.section",
         "cluster.first_boot.identity",
+        "cluster.first_boot.root_login",
     )
     shared += ("cluster.first_boot.network", "cluster.network.host.topology", "cluster.corosync.names")
 

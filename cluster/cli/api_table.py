@@ -366,7 +366,7 @@ ENDPOINTS = {
     "POST /cluster/config/tokens/open": ("Get the cluster's join information, authenticated by a join token.", "token cluster time:integer"),
     "POST /cluster/config/tokens/nodes/{node}": ("Add a node to the cluster, authenticated by a join token.", "link#8 node nodeid:integer votes:integer force:boolean new_node_ip apiversion:integer token cluster time:integer"),
     "POST /cluster/config/tokens/nodes/{node}/retire": ("Retire a dead node, authenticated by the join token of its reinstallation.", "link#8 node address dry_run:boolean token cluster time:integer"),
-    "POST /cluster/config/answer-file": ("Create an answer file with a join token, which installs a new node or reinstalls a dead one.", "name password reinstall:boolean gone:boolean cidr gateway nic domain dns disks filesystem=ext4|xfs overwrite:boolean hours:integer link#8"),
+    "POST /cluster/config/answer-file": ("Create an answer file with a join token, which installs a new node or reinstalls a dead one.", "name password reinstall:boolean gone:boolean cidr gateway nic plain-network:boolean domain dns disks filesystem=ext4|xfs overwrite:boolean copy-ssh-keys:boolean copy-keyboard:boolean hours:integer link#8"),
     "GET /cluster/config/links/history": ("Get the latency history of a link between two nodes.", "node peer link:integer timeframe=day|hour"),
     "PUT /cluster/config/links": ("Update the links of the running cluster, pending confirmation.", "link#8 confirm-s:integer at-once:boolean"),
     "POST /cluster/config/links/repair": ("Change link addresses on this node while it has no quorum.", "link#8"),
