@@ -7,7 +7,7 @@ from dataclasses import dataclass, field
 
 from cluster.errors import InvalidInput
 from cluster.formats import sections
-from cluster.guests.machine_type import WINDOWS
+from cluster.guests.machine_type import WINDOWS, is_at_least
 from cluster.guests.numa import NumaNode, describe_numa
 from cluster.guests.properties import Properties, is_true, parse_properties
 from cluster.guests.values import Warn, optional, whole
@@ -27,6 +27,8 @@ MODELS = {
 }
 # Removed in QEMU 7.1.
 _REPLACED_MODELS = {"Icelake-Client": "Icelake-Server", "Icelake-Client-noTSX": "Icelake-Server-noTSX"}
+# These models have MPX only on machine types before 4.0. Intel's CPUs lack it since Ice Lake.
+_ONCE_WITH_MPX = ("Skylake-", "Cascadelake-", "Icelake-")
 # QEMU accepts dashes, underscores and some aliases in a flag; libvirt knows one spelling, by default with dashes.
 _SPELLINGS = {
     "sse3": "pni",
@@ -160,6 +162,8 @@ def _default_flags(model: str, values: Mapping[str, str], hidden: bool) -> dict[
         flags["kvm-pv-unhalt"] = True
     if model == "qemu64":  # libvirt's definition includes AMD's svm, which rules out every Intel host
         flags["svm"] = False
+    if model.startswith(_ONCE_WITH_MPX) and is_at_least(values, "", (4, 0)):
+        flags["mpx"] = False  # libvirt 9 would require it of the host, although the guest does not get it
     if model == "kvm64":
         flags["lahf_lm"] = True  # 64-bit Windows 8.1 and later do not boot without it
     if values.get("ostype") == "solaris":

@@ -42,7 +42,7 @@ def at_next_start(config: GuestConfig, models: Mapping[str, Properties]) -> Requ
     if config.kind is not Kind.MACHINE or is_true(config.main.get("template")):
         return None
     settings = changes.next_start(config).main
-    values: dict[str, str] = {key: settings[key] for key in ("cpu", "kvm", "ostype") if key in settings}
+    values: dict[str, str] = {key: settings[key] for key in ("cpu", "kvm", "machine", "ostype") if key in settings}
     cpu = describe_cpu(values, 0, models, HostCpu(ANY_VENDOR), lambda warning: None, has_gpu=False)
     if cpu.model in (HOST, "max") or cpu.model.startswith(CUSTOM):
         return None

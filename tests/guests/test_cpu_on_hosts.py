@@ -15,6 +15,7 @@ import pytest
 from cluster.guests.config import parse
 from cluster.guests.domain import domain_xml
 from cluster.guests.machine import Node, describe
+from cluster.guests.required_cpu import at_next_start
 from cluster.guests.source import Source
 from cluster.hypervisor.library import LIBRARY
 
@@ -77,6 +78,24 @@ def test_a_host_runs_exactly_the_models_up_to_its_generation(model, vendor, newe
 @pytest.mark.parametrize(("model", "vendor"), [("Skylake-Server", "Intel"), ("EPYC-Milan", "AMD")])
 def test_flags_may_repeat_or_override_features_of_the_model(cpu, model, vendor):
     assert refusal(host(model, vendor), cpu) == ""
+
+
+@pytest.mark.parametrize("model", ["Skylake-Client", "Skylake-Server-IBRS", "Cascadelake-Server", "Icelake-Client"])
+def test_intel_models_start_on_a_host_without_mpx(model):
+    features = ET.parse("/usr/share/libvirt/cpu_map/x86_Icelake-Server.xml").iterfind("model/feature")
+    listed = "".join(f"<feature name='{each.get('name')}'/>" for each in features if each.get("name") != "mpx")
+    modern = host("486", "Intel").replace("</cpu>", f"{listed}</cpu>")
+    assert refusal(modern, model) == ""
+    assert "mpx" in refusal(modern, f"{model},flags=+mpx")
+
+
+def test_a_machine_type_on_which_the_model_has_mpx_keeps_it():
+    def features(machine):
+        config = parse(f"cpu: Skylake-Server\nmachine: {machine}\n".encode())
+        assert at_next_start(config, {}).features == describe(config, 100, Node(Source, has_kvm=True)).cpu.features
+        return at_next_start(config, {}).features
+
+    assert [features(each) for each in ("pc-q35-3.1", "pc-q35-4.0", "q35")] == [{}, {"mpx": False}, {"mpx": False}]
 
 
 def test_a_flag_that_the_host_lacks_is_refused_by_name():
