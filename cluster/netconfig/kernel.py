@@ -36,12 +36,15 @@ Link = Mapping[str, Any]  # an entry of `ip -json -details address`
 
 @dataclass(frozen=True)
 class State:
-    """The output of ip(8) and bridge(8). `routes` has all tables, by `inet` and `inet6`."""
+    """The output of ip(8) and bridge(8). `routes` has all tables, by `inet` and `inet6`.
+
+    `transient` are the NICs whose MAC address does not last: virtual functions, and those with a random one."""
 
     links: Mapping[str, Link]
     routes: Mapping[str, list[dict[str, Any]]]
     port_vlans: Iterable[Mapping[str, Any]] = ()
     wireless: frozenset[str] = frozenset()
+    transient: frozenset[str] = frozenset()
 
     def addresses(self, name: str, family: str = "") -> list[Mapping[str, Any]]:
         """Without link-local ones."""
@@ -64,7 +67,16 @@ async def state() -> State:
     routes = {family: await iproute.ip(flag, "route", "show", "table", "all") for family, flag in FAMILIES.items()}
     filters = any(details(link).get("vlan_filtering") for link in links.values() if not is_guest_interface(link))
     wireless = frozenset(name for name in links if (SYSFS_NET / name / "phy80211").exists())
-    return State(links, routes, await iproute.port_vlans() if filters else (), wireless)
+    transient = frozenset(name for name, link in links.items() if "parentbus" in link and is_transient(name))
+    return State(links, routes, await iproute.port_vlans() if filters else (), wireless, transient)
+
+
+def is_transient(name: str) -> bool:
+    try:
+        is_random = (SYSFS_NET / name / "addr_assign_type").read_text().strip() == "1"
+    except OSError:  # it has just been removed
+        return True
+    return is_random or (SYSFS_NET / name / "device/physfn").exists()
 
 
 async def read() -> dict[str, Interface]:

@@ -1,12 +1,12 @@
 """Reading the kernel's state, and the commands that change it. test_boots.py runs such commands."""
 
-from cluster.netconfig import kernel, nic_names
+from cluster.netconfig import kernel
 from cluster.netconfig.declarative import live
 from cluster.netconfig.direct import commands, target
 from cluster.netconfig.network_manager import guest_ports
 from cluster.network.host.model import Addressing, Interface
-from tests.netconfig.states import STACK, UPLINK, link, state
-from tests.network.host.hosts import BRIDGE, MAC1, MAC2, edited
+from tests.netconfig.states import STACK, UPLINK, link
+from tests.network.host.hosts import BRIDGE, MAC2, edited
 
 
 def test_the_layout_leaves_out_guests_and_tells_leases_from_settings():
@@ -98,11 +98,3 @@ def test_the_changes_that_networkd_and_networkmanager_leave_to_quire():
         assert [
             each for step in (live.removals, live.link_settings, live.vlan_settings) for each in step(change, STACK)
         ] == expected
-
-
-def test_a_name_is_tied_only_to_a_unique_permanent_mac_address():
-    nics = [link("eno1", parentbus="pci", permaddr=MAC1, address=MAC2)]
-    nics += [link(name, parentbus="pci", address=MAC2) for name in ("eno2", "eno3")]
-    change = edited(kernel.layout(state(*nics)), "create b type=bond slaves=eno1,eno2")
-    (content,) = nic_names.files(change, state(*nics)).values()
-    assert {f"PermanentMACAddress={MAC1}", "Name=eno1"} <= {*content.decode().split()}

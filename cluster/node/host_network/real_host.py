@@ -15,7 +15,7 @@ from cluster.deadline import time_limit
 from cluster.errors import InvalidInput, QuireError, TaskFailed
 from cluster.message import Message
 from cluster.model import ClusterState
-from cluster.netconfig import iproute, kernel, managers, nic_names, routing, topology
+from cluster.netconfig import iproute, kernel, managers, routing, topology
 from cluster.netconfig.direct.manager import Direct
 from cluster.netconfig.trial import checks, files, steps
 from cluster.netconfig.trial.journal import Edit, Journal
@@ -24,6 +24,7 @@ from cluster.netconfig.trial.transaction import Transaction
 from cluster.network.host.model import Change, Interface
 from cluster.node.guest_networks import iptables
 from cluster.node.host_network.conversion import Conversion
+from cluster.node.host_network.nic_pins import NicPins
 from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
@@ -37,7 +38,7 @@ class RealHost(NodeService):
         self, state_dir: Path, tasks: TaskRunner, cluster: Callable[[], ClusterState | None], port: int = 8006
     ) -> None:
         self._journal, self._tasks, self._cluster, self._port = Journal(state_dir), tasks, cluster, port
-        self._conversion = Conversion(self._journal)
+        self._conversion, self._pins = Conversion(self._journal), NicPins(self._journal)
         self._applying: Change | None = None
         self._confirmed = asyncio.Event()
 
@@ -50,7 +51,9 @@ class RealHost(NodeService):
                 log.error("Host network: %s", error)
 
     async def watch(self) -> None:
-        await self._conversion.watch()
+        async with asyncio.TaskGroup() as group:
+            group.create_task(self._conversion.watch())
+            group.create_task(self._pins.watch())
 
     async def manager(self) -> str:
         return (await managers.detect(await kernel.state(), self._journal.folder))[0].name
@@ -90,6 +93,7 @@ class RealHost(NodeService):
         self._applying, self._confirmed = change, asyncio.Event()
         try:
             await Transaction(self._journal, edit, task.upid, task.log).run(expected, confirmation, confirm_s)
+            self._pins.on_applied()
         finally:
             self._applying = None
             with contextlib.suppress(QuireError):  # logged at startup
@@ -103,9 +107,7 @@ class RealHost(NodeService):
         if (deleting := self._conversion.files(change)) is not None:
             return Edit(Direct.name, change, *files.planned(deleting))
         manager, _ = await managers.detect(state, self._journal.folder)
-        common = (
-            {} if isinstance(manager, Direct) else {**nic_names.files(change, state), **routing.files(change, state)}
-        )
+        common = {} if isinstance(manager, Direct) else routing.files(change, state)
         return Edit(manager.name, change, *files.planned({**common, **await manager.files(change)}))
 
     async def _check_availability(self, change: Change) -> None:
