@@ -75,10 +75,12 @@ async def test_an_unusable_device_is_reported_and_has_no_timeout(tmp_path, monke
 
 
 def test_the_ioctl_constants_match_the_kernel_header(tmp_path) -> None:
-    names = "WDIOC_GETSUPPORT, WDIOC_SETTIMEOUT, WDIOC_GETTIMEOUT, (long) WDIOF_MAGICCLOSE"
-    source = f'#include <linux/watchdog.h>\n#include <stdio.h>\nint main() {{ printf("%lu %lu %lu %lu", {names}); }}'
+    names = "WDIOC_GETSUPPORT, WDIOC_SETTIMEOUT, WDIOC_GETTIMEOUT, WDIOC_GETTIMELEFT"
+    names += ", (long) WDIOF_MAGICCLOSE, (long) WDIOF_ALARMONLY"
+    source = f'#include <linux/watchdog.h>\n#include <stdio.h>\nint main() {{ printf("{"%lu " * 6}", {names}); }}'
     subprocess.run(["gcc", "-x", "c", "-o", tmp_path / "a", "-"], input=source, text=True, check=True)
-    ours = program.GET_SUPPORT, program.SET_TIMEOUT, program.GET_TIMEOUT, program.MAGIC_CLOSE
+    ours = program.GET_SUPPORT, program.SET_TIMEOUT, program.GET_TIMEOUT, program.GET_TIME_LEFT
+    ours += program.MAGIC_CLOSE, program.ALARM_ONLY
     assert tuple(map(int, subprocess.check_output([tmp_path / "a"]).split())) == ours
     assert program.TIMEOUT_S == WATCHDOG_S
 

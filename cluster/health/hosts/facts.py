@@ -5,7 +5,9 @@ from __future__ import annotations
 from dataclasses import dataclass
 from typing import Literal
 
-WatchdogDevice = Literal["unset", "missing", "softdog", "invalid", "busy", "passive", "usable"]
+WatchdogDevice = Literal[
+    "unset", "missing", "softdog", "invalid", "busy", "passive", "unsuitable", "unproven", "usable"
+]
 
 
 @dataclass(frozen=True, slots=True)
@@ -28,12 +30,14 @@ class Kvm:
 
 @dataclass(frozen=True, slots=True)
 class Watchdog:
-    """`softdog` means that the device is missing, but HA can load that module. `passive` is an IPMI watchdog that is
-    set not to reset the host. `problem` is HA's own error message."""
+    """`softdog` means that HA has no other device. `passive` is an IPMI watchdog that is set not to reset the host,
+    `unsuitable` any other that cannot, and `unproven` one whose timer cannot be read while softdog is not available.
+    `problem` is HA's own error message."""
 
     path: str = "/dev/watchdog"
     device: WatchdogDevice = "usable"
     problem: str = ""
+    has_softdog: bool = False
 
 
 @dataclass(frozen=True, slots=True)

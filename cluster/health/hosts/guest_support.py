@@ -9,7 +9,7 @@ from cluster.formats.lvm_filter import REJECT_GUESTS
 from cluster.health.hosts.facts import FilterTable, GuestSupport, Kvm, Watchdog
 from cluster.health.hosts.findings import HostFinding, note, passed, warning
 from cluster.health.hosts.iptables import ForwardChain
-from cluster.message import Message, listed
+from cluster.message import Message, joined, listed
 
 NO_VMS = Message("VMs cannot start on this node.")
 EMULATED = Message("VMs run in software emulation, which is many times slower.")
@@ -100,11 +100,13 @@ def _kvm(name: str, kvm: Kvm) -> HostFinding:
 def _watchdog(name: str, watchdog: Watchdog) -> HostFinding:
     path = watchdog.path
     choose = Message("Set QUIRE_WATCHDOG in /etc/default/quire to a watchdog device, and restart quire-node.")
+    install = Message("Load the driver of the host's watchdog, or install a kernel that includes softdog.")
+    uses_softdog = Message("HA will use the software watchdog (softdog) on {name}.", name=name)
     if watchdog.device == "unset":
         sentence, advice = Message("No watchdog is configured on {name}.", name=name), choose
     elif watchdog.device == "missing":
         sentence = Message("The watchdog {path} does not exist on {name}.", path=path, name=name)
-        advice = Message("Load the driver of the host's watchdog, or install a kernel that includes softdog.")
+        advice = install
     elif watchdog.device == "invalid":
         sentence, advice = Message("{path} on {name} is not a watchdog device.", path=path, name=name), choose
     elif watchdog.device == "busy":
@@ -115,13 +117,25 @@ def _watchdog(name: str, watchdog: Watchdog) -> HostFinding:
     elif watchdog.device == "passive":
         sentence = Message("The IPMI watchdog on {name} would not reset the host.", name=name)
         advice = Message("Load ipmi_watchdog with action=reset.")
-    elif watchdog.problem:
-        sentence = Message("HA could not open the watchdog on {name}: {problem}", name=name, problem=watchdog.problem)
-        advice = choose
+    elif watchdog.device == "unsuitable":
+        sentence = Message("The watchdog {path} on {name} cannot reset the host.", path=path, name=name)
+        advice = install
     elif watchdog.device == "softdog":
-        return passed("watchdog", name, Message("HA will use the software watchdog (softdog) on {name}.", name=name))
+        return passed("watchdog", name, uses_softdog)
+    elif watchdog.problem:
+        sentence = Message("HA cannot use the watchdog on {name}: {problem}", name=name, problem=watchdog.problem)
+        advice = choose
+    elif watchdog.device == "unproven":
+        sentence = Message(
+            "The timer of the watchdog {path} on {name} cannot be verified, and softdog is not available.",
+            path=path,
+            name=name,
+        )
+        advice = install
     else:
         return passed("watchdog", name, Message("The watchdog {path} is available on {name}.", path=path, name=name))
+    if watchdog.has_softdog:
+        return note("watchdog", name, joined([sentence, uses_softdog]))
     return warning("watchdog", name, sentence, why=NO_FAILOVER, advice=advice)
 
 

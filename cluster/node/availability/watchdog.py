@@ -19,11 +19,12 @@ from cluster.corosync.service import SYSTEMD
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
+from cluster.node.availability.watchdog_devices import choose
 from cluster.process import aio
 
 PROGRAM = (sys.executable, "-I", "-S", str(Path(watchdog.__file__).with_name("__main__.py")))
 RESPONSE_TIMEOUT_S, START_TIMEOUT_S, POLL_S = 2.0, 10.0, 0.05
-STANDARD = "/dev/watchdog"
+SOFTDOG = ("softdog", "soft_noboot=0")
 NOT_CONFIGURED = Message("No watchdog is configured. Set QUIRE_WATCHDOG.")  # the process reports it as plain text
 ENVIRONMENT = {"PATH": "/usr/sbin:/usr/bin:/sbin:/bin"}
 PROPERTIES = (
@@ -42,6 +43,7 @@ def clock_s() -> float:
 
 class Watchdog(Protocol):
     problem: str  # why no device was usable at the last request
+    doubt: str  # why the host's own device was not relied on at the last request
 
     async def configure(self, settings: SetWatchdog) -> float:
         """Returns the device's timeout, or 0 without a device. Raises Unavailable."""
@@ -51,7 +53,8 @@ class HostWatchdog:
     """`mark` gives the command-line text that identifies a guest's process."""
 
     def __init__(self, path: Path, device: str, mark: Callable[[str], str]) -> None:
-        self._path, self._device, self._mark, self.problem = path, device, mark, ""
+        self._path, self._device, self._mark = path, device, mark
+        self.problem = self.doubt = ""
 
     async def configure(self, settings: SetWatchdog) -> float:
         marks = sorted(map(self._mark, settings.guests))
@@ -71,6 +74,7 @@ class HostWatchdog:
             raise Unavailable(f"The watchdog process is not responding: {error.strerror or 'timeout'}.") from None
         problem = response.get("problem", "")
         self.problem = NOT_CONFIGURED if problem == NOT_CONFIGURED else problem
+        self.doubt = response.get("doubt", "")
         return float(response.get("watchdog_s", 0))
 
     def _was_left_armed(self) -> bool:
@@ -85,12 +89,15 @@ class HostWatchdog:
 
     async def _start(self, sock: socket.socket) -> None:
         self._path.parent.mkdir(parents=True, exist_ok=True)
-        if self._device == STANDARD and not Path(STANDARD).exists():
-            with contextlib.suppress(Unavailable):  # the process then reports the missing device
-                await aio.run("modprobe", "softdog", timeout_s=START_TIMEOUT_S, environment=ENVIRONMENT)
+        choice = await asyncio.to_thread(choose, self._device)
+        if choice.wants_softdog and not choice.softdog:
+            with contextlib.suppress(Unavailable):  # the process then reports what is missing
+                await aio.run("modprobe", *SOFTDOG, timeout_s=START_TIMEOUT_S, environment=ENVIRONMENT)
+            choice = await asyncio.to_thread(choose, self._device)
+        devices = (choice.device, choice.softdog) if choice.softdog else (choice.path,)
         launcher = UNIT if SYSTEMD.is_dir() else ("setsid", "--fork")
         async with time_limit(START_TIMEOUT_S):
-            await aio.launch(*launcher, *PROGRAM, str(self._path), self._device, env=ENVIRONMENT, cwd="/")
+            await aio.launch(*launcher, *PROGRAM, str(self._path), *devices, env=ENVIRONMENT, cwd="/")
             while not self._try_connect(sock):  # noqa: ASYNC110 - a detached process cannot be awaited
                 await asyncio.sleep(POLL_S)
 
@@ -99,7 +106,8 @@ class SimulatedWatchdog:
     """For simulated guests, which end with the daemon."""
 
     def __init__(self, kill: Callable[[str], Awaitable[None]]) -> None:
-        self._kill, self.problem, self._settings = kill, "", SetWatchdog()
+        self._kill, self._settings = kill, SetWatchdog()
+        self.problem = self.doubt = ""
 
     async def configure(self, settings: SetWatchdog) -> float:
         self._settings = settings

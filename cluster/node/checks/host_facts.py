@@ -6,10 +6,9 @@ The watchdog device is never opened, because opening arms it. `cluster/health/` 
 from __future__ import annotations
 
 import asyncio
-import contextlib
+import errno
 import os
 import re
-import stat
 from collections.abc import Awaitable, Callable, Sequence
 from dataclasses import dataclass, replace
 from pathlib import Path
@@ -26,10 +25,10 @@ from cluster.health.hosts.facts import (
     Kvm,
     Platform,
     Watchdog,
-    WatchdogDevice,
 )
 from cluster.hypervisor.base import Abilities, Hypervisor
-from cluster.node.availability.watchdog import ENVIRONMENT, STANDARD
+from cluster.node.availability import watchdog_devices
+from cluster.node.availability.watchdog import ENVIRONMENT, SOFTDOG
 from cluster.node.availability.watchdog import Watchdog as HaWatchdog
 from cluster.node.checks.lvm import scanned_storages
 from cluster.node.checks.surveyor import time_source
@@ -88,25 +87,6 @@ class HostFiles:
             return None
         return ArcLimit(memory.total, memory.arc.minimum, memory.arc.maximum, int(configured or 0))
 
-    def watchdog(self, path: str) -> WatchdogDevice:
-        """`busy` also covers a device that Quire itself has open."""
-        if not path:
-            return "unset"
-        try:
-            device = self._path(path).resolve(strict=True)
-            mode = device.stat().st_mode
-        except (OSError, RuntimeError):
-            return "missing"
-        if stat.S_ISFIFO(mode):
-            return "usable"
-        if not stat.S_ISCHR(mode) or not device.name.startswith("watchdog"):
-            return "invalid"
-        names = {"watchdog", "watchdog0"} if device.name in ("watchdog", "watchdog0") else {device.name}
-        state = self._read(f"/sys/class/watchdog/{max(names)}/state")  # older drivers, such as IPMI's, have none
-        if not state and self._read("/sys/module/ipmi_watchdog/parameters/action") == "none":
-            return "passive"
-        return "busy" if state == "active" or {f"/dev/{each}" for each in names} & self._opened_by_init() else "usable"
-
     def filtered_bridges(self, family: str) -> tuple[str, ...]:
         """The bridges whose traffic br_netfilter passes to `family`, which is iptables or ip6tables."""
         for_all = self._read(f"/proc/sys/net/bridge/bridge-nf-call-{family}")
@@ -125,14 +105,6 @@ class HostFiles:
         legacy_tables = self._read(f"/proc/net/{family.removesuffix('tables')}_tables_names").split()
         variants = ["nft", "legacy"] if "filter" in legacy_tables else ["nft"]
         return [f"{family}-{each}" for each in variants if self._has(f"{family}-{each}-save")]
-
-    def _opened_by_init(self) -> set[str]:
-        targets = set()
-        with contextlib.suppress(OSError):
-            for each in self._path("/proc/1/fd").iterdir():
-                with contextlib.suppress(OSError):  # closed since it was listed
-                    targets.add(os.readlink(each))
-        return targets
 
     def _has(self, file: str) -> bool:
         candidates = [file] if "/" in file else [f"{folder}/{file}" for folder in ENVIRONMENT["PATH"].split(":")]
@@ -244,12 +216,21 @@ class HostCollector:
             return Abilities(problem="libvirt does not respond.")
 
     async def _watchdog(self) -> Watchdog:
-        path = self._options.watchdog
-        device = await asyncio.to_thread(self._files.watchdog, path)
+        choice = await asyncio.to_thread(watchdog_devices.choose, self._options.watchdog, self._files.root)
+        device, problem, doubt = choice.state, "", ""
         if await asyncio.to_thread(self._options.machines_dir.with_name("watchdog.sock").exists):
-            # HA has tried to open the device, and its result is more reliable than any guess.
-            problem = self._ha_watchdog.problem
-            return Watchdog(path, "usable" if device == "busy" and not problem else device, problem)
-        if device == "missing" and path == STANDARD and await _output("modprobe", "--dry-run", "softdog") is not None:
-            return Watchdog(path, "softdog")
-        return Watchdog(path, device)
+            # HA has tried to open the devices, and its result is more reliable than any guess.
+            problem, doubt = self._ha_watchdog.problem, self._ha_watchdog.doubt
+            has_softdog = bool(choice.softdog)
+            if device == "busy" and os.strerror(errno.EBUSY) not in problem + doubt:
+                device = "usable"
+        else:
+            has_softdog = bool(choice.softdog) and not choice.is_softdog_busy
+        if choice.wants_softdog and not choice.softdog:
+            has_softdog = await _output("modprobe", "--dry-run", *SOFTDOG) is not None
+        has_softdog &= not problem
+        if has_softdog and (device == "missing" or choice.path == choice.softdog):
+            device = "softdog"
+        elif device == "usable" and choice.wants_softdog and not has_softdog and not choice.has_readable_timer:
+            device = "unproven"
+        return Watchdog(choice.path, device, problem or doubt, has_softdog)

@@ -18,19 +18,19 @@ def write(root, path, text=""):
     return file
 
 
-def collector(root, hypervisor=None, problem="", defined=STORAGES):
+def collector(root, hypervisor=None, problem="", defined=STORAGES, watchdog="/run/pipe", doubt=""):
     """The node's name resolves through the root's /etc/hosts."""
     files = HostFiles(root)
 
     async def resolve(name):
         return files.hosts_entries(name)
 
-    options = Options("alpha", root, "10.0.0.1", engine="loopback", hypervisor="libvirt", watchdog="/run/pipe")
+    options = Options("alpha", root, "10.0.0.1", engine="loopback", hypervisor="libvirt", watchdog=watchdog)
     return HostCollector(
         options,
         hypervisor or SimulatedHypervisor(lambda: 0.0),
         resolve,
-        SimpleNamespace(problem=problem),
+        SimpleNamespace(problem=problem, doubt=doubt),
         lambda: defined,
         files,
     )

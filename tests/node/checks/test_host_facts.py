@@ -3,7 +3,6 @@
 import asyncio
 import json
 import os
-import stat
 import subprocess
 import sys
 from pathlib import Path
@@ -53,24 +52,6 @@ async def test_a_zfs_storage_that_lvm_scans_is_reported(tmp_path, monkeypatch):
     )
     facts = await collector(tmp_path, defined=storages(b"zfspool: tank\n\tpool tank\n")).facts()
     assert facts.guests.scanned_by_lvm == ("tank",)
-
-
-@pytest.mark.corosync  # mknod needs root
-def test_the_watchdog_is_classified_without_opening_it(tmp_path):
-    files = HostFiles(tmp_path)
-    state = write(tmp_path, "sys/class/watchdog/watchdog0/state", "inactive\n")
-    write(tmp_path, "dev/file")
-    assert [files.watchdog(path) for path in ("", "/dev/watchdog", "/dev/file")] == ["unset", "missing", "invalid"]
-    os.mknod(tmp_path / "dev/watchdog", stat.S_IFCHR, os.makedev(0, 1))  # has no driver, so opening it would fail
-    assert files.watchdog("/dev/watchdog") == "usable"
-    state.write_text("active\n")
-    assert files.watchdog("/dev/watchdog") == "busy"
-    state.unlink()
-    (tmp_path / "proc/1/fd").mkdir(parents=True)
-    (tmp_path / "proc/1/fd/9").symlink_to("/dev/watchdog0")
-    assert files.watchdog("/dev/watchdog") == "busy"
-    write(tmp_path, "sys/module/ipmi_watchdog/parameters/action", "none\n")
-    assert files.watchdog("/dev/watchdog") == "passive"
 
 
 async def test_an_error_of_ha_with_the_watchdog_counts_only_while_its_process_runs(tmp_path):
