@@ -27,8 +27,14 @@ MODELS = {
 }
 # Removed in QEMU 7.1.
 _REPLACED_MODELS = {"Icelake-Client": "Icelake-Server", "Icelake-Client-noTSX": "Icelake-Server-noTSX"}
-# These models have MPX only on machine types before 4.0. Intel's CPUs lack it since Ice Lake.
-_ONCE_WITH_MPX = ("Skylake-", "Cascadelake-", "Icelake-")
+# libvirt's definitions of these models have a feature that QEMU leaves out under KVM, and libvirt would require it of
+# the host. Intel's CPUs lack MPX since Ice Lake, and the firmware can disable MWAIT (`monitor`).
+_LEFT_OUT = {
+    "mpx": ("Skylake-", "Cascadelake-", "Icelake-"),
+    "monitor": ("EPYC", "Dhyana", "Opteron_G3", "phenom", "core", "n270"),
+    "svm": ("EPYC", "Dhyana", "Opteron", "phenom"),
+}
+_LEFT_OUT_SINCE = (4, 0)  # older machine types still give the guest MPX
 # QEMU accepts dashes, underscores and some aliases in a flag; libvirt knows one spelling, by default with dashes.
 _SPELLINGS = {
     "sse3": "pni",
@@ -162,8 +168,8 @@ def _default_flags(model: str, values: Mapping[str, str], hidden: bool) -> dict[
         flags["kvm-pv-unhalt"] = True
     if model == "qemu64":  # libvirt's definition includes AMD's svm, which rules out every Intel host
         flags["svm"] = False
-    if model.startswith(_ONCE_WITH_MPX) and is_at_least(values, "", (4, 0)):
-        flags["mpx"] = False  # libvirt 9 would require it of the host, although the guest does not get it
+    if is_true(values.get("kvm"), True) and is_at_least(values, "", _LEFT_OUT_SINCE):
+        flags |= {name: False for name, models in _LEFT_OUT.items() if model.startswith(models)}
     if model == "kvm64":
         flags["lahf_lm"] = True  # 64-bit Windows 8.1 and later do not boot without it
     if values.get("ostype") == "solaris":

@@ -1,23 +1,16 @@
-"""libvirt accepts each offered CPU model on the Intel and AMD hosts that have its instructions.
-
-Emulation skips the comparison that libvirt makes before a KVM guest starts, so the tests call it directly. Its public
-API only compares with the local CPU; these are the functions behind that API.
-"""
+"""libvirt accepts each offered CPU model on the Intel and AMD hosts that have its instructions."""
 
 from __future__ import annotations
 
-import ctypes
-from pathlib import Path
 from xml.etree import ElementTree as ET
 
 import pytest
 
 from cluster.guests.config import parse
-from cluster.guests.domain import domain_xml
 from cluster.guests.machine import Node, describe
 from cluster.guests.required_cpu import at_next_start
 from cluster.guests.source import Source
-from cluster.hypervisor.library import LIBRARY
+from tests.guests.cpu_comparison import CPU_MAP, host_with, refusal
 
 # From oldest to newest.
 OFFERED = ("kvm64", "qemu64", "x86-64-v2", "x86-64-v2-AES", "x86-64-v3", "x86-64-v4")
@@ -34,20 +27,6 @@ HOSTS = [
     ("EPYC", "AMD", "x86-64-v3"),
     ("EPYC-Milan", "AMD", "x86-64-v3"),
 ]
-
-
-def refusal(host_xml: str, cpu: str) -> str:
-    """libvirt's reason for not starting a VM with this `cpu` setting on the host; empty if it starts."""
-    machine = describe(parse(f"cpu: {cpu}\n".encode()), 100, Node(Source, has_kvm=True))
-    guest_xml = ET.tostring(next(ET.fromstring(domain_xml(machine, Path("/run"))).iter("cpu")))
-    libvirt, host = ctypes.CDLL(LIBRARY), ctypes.c_void_p()
-    libvirt.virGetLastErrorMessage.restype = ctypes.c_char_p
-    libvirt.virInitialize()
-    assert libvirt.virCPUDefParseXMLString(host_xml.encode(), 0, ctypes.byref(host), False) == 0
-    outcome = libvirt.virCPUCompareXML(libvirt.virArchFromString(b"x86_64"), host, guest_xml, True, False)
-    reason = "" if outcome > 0 else libvirt.virGetLastErrorMessage().decode()
-    libvirt.virCPUDefFree(host)
-    return reason
 
 
 def host(model: str, vendor: str) -> str:
@@ -82,11 +61,17 @@ def test_flags_may_repeat_or_override_features_of_the_model(cpu, model, vendor):
 
 @pytest.mark.parametrize("model", ["Skylake-Client", "Skylake-Server-IBRS", "Cascadelake-Server", "Icelake-Client"])
 def test_intel_models_start_on_a_host_without_mpx(model):
-    features = ET.parse("/usr/share/libvirt/cpu_map/x86_Icelake-Server.xml").iterfind("model/feature")
-    listed = "".join(f"<feature name='{each.get('name')}'/>" for each in features if each.get("name") != "mpx")
-    modern = host("486", "Intel").replace("</cpu>", f"{listed}</cpu>")
+    features = ET.parse(CPU_MAP / "x86_Icelake-Server.xml").iterfind("model/feature")
+    modern = host_with({each.get("name") for each in features} - {"mpx"}, "Intel")
     assert refusal(modern, model) == ""
     assert "mpx" in refusal(modern, f"{model},flags=+mpx")
+
+
+@pytest.mark.parametrize("model", ["EPYC", "Opteron_G3", "core2duo"])
+def test_a_model_needs_neither_mwait_nor_nesting_of_the_host(model):
+    """Firmware profiles for low latency disable MWAIT."""
+    features = {each.get("name") for each in ET.parse(CPU_MAP / f"x86_{model}.xml").iterfind("model/feature")}
+    assert refusal(host_with(features - {"monitor", "svm"}, "AMD"), model) == ""
 
 
 def test_a_machine_type_on_which_the_model_has_mpx_keeps_it():

@@ -50,8 +50,8 @@ GENERAL = """
     cpuunits: 200 | shares=200
     cpu: host,phys-bits=host | cpu.mode=host-passthrough,.check=none,.migratable=on maxphysaddr.mode=emulate,.bits=46
     cpu: max,phys-bits=40 | cpu.mode=maximum,.check=none maxphysaddr.mode=emulate,.bits=40
-    cpu: Icelake-Client,hidden=1 | model=Icelake-Server hidden.state=on
-    cpu: custom-own,flags=-avx | model=EPYC feature.name=aes,.name=avx,.policy=disable
+    cpu: Icelake-Client,hidden=1 | model=Icelake-Server hidden.state=on feature.name=mpx,.policy=disable
+    cpu: custom-own,flags=-avx | model=EPYC feature.name=aes,.name=avx,.name=monitor,.name=svm,.policy=disable
     cpu: flags=+nested-virt;-kvm_pv_eoi | feature.name=vmx,.policy=require apic.eoi=off
     ostype: solaris | feature.name=x2apic,.policy=disable
     ostype: l26 | timer.name=hpet,.present=no

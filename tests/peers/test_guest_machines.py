@@ -124,6 +124,7 @@ def cpu_flags(machine):
     """As on Proxmox VE's QEMU command line."""
     cpu = machine.cpu
     flags = {f"{'+' if is_on else '-'}{name}" for name, is_on in cpu.features.items()}
+    flags -= {"-mpx"}  # only libvirt's definition of the model has it
     flags |= {f"{'+' if is_on else '-'}{name.replace('-', '_')}" for name, is_on in cpu.paravirtual.items()}
     flags |= {f"hv_{name}" if is_on else f"-hv-{name}" for name, is_on in cpu.hyperv.items()}
     flags |= {"hv_time"} if machine.board.clock.hyperv else set()
