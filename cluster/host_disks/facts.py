@@ -61,7 +61,7 @@ class Collector:
     async def smart(self, path: str) -> Smart:
         """A disk in standby is not woken. The exit status is a mask of findings, and no sign of failure."""
         require_program("smartctl", SYSTEM_PATH)
-        words = ("--health", "--attributes", "--format=brief", "--nocheck=standby", path)
+        words = ("--health", "--attributes", "--format=brief", "--log=ssd", "--nocheck=standby", path)
         ran = await self._smart.run("smartctl", *words, timeout_s=SMART_S, environment=SYSTEM_ENVIRONMENT)
         return smart.read(ran.text)
 

@@ -34,6 +34,19 @@ def test_smart_reports_of_ata_nvme_and_sas():
     assert smart.read("Device is in STANDBY mode") == {"health": "UNKNOWN"}
 
 
+def test_the_standard_wear_indicator_outranks_a_vendors_attribute():
+    for used, life in ((60, 40), (130, 0), (255, 93), ("-", 93)):
+        report = smart.read(f"{ATA}\n0x07  0x008  1  {used:>14}  N--  Percentage Used Endurance Indicator\n")
+        assert (report["type"], smart.remaining_life(report)) == ("ata", life)
+
+
+def test_an_attribute_with_vendor_specific_flags_is_listed():
+    assert [each["flags"] for each in smart.read(ATA.replace("PO--CK ", "PO--CK+"))["attributes"]] == [
+        "PO--CK+",
+        "PO--C-",
+    ]
+
+
 def test_a_disk_and_its_partitions_are_read_from_sysfs_and_udev(tmp_path, monkeypatch):
     files = {
         "size": "4096",
