@@ -44,7 +44,8 @@ def _os_release() -> str:
 def _cpuinfo() -> dict[str, Any]:
     processors = _processors()
     first = processors[0] if processors else {}
-    cores = {(p.get("physical id", "0"), p.get("core id", p.get("processor", "0"))) for p in processors}
+    # Core IDs repeat in a package with several dies.
+    cores = {each.get("physical id", "0"): int(each.get("cpu cores", 0)) for each in processors}
     flags = first.get("flags") or first.get("Features") or ""
     return {
         "model": first.get("model name", "unknown"),
@@ -53,8 +54,8 @@ def _cpuinfo() -> dict[str, Any]:
         "mhz": first.get("cpu MHz", ""),
         "flags": flags,
         "cpus": len(processors) or os.cpu_count() or 1,
-        "sockets": len({p.get("physical id", "0") for p in processors}) or 1,
-        "cores": len(cores) or os.cpu_count() or 1,
+        "sockets": len(cores) or 1,
+        "cores": sum(cores.values()) or len(processors) or os.cpu_count() or 1,
         "user_hz": os.sysconf("SC_CLK_TCK"),
         "hvm": int(bool({"vmx", "svm"} & set(flags.split()))),
     }

@@ -11,6 +11,7 @@ vendor_id\t: Example
 model name\t: Example CPU
 physical id\t: {1}
 core id\t\t: 0
+cpu cores\t: 1
 flags\t\t: fpu svm
 """
 TWO_SOCKETS = "\n".join(PROCESSOR.format(number, number // 2) for number in range(4))
@@ -34,3 +35,12 @@ def test_a_host_that_says_nothing_about_its_processor_still_has_one(monkeypatch,
     monkeypatch.setattr(host_facts, "CPUINFO", tmp_path / "missing")
     cpu = read_facts()["cpuinfo"]
     assert cpu["cpus"] >= 1 and cpu["sockets"] == 1 and cpu["model"] == "unknown"
+
+
+def test_cores_are_counted_in_a_package_whose_dies_repeat_their_ids(monkeypatch, tmp_path):
+    blocks = (
+        f"processor : {each}\nphysical id : {each // 4}\ncore id : {each % 2}\ncpu cores : 4\n" for each in range(8)
+    )
+    monkeypatch.setattr(host_facts, "CPUINFO", tmp_path / "cpuinfo")
+    host_facts.CPUINFO.write_text("\n".join(blocks))
+    assert [read_facts()["cpuinfo"][each] for each in ("sockets", "cores", "cpus")] == [2, 8, 8]
