@@ -33,9 +33,10 @@ def test_problems_are_reported_and_the_printed_commands_fix_them(lab):
     wait_for("libvirt responds", lambda: "libvirt" not in warnings(node.api.get("/nodes/alpha/checks")))
 
     node.shell(BREAK)
-    found = warnings(json.loads(node.shell(CHECK_WHILE_THE_WATCHDOG_IS_OPEN)))
-    assert found.keys() == {*FIXABLE, "watchdog"}, found
-    assert "Another program is using" in found["watchdog"]["sentence"]
+    findings = json.loads(node.shell(CHECK_WHILE_THE_WATCHDOG_IS_OPEN))
+    assert (found := warnings(findings)).keys() == {*FIXABLE}, found
+    (watchdog,) = (each["sentence"] for each in findings if each["code"] == "watchdog")
+    assert "Another program is using" in watchdog and "softdog" in watchdog
 
     node.shell("\n".join(found[code]["command"] for code in FIXABLE))
     wait_for("lxcfs has mounted", lambda: "fuse.lxcfs" in node.run("cat", "/proc/mounts"))

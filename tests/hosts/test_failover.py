@@ -177,6 +177,7 @@ def test_the_ipmi_watchdog_is_armed_disarmed_and_resets_the_host(lab):
         modprobe ipmi_watchdog
         for _ in $(seq 30); do [ -c /dev/watchdog ] || sleep 1; done
         test -c /dev/watchdog
+        modprobe softdog soft_noboot=1  # so that only the BMC can reset the host
     """)
     host.write("/run/watchdog.py", (ROOT / "cluster/watchdog/__main__.py").read_bytes())
 
@@ -185,10 +186,10 @@ def test_the_ipmi_watchdog_is_armed_disarmed_and_resets_the_host(lab):
 
     def arm():
         host.shell("""
-            systemd-run python3 -I -S /run/watchdog.py /run/watchdog.sock /dev/watchdog
+            systemd-run python3 -I -S /run/watchdog.py /run/watchdog.sock /dev/watchdog /dev/watchdog[0-9]
             until [ -S /run/watchdog.sock ]; do sleep 0.2; done
         """)
-        assert order(3600) == {"watchdog_s": 10, "problem": ""}
+        assert order(3600) == {"watchdog_s": 10, "problem": "", "doubt": ""}
 
     arm()
     host.run("sleep", "12")  # longer than the watchdog's timeout, by the host's clock

@@ -12,7 +12,7 @@ from tests.hosts.node import wait_for
 
 PATH = "/nodes/alpha/network"
 MAC, SPARE_MAC = "52:54:00:00:00:01", "52:54:00:00:02:01"
-FILES = "find /etc/network /etc/systemd/network /etc/NetworkManager -type f -exec md5sum {} + | sort"
+FILES = "find /etc/network /etc/systemd/network /etc/NetworkManager -type f ! -name '*.link' -exec md5sum {} + | sort"
 USE_DHCP = {
     "ifupdown": """
         printf 'allow-hotplug eth0\\niface eth0 inet dhcp\\n' >>/etc/network/interfaces

@@ -1,16 +1,9 @@
 """The watchdog's unit on one host with a watchdog driver. A single node holds no lease, so the test arms it."""
 
 from tests.hosts.node import wait_for
+from tests.hosts.watchdogs import ORDER, SEND
 
 UNIT = "quire-watchdog"
-ORDER = """
-import asyncio, pathlib, sys
-from cluster.availability.effects import SetWatchdog
-from cluster.node.availability.watchdog import HostWatchdog, clock_s
-order = SetWatchdog(clock_s() + float(sys.argv[1]), reset=True) if sys.argv[1:] else SetWatchdog()
-print(asyncio.run(HostWatchdog(pathlib.Path("/run/lab-watchdog.sock"), "/dev/watchdog", str).configure(order)))
-"""
-SEND = "/usr/lib/quire/bin/python -B /run/order.py"
 
 
 def test_a_restart_neither_resets_the_host_nor_prevents_fencing(lab):
