@@ -31,7 +31,7 @@ MAGIC_CLOSE, ALARM_ONLY = 0x100, 0x400
 
 
 def each_machine(having=lambda machine: True):
-    return pytest.mark.parametrize("machine", filter(having, MACHINES), ids=lambda machine: machine["name"])
+    return pytest.mark.parametrize("machine", [*filter(having, MACHINES)], ids=lambda machine: machine["name"])
 
 
 def symlink(path, target):

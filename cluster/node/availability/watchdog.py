@@ -19,7 +19,6 @@ from cluster.corosync.service import SYSTEMD
 from cluster.deadline import time_limit
 from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
-from cluster.node.availability.watchdog_devices import choose
 from cluster.process import aio
 
 PROGRAM = (sys.executable, "-I", "-S", str(Path(watchdog.__file__).with_name("__main__.py")))
@@ -88,6 +87,8 @@ class HostWatchdog:
         return True
 
     async def _start(self, sock: socket.socket) -> None:
+        from cluster.node.availability.watchdog_devices import choose  # not needed at a start
+
         self._path.parent.mkdir(parents=True, exist_ok=True)
         choice = await asyncio.to_thread(choose, self._device)
         if choice.wants_softdog and not choice.softdog:

@@ -27,7 +27,6 @@ from cluster.health.hosts.facts import (
     Watchdog,
 )
 from cluster.hypervisor.base import Abilities, Hypervisor
-from cluster.node.availability import watchdog_devices
 from cluster.node.availability.watchdog import ENVIRONMENT, SOFTDOG
 from cluster.node.availability.watchdog import Watchdog as HaWatchdog
 from cluster.node.checks.lvm import scanned_storages
@@ -216,7 +215,9 @@ class HostCollector:
             return Abilities(problem="libvirt does not respond.")
 
     async def _watchdog(self) -> Watchdog:
-        choice = await asyncio.to_thread(watchdog_devices.choose, self._options.watchdog, self._files.root)
+        from cluster.node.availability.watchdog_devices import choose  # not needed at a start
+
+        choice = await asyncio.to_thread(choose, self._options.watchdog, self._files.root)
         device, problem, doubt = choice.state, "", ""
         if await asyncio.to_thread(self._options.machines_dir.with_name("watchdog.sock").exists):
             # HA has tried to open the devices, and its result is more reliable than any guess.

@@ -21,20 +21,18 @@ class NicPins:
     """A pin repeats the name that a NIC has, so it is no part of a network change and is never rolled back."""
 
     def __init__(self, journal: Journal) -> None:
-        self._journal, self._applied = journal, asyncio.Event()
+        self._journal = journal
 
-    def on_applied(self) -> None:
-        self._applied.set()
-
-    async def watch(self) -> None:
+    async def watch(self, applied: asyncio.Event) -> None:
+        """Updates the pins now, and after each change of the network."""
         while True:
-            is_needed = self._applied.is_set()
-            self._applied.clear()
+            is_needed = applied.is_set()
+            applied.clear()
             try:
                 await self.update(await kernel.state(), is_needed=is_needed)
             except (QuireError, OSError) as error:
                 log.error("The names of the NICs may change when a card is added: %s", error)
-            await self._applied.wait()
+            await applied.wait()
 
     async def update(self, state: kernel.State, *, is_needed: bool) -> None:
         """A host whose NICs neither Quire nor a bridge or bond uses is left alone."""

@@ -24,7 +24,6 @@ from cluster.netconfig.trial.transaction import Transaction
 from cluster.network.host.model import Change, Interface
 from cluster.node.guest_networks import iptables
 from cluster.node.host_network.conversion import Conversion
-from cluster.node.host_network.nic_pins import NicPins
 from cluster.node.lifecycle import NodeService
 from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
@@ -38,7 +37,7 @@ class RealHost(NodeService):
         self, state_dir: Path, tasks: TaskRunner, cluster: Callable[[], ClusterState | None], port: int = 8006
     ) -> None:
         self._journal, self._tasks, self._cluster, self._port = Journal(state_dir), tasks, cluster, port
-        self._conversion, self._pins = Conversion(self._journal), NicPins(self._journal)
+        self._conversion, self._applied = Conversion(self._journal), asyncio.Event()
         self._applying: Change | None = None
         self._confirmed = asyncio.Event()
 
@@ -51,9 +50,11 @@ class RealHost(NodeService):
                 log.error("Host network: %s", error)
 
     async def watch(self) -> None:
+        from cluster.node.host_network.nic_pins import NicPins  # a simulated host does not need it
+
         async with asyncio.TaskGroup() as group:
             group.create_task(self._conversion.watch())
-            group.create_task(self._pins.watch())
+            group.create_task(NicPins(self._journal).watch(self._applied))
 
     async def manager(self) -> str:
         return (await managers.detect(await kernel.state(), self._journal.folder))[0].name
@@ -93,7 +94,7 @@ class RealHost(NodeService):
         self._applying, self._confirmed = change, asyncio.Event()
         try:
             await Transaction(self._journal, edit, task.upid, task.log).run(expected, confirmation, confirm_s)
-            self._pins.on_applied()
+            self._applied.set()
         finally:
             self._applying = None
             with contextlib.suppress(QuireError):  # logged at startup

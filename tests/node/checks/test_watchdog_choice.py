@@ -7,7 +7,7 @@ import socket
 import pytest
 
 from cluster.health.hosts.guest_support import check_guest_support
-from cluster.node.availability import watchdog
+from cluster.node.availability import watchdog, watchdog_devices
 from cluster.process import aio
 from cluster.process.base import Result
 from tests.node.checks.facts import collector, write
@@ -49,7 +49,7 @@ async def armed(root, monkeypatch, setting="/dev/watchdog"):
         server.bind(str(path))
 
     monkeypatch.setattr(aio, "launch", launch)
-    monkeypatch.setattr(watchdog, "choose", functools.partial(watchdog.choose, root=root))
+    monkeypatch.setattr(watchdog_devices, "choose", functools.partial(watchdog_devices.choose, root=root))
     with socket.socket(socket.AF_UNIX, socket.SOCK_DGRAM) as server, socket.socket(server.family, server.type) as line:
         await watchdog.HostWatchdog(path, setting, str)._start(line)
     return " ".join(given).replace("/dev/", "")

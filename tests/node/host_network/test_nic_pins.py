@@ -1,16 +1,18 @@
 """The files that pin NIC names. tests/hosts/test_nic_names.py boots with them."""
 
+import asyncio
 from dataclasses import replace
 
 import pytest
 
-from cluster.netconfig import nic_names
+from cluster.netconfig import kernel, nic_names
 from cluster.netconfig.trial.files import Content
 from cluster.netconfig.trial.journal import Edit, Journal, Record
 from cluster.network.host.model import Change
 from cluster.node.host import initramfs
 from cluster.node.host_network.nic_pins import NicPins
 from tests.netconfig.states import link, state
+from tests.waiting import until
 
 OLD_PIN = "[Match]\nPermanentMACAddress={}\n\n[Link]\nName={}\nAlternativeNamesPolicy=database onboard slot path\n"
 
@@ -93,3 +95,19 @@ async def test_a_pin_passes_only_to_a_card_that_has_replaced_its_nic(host):
     assert {each: each.stat().st_mtime_ns for each in host.included} == before
     await host.update(nic("enp1s0", 1), nic("enp2s0", 3), nic("enp5s0", 4, altnames=["enp1s0"]))
     assert host.pins() == [f"{mac(1)} enp1s0", f"{mac(3)} enp2s0", f"{mac(4)} enp5s0"]
+
+
+async def test_an_applied_change_pins_the_nics_and_a_failure_is_only_logged(host, monkeypatch, caplog):
+    async def read():
+        return state(nic("eno1", 1))
+
+    async def fail(_files):
+        raise OSError("No space left")
+
+    monkeypatch.setattr(kernel, "state", read)
+    monkeypatch.setattr(initramfs, "include", fail)
+    watching = asyncio.create_task(NicPins(host.journal).watch(applied := asyncio.Event()))
+    applied.set()
+    await until(lambda: "No space left" in caplog.text)
+    assert host.pins() == [f"{mac(1)} eno1"] and watching.cancel()
+    await asyncio.wait([watching])

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import time
 
+import cluster.node.availability.watchdog_devices  # noqa: F401 (an upgrade preloads it through this module)
 from cluster.node import dispatch
 from cluster.node.bulk.handlers import BulkHandlers
 from cluster.node.bulk.steps import GuestSteps
