@@ -54,24 +54,24 @@ def write(machine: Machine, disk: str, *commands: str) -> None:
     assert ran.returncode == 0 and not ran.stdout.strip(), ran.stdout + ran.stderr
 
 
-def open_download(front: Visited, node: str, volume: str, path: str) -> Any:
+def open_download(front: Visited, node: str, volume: str, path: str, **more: int) -> Any:
     """A file out of a backup that `node` has."""
-    query = urllib.parse.urlencode({"volume": volume, "filepath": path})
+    query = urllib.parse.urlencode({"volume": volume, "filepath": path, **more})
     url = f"{front.url}/api2/json/nodes/{node}/storage/{volume.partition(':')[0]}/file-restore/download?{query}"
     return urllib.request.urlopen(urllib.request.Request(url, None, front.headers), context=TRUSTING, timeout=FILES_S)
 
 
-def download(front: Visited, node: str, volume: str, path: str) -> bytes:
-    with open_download(front, node, volume, path) as response:
+def download(front: Visited, node: str, volume: str, path: str, **more: int) -> bytes:
+    with open_download(front, node, volume, path, **more) as response:
         return bytes(response.read())
 
 
-def list_files(front: Visited, node: str, volume: str, path: str) -> list[dict[str, Any]]:
+def list_files(front: Visited, node: str, volume: str, path: str, **more: Any) -> list[dict[str, Any]]:
     """Waits while the file restore VM starts."""
     url, end_s = f"/nodes/{node}/storage/{volume.partition(':')[0]}/file-restore/list", time.monotonic() + FILES_S
     while True:
         try:
-            return list(front.get(url, volume=volume, filepath=path))
+            return list(front.get(url, volume=volume, filepath=path, **more))
         except Refused as error:
             if "still being read" not in error.message or time.monotonic() > end_s:
                 raise

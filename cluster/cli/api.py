@@ -35,6 +35,16 @@ def given_parameters(values: Values) -> list[tuple[str, object]]:
     return parameters
 
 
+def downloaded(method: str, path: str, values: Values, daemon: BlockingClient) -> bool:
+    """Whether the path returns a file instead of JSON. That file has then been written to standard output."""
+    if method != "GET" or not path.endswith("/file-restore/download"):
+        return False
+    from cluster.cli.file_download import download
+
+    download(partial(ApiClient, daemon, proxy=not values.get("noproxy")), path, given_parameters(values))
+    return True
+
+
 def call(method: str, values: Values, daemon: BlockingClient) -> int:
     path, client = _path(values), ApiClient(daemon)
     if values.get("dry-run"):  # checks only that the endpoint exists
@@ -42,6 +52,8 @@ def call(method: str, values: Values, daemon: BlockingClient) -> int:
         obstacle = "" if method.lower() in paths.get(template, {}) else f"The API has no endpoint {method} {path}."
         parameters = [f"{key}={value}" for key, value in given_parameters(values)]
         return show_plan({"steps": [" ".join([method, path, *parameters])], "obstacle": obstacle}, values)
+    if downloaded(method, path, values, daemon):
+        return 0
     status, body = client.call(method, path, given_parameters(values))
     if status >= 400:
         print_error(f"{status} {str(body.get('message', '')).strip()}")

@@ -19,8 +19,11 @@ NO_PROXY = flag("noproxy", "Fail instead of forwarding the request to another no
 
 
 def call(method: str, values: Values, daemon: BlockingClient) -> int:
+    path = "/" + unquote(values["path"]).strip("/")
+    if api.downloaded(method, path, values, daemon):
+        return 0
     client = ApiClient(daemon, proxy=not values.get("noproxy"))
-    result = client.data(method, "/" + unquote(values["path"]).strip("/"), api.given_parameters(values))
+    result = client.data(method, path, api.given_parameters(values))
     status = WebApi(daemon, values).wait(result) if method != "GET" and is_upid(result) else 0
     if method == "GET" and result is None and not values.get("quiet"):
         show(None, style_of(values))  # a script parses the output, and an empty one is no JSON

@@ -4,6 +4,8 @@ from __future__ import annotations
 
 from typing import Literal, NotRequired, TypedDict
 
+import msgspec
+
 from cluster.control.request import Request
 from cluster.control.responses import TaskStarted
 from cluster.control.storage_requests import OptionalTask
@@ -158,8 +160,18 @@ class FileEntry(TypedDict):
     name: str
     type: str  # d, f, l, or v for a disk or file system
     size: NotRequired[int]
+    allocated: NotRequired[int]  # only for a sparse file
     mtime: NotRequired[int]
     warning: NotRequired[str]  # a key of FILE_WARNINGS
+
+
+class FileSelection(msgspec.Struct, frozen=True):
+    """The arguments of `cluster.backup.listing.select`."""
+
+    search: str = ""
+    after: str = ""
+    before: str = ""
+    limit: int = 0
 
 
 class BackupFiles(Request[list[FileEntry]], tag="backup.files"):
@@ -168,13 +180,15 @@ class BackupFiles(Request[list[FileEntry]], tag="backup.files"):
     volume: str
     path: str = "/"
     user: str = "root@pam"
+    selection: FileSelection = FileSelection()
 
 
 class FileChunk(TypedDict):
     name: str
     size: int  # of the whole file
     data: bytes
-    version: NotRequired[str]  # changes when the backup is replaced
+    version: NotRequired[str]  # changes when the backup is replaced, or a tar is laid out anew
+    growing: NotRequired[bool]  # `size` is not final yet
 
 
 class BackupFileChunk(Request[FileChunk], tag="backup.file-piece"):
@@ -184,6 +198,8 @@ class BackupFileChunk(Request[FileChunk], tag="backup.file-piece"):
     path: str
     offset: int = 0
     user: str = "root@pam"
+    archive: bool = False  # a single file also comes as a tar
+    stream: bool = False  # do not wait for the final size
 
 
 class RunRestoreTest(Request[TaskStarted], tag="backup.drill"):

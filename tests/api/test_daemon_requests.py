@@ -99,7 +99,7 @@ POST ~/disks/zfs name=tank devices=/dev/sdb raidlevel=single => CreateZfsPool na
 GET ~/storage/nas/prunebackups => PlanPruning storage=nas | prune-backups=keep-last=3>keep type=lxc vmid=100
 DELETE ~/storage/nas/prunebackups => Prune storage=nas | prune-backups=keep-last=3>keep type=lxc vmid=100
 GET ~/storage/nas/file-restore/piece volume=a filepath=L2V0Yw== => BackupFileChunk volume=nas:a path=/etc | offset=9
-    filepath=/var>path
+    filepath=/var>path archive stream
 POST ~/vzdump => BackUp | remove=0>values.remove all>values.all bwlimit=0>values.bwlimit job-id=j>values.job-id
 POST ~/vzdump/drill vmid=100 => RunRestoreTest vmid=100 timeout_s=600 still_s=20 | volume=nas:a storage=ssd
     timeout=7>timeout_s still=7>still_s

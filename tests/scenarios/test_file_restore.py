@@ -7,6 +7,7 @@ import io
 import os
 import shutil
 import signal
+import subprocess
 import tarfile
 import urllib.error
 from pathlib import Path
@@ -16,6 +17,7 @@ import pytest
 from demo import backups
 from demo.machines import Machine
 from demo.visitor import Refused, eventually
+from tests.backup import trees
 from tests.backup.restore_vm import disks, writer
 from tests.backup.restore_vm.processes import vms_of
 from tests.scenarios.conftest import demo_of
@@ -67,6 +69,20 @@ def test_files_of_a_mounted_file_system_are_restored_byte_for_byte(backup, volum
     assert backup.read(f"{volume}/data/preallocated") == expected["preallocated"]
 
 
+@pytest.mark.parametrize("volume", writer.WITH_HOLES)
+def test_a_tar_keeps_holes_and_hard_links(backup, volume, tmp_path):
+    assert backup.list(f"{volume}/log")["lastlog"]["allocated"] < 1 << 20
+    (log := tmp_path / "log").mkdir()
+    data = backup.read(f"{volume}/log")
+    subprocess.run(["tar", "-xf", "-", "-C", tmp_path], input=data, check=True)
+    assert len(data) < 1 << 20 and (log / "link").samefile(log / "lastlog")
+    assert trees.content_of(log / "lastlog") == (writer.LASTLOG_OFFSET + 5, {writer.LASTLOG_OFFSET: hash(b"login")})
+
+
+def test_an_absolute_link_is_followed_within_its_subvolume(backup):
+    assert backup.read("/scsi0/3/@home/etc/localtime") == b"UTC"
+
+
 def test_a_volume_that_cannot_be_read_or_replayed_has_a_warning(backup):
     assert {name: (row["type"], row.get("warning")) for name, row in backup.list("/scsi0").items()} == {
         **dict.fromkeys("12345", ("v", None)),
@@ -91,7 +107,7 @@ def test_a_read_error_fails_the_download(backup):
     with backup.open("/scsi3/my--vg-striped/large") as response, pytest.raises(http.client.IncompleteRead) as cut:
         response.read()
     assert cut.value.partial and writer.LARGE.startswith(cut.value.partial)
-    with pytest.raises(urllib.error.HTTPError, match=r"Cannot read \S+/large .* Input/output error"):
+    with pytest.raises(http.client.IncompleteRead):
         backup.read("/scsi3/my--vg-striped")
 
 
@@ -136,6 +152,8 @@ def test_links_are_followed_within_the_file_system_and_kept_in_a_tar(backup):
 def test_a_huge_directory_is_listed_in_part_and_downloaded_whole(backup):
     listed = backup.list("/virtio0/disk/many")
     assert len(listed) == 10_000 and "zz" in listed
+    rest = backups.list_files(backup.node, "alpha", backup.volume, "/virtio0/disk/many", after=[*listed][-1])
+    assert [row["text"] for row in rest] == ["9998", "9999"]
     with backup.tar("/virtio0/disk/many") as tar:
         assert len({*tar.getnames()}) == disks.MANY + 2
 

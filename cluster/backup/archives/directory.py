@@ -5,17 +5,21 @@ A backup is written under a hidden name and renamed once it is on disk. `tidy` r
 
 from __future__ import annotations
 
+import base64
 import contextlib
 import hashlib
 import os
 import shutil
 import time
+from collections.abc import Sequence
 from dataclasses import asdict
 from pathlib import Path
 from typing import Any
 
 from cluster.backup.archives import layers, tars, vma_files
-from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
+from cluster.backup.archives.tar_index import IndexedTar
+from cluster.backup.members import Range
+from cluster.errors import Changed, Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.message import Message
 from cluster.storage import durable, names
 from cluster.storage.backups import chains, damage, manifest
@@ -29,6 +33,7 @@ FOLDER_MODE = 0o711  # QEMU's account passes through while a machine runs from i
 EMPTY_S = 86400  # a newer empty backup may be a copy that is arriving
 Rows = list[dict[str, Any]]
 Texts = list[str]
+_open_tars: dict[str, IndexedTar] = {}  # by version. They keep their position until the worker ends.
 
 
 class DirectoryArchives:
@@ -211,17 +216,28 @@ class DirectoryArchives:
             chains.layers_of(archive, top)
         return {"version": version_of(archive), "folder": str(archive) if archive.is_dir() else ""}
 
-    def files(self, name: str, path: str, cache: str) -> Rows:
-        """Lists a directory of a container, or the disks of a VM. `cache` is a directory on the node."""
-        if (archive := self._browsable(name)).is_dir():
-            return [{"name": key, "type": "v"} for key in chains.keys_in(archive)]
-        return tars.listing(archive, Path(cache, version_of(archive)), path)
+    def disks(self, name: str) -> Rows:
+        return [{"name": key, "type": "v"} for key in chains.keys_in(self._browsable(name))]
 
-    def extract(self, name: str, path: str, cache: str, target: str) -> bool:
-        """From a container's backup. Returns whether the path is a directory, which is extracted as a tar."""
-        archive = self._browsable(name)
-        with open(target, "wb") as file:
-            return tars.extract(archive, Path(cache, version_of(archive)), path, file)
+    def files(self, name: str, version: str, cache: str, path: str, selection: dict[str, Any]) -> Rows:
+        """Lists a directory of a container. `cache` is a directory on the node."""
+        return self._tar(name, version, cache).listing(path, selection)
+
+    def top(self, name: str, version: str, cache: str, path: str) -> Any:
+        return self._tar(name, version, cache).top(path).to_wire()
+
+    def page(self, name: str, version: str, cache: str, path: str, after: Sequence[int]) -> Any:
+        return self._tar(name, version, cache).page(path, after).to_wire()
+
+    def read(self, name: str, version: str, cache: str, ranges: Sequence[Range]) -> Any:
+        return base64.b64encode(self._tar(name, version, cache).read(ranges)).decode()
+
+    def _tar(self, name: str, version: str, cache: str) -> IndexedTar:
+        if version not in _open_tars:
+            if version_of(archive := self._browsable(name)) != version:
+                raise Changed(Message("The backup changed while it was being read."))
+            _open_tars[version] = IndexedTar(archive, Path(cache, version))
+        return _open_tars[version]
 
     def _path(self, name: str) -> Path:
         return self._folder / names.place_of(name).file

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import base64
 import json
 import posixpath
-import tarfile
+import stat
 import time
+from collections.abc import Sequence
 from dataclasses import asdict
-from io import BytesIO
-from pathlib import Path
 from typing import Any
 
+from cluster.backup import listing
+from cluster.backup.members import Member, Page, Range
 from cluster.errors import NotFound
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
@@ -57,25 +59,33 @@ class SimulatedArchives:
     def source(self, name: str, top: str) -> dict[str, str]:
         return {"version": str(self._volumes.look(name)[0].made_s), "folder": ""}
 
-    def files(self, name: str, path: str, cache: str) -> Rows:
+    def files(self, name: str, path: str, selection: dict[str, Any], **_how: Any) -> Rows:
         file, content = self._file(name)
         if not file.startswith(inside := f"{path.rstrip('/')}/"):
             raise NotFound(Message("The backup has no folder {path}.", path=path))
         step, is_folder, _ = file.removeprefix(inside).partition("/")
         told = {"type": "d"} if is_folder else {"type": "f", "size": len(content)}
-        return [{"name": step, "mtime": self._volumes.look(name)[0].made_s, **told}]
+        row = {"name": step, "mtime": self._volumes.look(name)[0].made_s, **told}
+        return [row for _ in listing.select([(not is_folder, step.encode())], **selection)]
 
-    def extract(self, name: str, path: str, cache: str, target: str) -> bool:
+    def top(self, name: str, path: str, **_how: Any) -> Any:
+        if path == self._file(name)[0]:
+            return self._member(name, path).to_wire()
+        self.files(name, path, {})
+        return Member(b"", path, stat.S_IFDIR).to_wire()
+
+    def page(self, name: str, path: str, **_how: Any) -> Any:
+        return Page([self._member(name, path)], None, is_flat=True).to_wire()
+
+    def read(self, name: str, ranges: Sequence[Range], **_how: Any) -> Any:
+        content = self._file(name)[1]
+        return base64.b64encode(b"".join(content[offset : offset + length] for _, offset, length in ranges)).decode()
+
+    def _member(self, name: str, top: str) -> Member:
         file, content = self._file(name)
-        if path == file:
-            Path(target).write_bytes(content)
-            return False
-        self.files(name, path, cache)
-        with tarfile.open(target, "w") as tar:
-            member = tarfile.TarInfo(posixpath.relpath(file, posixpath.dirname(path)))
-            member.size = len(content)
-            tar.addfile(member, BytesIO(content))
-        return True
+        return Member(
+            posixpath.relpath(file, posixpath.dirname(top)).encode(), file, stat.S_IFREG | 0o644, len(content)
+        )
 
     def _nothing(self, **_given: Any) -> None:
         return

@@ -2,7 +2,10 @@
 
 import os
 
+from cluster.message import Message
+
 RESERVE_BYTES, RESERVE_SHARE = 1 << 30, 0.05
+NO_ROOM = Message("This node does not have enough free space for a temporary copy.")
 
 
 def has_room(folder: str) -> bool:

@@ -1,4 +1,4 @@
-"""Writes, lists and extracts container backups: tars that begin with the config, in Proxmox VE's format."""
+"""Writes and reads container backups: tars that begin with the config, in Proxmox VE's format."""
 
 from __future__ import annotations
 
@@ -6,8 +6,6 @@ import contextlib
 import json
 import os
 import posixpath
-import shutil
-import sqlite3
 import subprocess
 import sys
 import tarfile
@@ -17,7 +15,7 @@ from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
 from typing import IO, Any
 
-from cluster.errors import NotFound, TaskFailed
+from cluster.errors import TaskFailed
 from cluster.message import Message
 from cluster.process.blocking import output
 from cluster.process.streaming import running
@@ -90,9 +88,9 @@ def settings(archive: Path) -> dict[str, str]:
 
 
 def settings_in(stream: IO[bytes]) -> dict[str, str]:
-    found, parts = {"config": "", "firewall": ""}, {_path(name): part for part, name in SETTINGS.items()}
-    for member, tar in _members(stream):
-        part = parts.get(_path(member.name))
+    found, parts = {"config": "", "firewall": ""}, {normalized_path(name): part for part, name in SETTINGS.items()}
+    for member, tar in members_of(stream):
+        part = parts.get(normalized_path(member.name))
         if part is None or not member.isreg() or member.size > SETTINGS_BYTES_MAX:
             break
         found[part] = _content(tar, member).read().decode(errors="replace")
@@ -101,106 +99,29 @@ def settings_in(stream: IO[bytes]) -> dict[str, str]:
     return found
 
 
-def listing(archive: Path, index: Path, path: str) -> list[dict[str, Any]]:
-    with _indexed(archive, index) as table:
-        if path != "/" and _entry(table, path)[0] != "d":
-            raise NotFound(Message("The backup has no folder {path}.", path=path))
-        rows = table.execute("SELECT name, type, size, mtime FROM files WHERE folder = ?", (_kept(path),)).fetchall()
-    return [
-        {"name": name.decode(errors="replace"), "type": type_, "mtime": mtime}
-        | ({"size": size} if type_ == "f" else {})
-        for name, type_, size, mtime in rows
-    ]
-
-
-def extract(archive: Path, index: Path, path: str, target: IO[bytes]) -> bool:
-    """Returns whether the path is a directory, which is extracted as a tar."""
-    inside = f"{path.rstrip('/')}/"
-    with _indexed(archive, index) as table:
-        type_, link = ("d", b"") if path == "/" else _entry(table, path)
-        linked = table.execute("SELECT link, folder, name FROM files WHERE link != x''").fetchall()
-    links = ((os.fsdecode(first), os.fsdecode(posixpath.join(*rest))) for first, *rest in linked)
-    moved = {first: name for first, name in links if name.startswith(inside) and not first.startswith(inside)}
-    with running(unpacker_of(archive), stdout=subprocess.PIPE, is_needed_whole=False) as process:
-        if type_ == "d":
-            _extract_folder(process.stdout, inside, moved, target)
-            return True
-        for member, tar in _members(process.stdout):
-            if _path(member.name) == (os.fsdecode(link) or path) and member.isreg():
-                with _as_damage():
-                    shutil.copyfileobj(_content(tar, member), target, PIECE_BYTES)
-                return False
-    raise NotFound(f"{path} is neither a file nor a directory.")
-
-
-def _extract_folder(stream: IO[bytes], inside: str, moved: Mapping[str, str], target: IO[bytes]) -> None:
-    """`moved`: for a file outside of the folder, the hard link inside that gets its content."""
-    above = len(posixpath.dirname(inside.rstrip("/")).rstrip("/")) + 1
-    with _as_damage(), tarfile.open(fileobj=target, mode="w|") as made:
-        for member, tar in _members(stream):
-            name = moved.get(_path(member.name), _path(member.name))
-            first = moved.get(_path(member.linkname), _path(member.linkname)) if member.islnk() else ""
-            if f"{name}/".startswith(inside) and name not in (first, "/"):
-                content = _content(tar, member) if member.isreg() else None
-                member.name, member.linkname = name[above:], first[above:] or member.linkname
-                member.type = tarfile.REGTYPE if content else member.type
-                member.pax_headers = {key: text for key, text in member.pax_headers.items() if "SCHILY" in key}
-                made.addfile(member, content)
-                made.members.clear()  # type: ignore[attr-defined]
-
-
-@contextlib.contextmanager
-def _indexed(archive: Path, index: Path) -> Iterator[sqlite3.Connection]:
-    """A tar can only be read sequentially, so it is indexed once."""
-    if not index.exists():
-        coming = index.with_suffix(f".{os.getpid()}")
-        with contextlib.closing(sqlite3.connect(coming)) as table:
-            table.execute("PRAGMA synchronous = OFF")
-            table.execute("CREATE TABLE files (folder, name, type, size, mtime, link, PRIMARY KEY (folder, name))")
-            with running(unpacker_of(archive), stdout=subprocess.PIPE) as process:
-                _fill(table, process.stdout)
-                process.stdout.read()
-            table.commit()
-        coming.rename(index)
-    with contextlib.closing(sqlite3.connect(index)) as table:
-        yield table
-
-
-def _fill(table: sqlite3.Connection, stream: IO[bytes]) -> None:
-    folders = {b"/"}
-    for member, _ in _members(stream):
-        if (path := _kept(_path(member.name))) == b"/":
-            continue
-        link = _path(member.linkname) if member.islnk() else ""
-        type_ = "d" if member.isdir() else "f" if member.isreg() or link else "l"
-        first = table.execute("SELECT size FROM files WHERE folder = ? AND name = ?", posixpath.split(_kept(link)))
-        size = (first.fetchone() or (member.size,))[0]
-        row = (*posixpath.split(path), type_, size, int(member.mtime), os.fsencode(link))
-        table.execute("INSERT OR REPLACE INTO files VALUES (?, ?, ?, ?, ?, ?)", row)
-        while (path := posixpath.dirname(path)) not in folders:
-            folders.add(path)
-            table.execute("INSERT OR IGNORE INTO files VALUES (?, ?, 'd', 0, 0, x'')", posixpath.split(path))
-
-
-def _entry(table: sqlite3.Connection, path: str) -> tuple[str, bytes]:
-    found = table.execute("SELECT type, link FROM files WHERE folder = ? AND name = ?", posixpath.split(_kept(path)))
-    if (row := found.fetchone()) is None:
-        raise NotFound(f"The backup does not contain {path}.")
-    return row[0], row[1]
-
-
-def _members(stream: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFile]]:
+def members_of(stream: IO[bytes]) -> Iterator[tuple[tarfile.TarInfo, tarfile.TarFile]]:
     with _as_damage(), tarfile.open(fileobj=stream, mode="r|", bufsize=64 << 10) as tar:
         while member := tar.next():
             tar.members.clear()  # type: ignore[attr-defined]  # there may be millions
+            if "GNU.sparse.realsize" in member.pax_headers:
+                _correct_sparse(member, tar)
             yield member, tar
+
+
+def _correct_sparse(member: tarfile.TarInfo, tar: tarfile.TarFile) -> None:
+    """`tarfile` misreads GNU tar's sparse members if they have a long name, or more than 8 GiB of data."""
+    stored: Any = member.sparse or ()
+    size = sum(max(length, 0) for _, length in stored)
+    member.name = member.pax_headers.get("GNU.sparse.name", member.name)
+    member.size = int(member.pax_headers["GNU.sparse.realsize"])
+    tar.offset = member.offset_data + size + -size % tarfile.BLOCKSIZE
 
 
 @contextlib.contextmanager
 def _as_damage() -> Iterator[None]:
     try:
         yield
-    except tarfile.TarError as error:
+    except (tarfile.TarError, ValueError) as error:
         raise TaskFailed(f"The backup cannot be read: {error}.") from None
 
 
@@ -210,9 +131,5 @@ def _content(tar: tarfile.TarFile, member: tarfile.TarInfo) -> IO[bytes]:
     return content
 
 
-def _path(name: str) -> str:
+def normalized_path(name: str) -> str:
     return posixpath.normpath(f"/{name.lstrip('/')}")
-
-
-def _kept(path: str) -> bytes:
-    return os.fsencode(path)

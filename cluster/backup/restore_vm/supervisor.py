@@ -18,7 +18,7 @@ from pathlib import Path
 
 from cluster.backup.archives import layers
 from cluster.backup.archives.directory import version_of
-from cluster.backup.archives.space import has_room
+from cluster.backup.archives.space import NO_ROOM, has_room
 from cluster.backup.restore_vm import initramfs, kernels, qemu
 from cluster.control.failures import to_wire
 from cluster.errors import Changed, QuireError, TaskFailed, Unavailable
@@ -80,7 +80,7 @@ def supervise(vm: subprocess.Popen[bytes], scratch: str) -> str:
     try:
         while 0 not in (ready := dict(poll.poll(ROOM_CHECK_MS))):
             if not has_room(scratch):
-                raise TaskFailed(Message("This node does not have enough free space for a temporary copy."))
+                raise TaskFailed(NO_ROOM)
             if ready:
                 if not (data := os.read(console, CONSOLE_BYTES)):
                     break

@@ -155,11 +155,11 @@ class BackupHandlers:
 
     @handles(requests.BackupFiles, _may_read)
     async def list_files(self, request: requests.BackupFiles) -> list[requests.FileEntry]:
-        return await self.backups.file_restore.files(request.volume, request.path)
+        return await self.backups.file_restore.files(request.volume, request.path, request.selection)
 
     @handles(requests.BackupFileChunk, _may_read)
     async def read_file(self, request: requests.BackupFileChunk) -> requests.FileChunk:
-        return await self.backups.file_restore.chunk(request.volume, request.path, request.offset)
+        return await self.backups.file_restore.chunk(request)
 
     @handles(requests.RunRestoreTest, require.on_guest("VM.Backup"))
     async def test_restore(self, request: requests.RunRestoreTest) -> TaskStarted:

@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal
 import msgspec
 from msgspec import UNSET, Meta, UnsetType
 
+from cluster.backup.listing import ROWS_MAX
 from cluster.control import backup_requests as ask
 from cluster.errors import wrong_field
 from datacenter import gateway
@@ -27,6 +28,9 @@ READ = Within(
 )
 Keep = Annotated[str, Meta(max_length=256, description="a retention policy, like keep-last=3,keep-daily=7")]
 Offset = Annotated[int, Meta(ge=0, le=2**60, description="a number of bytes")]
+Search = Annotated[str, Meta(max_length=256, description="a part of the name, in any case")]
+After = Annotated[str, Meta(max_length=1025, description="the name that the page follows, like file or directory/")]
+Before = Annotated[str, Meta(max_length=1025, description="the name that the page precedes, like file or directory/")]
 
 
 class PruneParameters(OneNodeStorage, kw_only=True):
@@ -43,26 +47,42 @@ class OfFile(OneVolume, kw_only=True):
     filepath: LongText
 
 
+class OfFolder(OfFile, kw_only=True):
+    """`filepath` is a path in the backup, as it is or in base64. Directories come first, then files, each by name."""
+
+    search: Search = ""
+    after: After = ""
+    before: Before = ""
+    limit: Annotated[int, Meta(ge=1, le=ROWS_MAX, description="the most entries to return")] = ROWS_MAX
+
+
 class WholeFile(OfFile, kw_only=True):
-    """A folder comes as a tar, whatever `tar` says."""
+    """A folder comes as a tar, whatever `tar` says. With `archive` a file does too, which keeps its holes."""
 
     tar: bool = False
+    archive: bool = False
 
 
 class PieceOfFile(OfFile, kw_only=True):
+    """With `archive` a file comes as a tar. With `stream` the chunks of a tar come before its size is known."""
+
     offset: Offset = 0
+    archive: bool = False
+    stream: bool = False
 
 
 class BackedUpFile(Row, kw_only=True):
     """An entry in a backup. `type` is d (directory), f (file), v (disk or file system) or l (link or other).
 
-    `warning` is unclean, incomplete, encrypted, unsupported, damaged, unreadable, needs-lvm2 or needs-ntfs-3g."""
+    `warning` is unclean, incomplete, encrypted, unsupported, damaged, unreadable, needs-lvm2 or needs-ntfs-3g.
+    Only a sparse file has `allocated`, the size of its data."""
 
     filepath: str
     text: str
     type: str
     leaf: Flag
     size: int | UnsetType = UNSET
+    allocated: int | UnsetType = UNSET
     mtime: int | UnsetType = UNSET
     warning: str | UnsetType = UNSET
 
@@ -70,12 +90,13 @@ class BackedUpFile(Row, kw_only=True):
 class FilePiece(Row, kw_only=True):
     """A chunk of a file. `data` is base64-encoded; `size` is the total size of the file.
 
-    Chunks belong together only if they have the same `version`."""
+    Chunks belong together only if they have the same `version`. With `growing`, the size is not final yet."""
 
     name: str
     size: int
     data: str
     version: str | UnsetType = UNSET
+    growing: Flag | UnsetType = UNSET
 
 
 async def plan(call: Call, asked: PruneParameters) -> list[ask.PruneMark]:
@@ -87,25 +108,28 @@ async def prune(call: Call, asked: PruneParameters) -> str:
     return await begun(ask.Prune(asked.storage, asked.prune_backups or "", asked.type or "", asked.vmid, call.user))
 
 
-async def files(call: Call, asked: OfFile) -> list[BackedUpFile]:
-    folder = _path(asked)
+async def files(call: Call, asked: OfFolder) -> list[BackedUpFile]:
+    folder, selection = _path(asked), ask.FileSelection(asked.search, asked.after, asked.before, asked.limit)
     return [
         BackedUpFile(
             filepath=base64.b64encode(f"{folder.rstrip('/')}/{each['name']}".encode()).decode(), text=each["name"],
             type=each["type"], leaf=0 if each["type"] in "dv" else 1, size=each.get("size", UNSET),
-            mtime=each.get("mtime", UNSET), warning=each.get("warning", UNSET),
+            allocated=each.get("allocated", UNSET), mtime=each.get("mtime", UNSET), warning=each.get("warning", UNSET),
         )
-        for each in await gateway.call(ask.BackupFiles(_volume(asked), folder, call.user), LOOK_S)
+        for each in await gateway.call(ask.BackupFiles(_volume(asked), folder, call.user, selection), LOOK_S)
     ]  # fmt: skip
 
 
 async def piece(call: Call, asked: PieceOfFile) -> dict[str, Any]:
-    found = await gateway.call(ask.BackupFileChunk(_volume(asked), _path(asked), asked.offset, call.user), LOOK_S)
-    return {**found, "data": msgspec.to_builtins(found["data"])}  # base64
+    request = ask.BackupFileChunk(_volume(asked), _path(asked), asked.offset, call.user, asked.archive, asked.stream)
+    found = await gateway.call(request, LOOK_S)
+    row = {**found, "data": msgspec.to_builtins(found["data"])}  # base64
+    return row | {"growing": 1} if found.get("growing") else row
 
 
 async def download(_call: Call, asked: WholeFile) -> Pieces:
-    return Pieces(f"{FILES}/piece", {name: getattr(asked, name) for name in ("node", "storage", "volume", "filepath")})
+    given = {name: getattr(asked, name) for name in ("node", "storage", "volume", "filepath")}
+    return Pieces(f"{FILES}/piece", given | {"archive": "1"} if asked.archive else given)
 
 
 def _volume(asked: OfFile) -> str:
@@ -136,7 +160,7 @@ ENDPOINTS = (
         PruneParameters, Upid, on_node=True,
     ),
     Endpoint(
-        "GET", f"{FILES}/list", "List the contents of a directory in a backup.", files, READ, OfFile,
+        "GET", f"{FILES}/list", "List the contents of a directory in a backup.", files, READ, OfFolder,
         list[BackedUpFile], on_node=True,
     ),
     Endpoint(

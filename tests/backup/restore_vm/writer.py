@@ -22,6 +22,8 @@ VOLUMES = {
     "/scsi1/my--vg-striped": ("/dev/my-vg/striped", EXT4),
     "/scsi2/my--vg-thin": ("/dev/my-vg/thin", BTRFS),
 }
+WITH_HOLES = ("/scsi0/1", "/scsi0/2", "/scsi0/3/@home")
+LASTLOG_OFFSET = 336 << 30
 # On FAT, fsync does not always write a file's long name.
 MOUNT = {"ntfs": "ntfs-3g -o big_writes", "vfat": "busybox mount -t vfat -o dirsync"}
 LARGE = random.Random(0).randbytes(MIB + 1) * 10
@@ -87,6 +89,10 @@ def create(path, device, mkfs):
     if path.endswith("@home"):
         run(f"btrfs subvolume create {path}/@home", f"btrfs subvolume set-default {path}/@home")
         run(f"busybox mount --bind {path}/@home {path}")
+        os.makedirs(f"{path}/usr/share")
+        os.makedirs(f"{path}/etc")
+        system.write(f"{path}/usr/share/zone", "UTC")
+        os.symlink("/usr/share/zone", f"{path}/etc/localtime")
     os.chdir(path)
 
 
@@ -114,6 +120,10 @@ def main():
         apply("deleted", "write", 0, LARGE[: 6 * MIB])  # must not show up in holes
         os.remove("deleted")
         os.mkdir("data")
+        if path in WITH_HOLES:
+            os.mkdir("log")
+            apply("log/lastlog", "write", LASTLOG_OFFSET, b"login")
+            os.link("log/lastlog", "log/link")
         os.sync()
         os.chdir("data")
         while step := next(remaining[path]):

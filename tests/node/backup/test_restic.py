@@ -19,8 +19,11 @@ from cluster.control import storage_requests as storages
 from cluster.control.job_requests import AddBackupJob, RunBackupJob
 from cluster.errors import Forbidden
 from cluster.node.backup.repositories import Repositories
+from cluster.process import aio
 from cluster.replica.operations import Write
 from cluster.storage import restic_repository
+from cluster.storage.restic import tags_of
+from tests.backup import trees
 from tests.node.alone import alone
 from tests.node.backup.cheap_restic import make_key_cheap
 from tests.node.backup.office import ROOT, Office
@@ -158,6 +161,15 @@ async def test_a_repository_from_0_3_0_is_not_recreated_after_a_backup_to_anothe
     shutil.rmtree(repository)
     assert "is missing" in await office.failure(BACK_UP)
     assert repository.name not in os.listdir(repository.parent)
+
+
+async def test_a_directory_is_downloaded_from_a_repository(office: Office, tmp_path: Path) -> None:
+    log, file = trees.build(tmp_path / "root"), "vzdump-lxc-101-2024_01_31-21_00_00.tar"
+    trees.pack(log.parent, tmp_path / file)
+    tags = tags_of(file, (tmp_path / file).stat().st_size, "", False)
+    await aio.run("restic", "--no-cache", "backup", "--tag", tags, file, cwd=tmp_path, timeout_s=200)
+    chunks = [await office.ask(ask.BackupFileChunk(f"vault:backup/{file}", "/log", each << 20)) for each in range(5)]
+    trees.assert_extracts_to(b"".join(each["data"] for each in chunks), log, tmp_path)
 
 
 async def test_a_second_storage_keeps_the_record_of_the_repository(office: Office, repository: Path) -> None:

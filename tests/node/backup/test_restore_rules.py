@@ -1,14 +1,8 @@
-"""Which backup belongs to a guest that has lost its disks, and how files are restored from a VM's backup."""
-
-import os
-import stat
-import tarfile
+"""Which backup belongs to a guest that has lost its disks."""
 
 from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.node.backup.missing_disk_handlers import _has_lost_disk, _is_same_guest
-from cluster.node.backup.restore_vms import files, tars
-from cluster.node.backup.restore_vms.replies import Entry
 
 
 def test_a_backup_of_an_earlier_guest_with_the_same_id_is_not_offered():
@@ -31,27 +25,3 @@ def test_a_lost_disk_is_found_in_a_backup_after_it_has_moved():
     current, moved = parse(f"scsi0: {lost}\nscsi1: {kept}\n".encode()), "b:100/vm-100-disk-0.raw"
     cases = {f"sata0: {lost}": True, f"scsi0: {moved}": True, f"scsi0: {kept}": False, f"scsi1: {moved}": False}
     assert {text: _has_lost_disk(current, parse(f"{text}\n".encode()), {lost}) for text in cases} == cases
-
-
-def test_any_file_name_survives_as_valid_text():
-    assert files.to_text("café".encode().decode("latin-1")) == "café"
-    for name in (b"caf\xe9", b"\x80\xff", "\U0010fe80".encode()):
-        assert files.to_bytes(files.to_text(name.decode("latin-1")).encode().decode()) == name
-
-
-def test_a_restored_file_keeps_its_type_owner_and_mode():
-    kinds = {
-        stat.S_IFREG: "isreg",
-        stat.S_IFDIR: "isdir",
-        stat.S_IFLNK: "issym",
-        stat.S_IFIFO: "isfifo",
-        stat.S_IFCHR: "ischr",
-        stat.S_IFBLK: "isblk",
-    }
-    for kind, method in kinds.items():
-        entry = Entry(name="a", mode=kind | 0o4750, size=7, mtime=99, uid=3, gid=4, device=os.makedev(8, 1), target="b")
-        member = tarfile.TarInfo.frombuf(tars._header("etc/é", entry), "utf-8", "strict")
-        assert getattr(member, method)() and member.size == (7 if member.isreg() else 0)
-        assert (member.name, member.mode, member.mtime, member.uid, member.gid) == ("etc/é", 0o4750, 99, 3, 4)
-        assert not member.isblk() or (member.devmajor, member.devminor) == (8, 1)
-        assert not member.issym() or member.linkname == "b"

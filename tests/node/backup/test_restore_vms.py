@@ -9,7 +9,7 @@ import pytest
 from cluster.backup.restore_vm.guest.agent import HEADER
 from cluster.control.backup_requests import BackupFileChunk, BackupFiles
 from cluster.control.storage_requests import VolumeRemove
-from cluster.errors import Busy, NotFound, TaskFailed
+from cluster.errors import Busy, Changed, NotFound, TaskFailed
 from cluster.node.backup import file_restore
 from cluster.node.backup.restore_vms import pool, replies
 from tests.backup.restore_vm.processes import vms_of
@@ -26,7 +26,7 @@ def framed(**reply):
 INVALID = {
     **{f"name {name!r}": framed(entries=[[name]]) for name in ("..", ".", "", "a/b", "a\0", "Ā")},
     "rows": framed(entries=[["a"]] * 10_001),
-    "size": framed(size=-1),
+    "size": framed(entries=[["a", 1, -1]]),
     "warning": framed(warning="Call this number"),
     "text length": HEADER.pack(1 << 31, 0),
     "data length": HEADER.pack(2, 1 << 31) + b"{}",
@@ -66,7 +66,9 @@ async def test_a_request_fails_when_its_vm_dies_or_its_backup_is_deleted(tmp_pat
         office = Office(node)
         await office.machine()
         volume = await office.back_up()
-        reading = asyncio.create_task(office.daemon.backups.file_restore.chunk(volume, "/scsi0/1/file", 1 << 20))
+        reading = asyncio.create_task(
+            office.daemon.backups.file_restore.chunk(BackupFileChunk(volume, "/scsi0/1/file", 1 << 20))
+        )
         await until(lambda: vms_of(os.getpid()))
         (vm,) = vms_of(os.getpid())
         vm.suspend()
@@ -76,7 +78,7 @@ async def test_a_request_fails_when_its_vm_dies_or_its_backup_is_deleted(tmp_pat
             await office.done(VolumeRemove(ROOT, *volume.split(":")))
         else:
             await office.back_up(prune_backups="keep-last=1")
-        with pytest.raises(TaskFailed, match="The file restore VM failed"):
+        with pytest.raises(TaskFailed if event == "killed" else Changed, match="VM failed|The backup changed"):
             await reading
         assert not vm.is_running()
         for request in () if event == "killed" else (BackupFiles(volume), BackupFileChunk(volume, "/scsi0/1/file", 1)):

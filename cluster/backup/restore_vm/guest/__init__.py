@@ -1,1 +1,1 @@
-"""The code that runs inside the file restore VM. It imports only the standard library, and only at the top."""
+"""The code that runs inside the file restore VM. It imports only at the top, and no third-party package."""

@@ -11,6 +11,7 @@ import json
 import os
 import struct
 import time
+from typing import Any
 
 from cluster.backup.restore_vm.guest import damage, files, system
 from cluster.backup.restore_vm.guest.mounts import Unreadable
@@ -20,23 +21,21 @@ HEADER = struct.Struct("!II")
 Reply = tuple[dict[str, object], bytes]
 
 
-def answer(
-    volumes: Volumes, action: str, disk: str, volume: str, path: str, after: str = "", offset: int = 0, length: int = 0
-) -> Reply:
+def answer(volumes: Volumes, action: str, disk: str, volume: str, path: str, **more: Any) -> Reply:
     if action == "volumes":
         return {"volumes": [(name, each.is_readable, each.warning) for name, each in volumes.probe(disk).items()]}, b""
     folder, warning = volumes.mount(disk, volume)
     found = files.resolve(root := folder.encode(), path.encode("latin-1"))
     if action == "browse":
-        rows, is_damaged = damage.checked(lambda: files.browse(root, found))
+        rows, is_damaged = damage.checked(lambda: files.browse(root, found, **more))
         return {"entries": rows, "warning": "damaged" if is_damaged else warning}, b""
     if action == "page":
-        rows, is_damaged = damage.checked(lambda: files.page(root, found, after.encode("latin-1")))
-        return {"entries": rows, "warning": "damaged" if is_damaged else ""}, b""
+        below = found + more.pop("below").encode("latin-1")
+        (rows, has_more), is_damaged = damage.checked(lambda: files.page(root, below, **more))
+        return {"entries": rows, "has_more": has_more, "warning": "damaged" if is_damaged else ""}, b""
     if action == "describe":
-        return {"entries": files.describe(root, found)}, b""
-    size, data = files.read(found, offset, length)
-    return {"size": size}, data
+        return {"entries": [files.describe(root, found, **more)]}, b""
+    return {}, files.read(found, **more)
 
 
 def _reply(volumes: Volumes, request: bytes) -> Reply:
@@ -46,8 +45,6 @@ def _reply(volumes: Volumes, request: bytes) -> Reply:
         return {"errno": errno.EIO, "warning": str(error)}, b""
     except (FileNotFoundError, NotADirectoryError):
         return {"errno": errno.ENOENT}, b""
-    except IsADirectoryError:
-        return {"errno": errno.EISDIR}, b""
     except OSError as error:
         return {"errno": error.errno or errno.EIO}, b""
 

@@ -4,10 +4,11 @@ from __future__ import annotations
 
 import os
 from collections.abc import Callable
+from typing import TypeVar
 
-from cluster.backup.restore_vm.guest.files import Row
 from cluster.backup.restore_vm.guest.system import number_of, write
 
+T = TypeVar("T")
 RECORD_BYTES_MAX = 8192
 
 
@@ -18,8 +19,8 @@ def log_every_error(device: str) -> None:
     write("/proc/sys/kernel/printk", "2")
 
 
-def checked(listing: Callable[[], list[Row]]) -> tuple[list[Row], bool]:
-    """Returns the rows, and whether ext4 logged an error meanwhile."""
+def checked(listing: Callable[[], T]) -> tuple[T, bool]:
+    """Returns the result, and whether ext4 logged an error meanwhile."""
     log = os.open("/dev/kmsg", os.O_RDONLY | os.O_NONBLOCK)
     try:
         os.lseek(log, 0, os.SEEK_END)

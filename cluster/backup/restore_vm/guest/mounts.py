@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import os
 
-from cluster.backup.restore_vm.guest import damage
+from cluster.backup.restore_vm.guest import damage, files
 from cluster.backup.restore_vm.guest.system import Device, has, has_clones, run, without_clones
 
 _EXT = {"errors=continue": "", "errors=continue,noload": "unclean"}  # the superblock may ask for a panic
@@ -48,6 +48,7 @@ class Mounts:
         return folder
 
     def clear(self) -> None:
+        files.close_directories()
         while self._mounted:
             run("busybox", "umount", self._mounted.popitem()[0]).check_returncode()
         if self._btrfs_members:

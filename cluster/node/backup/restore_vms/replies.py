@@ -8,8 +8,9 @@ from typing import Annotated
 import msgspec
 from msgspec import Meta
 
+from cluster.backup.extents import EXTENTS_MAX
+from cluster.backup.listing import ROWS_MAX
 from cluster.backup.restore_vm.guest.agent import HEADER
-from cluster.backup.restore_vm.guest.files import ROWS_MAX
 from cluster.control.backup_requests import FILE_WARNINGS
 
 TEXT_BYTES_MAX, DATA_BYTES_MAX = 16 << 20, 1 << 20
@@ -26,10 +27,13 @@ class Entry(msgspec.Struct, array_like=True):
     mode: Short = 0  # 0 if the entry cannot be read
     size: Size = 0
     mtime: Annotated[int, Meta(ge=-(2**63), le=2**63 - 1)] = 0
+    allocated: Size | None = None  # only if it is less than the size
     uid: Word = 0
     gid: Word = 0
     device: Word = 0
     target: Target = ""
+    inode: Annotated[str, Meta(max_length=100)] = ""
+    extents: Annotated[list[int], Meta(max_length=2 * EXTENTS_MAX)] | None = None
 
 
 class Volume(msgspec.Struct, array_like=True):
@@ -41,7 +45,7 @@ class Volume(msgspec.Struct, array_like=True):
 class Reply(msgspec.Struct, forbid_unknown_fields=True):
     errno: Short = 0
     warning: WarningCode = ""
-    size: Size = 0
+    has_more: bool = False
     entries: Annotated[tuple[Entry, ...], Meta(max_length=ROWS_MAX)] = ()
     volumes: Annotated[tuple[Volume, ...], Meta(max_length=ROWS_MAX)] = ()
 

@@ -35,7 +35,7 @@ class RestoreVm:
     def has_ended(self) -> bool:
         return self._stopping is not None or (self._process is not None and self._process.returncode is not None)
 
-    async def call(self, **request: str | int) -> tuple[Reply, bytes]:
+    async def call(self, **request: object) -> tuple[Reply, bytes]:
         """Raises QuireError if the VM fails, and stops it."""
         async with self._turn:
             try:
