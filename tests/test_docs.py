@@ -27,9 +27,9 @@ def name_of(page: Path) -> str:
 
 
 def commands(page: Path) -> Iterator[list[str]]:
-    """The words of each command, without its comment."""
+    """The words of each command, without its comment or redirection."""
     for block in blocks(page):
-        yield from (shlex.split(line, comments=True) for line in block.commands())
+        yield from (shlex.split(line.partition(" > ")[0], comments=True) for line in block.commands())
 
 
 def options_of(command: str) -> set[str]:

@@ -12,6 +12,7 @@ from tests.sources import ROOT, below, name_of, nodes, parsed
 
 # These encode only paths, user names, numbers and bytes, and their output is hashed or read by other releases.
 WITHOUT_MESSAGES = {
+    "cluster/node/backup/downloads/layout.py",
     "cluster/replica/operations.py",
     "cluster/storage/restic_records.py",
     "cluster/store/mark.py",

@@ -142,7 +142,7 @@ def _number(value: int, width: int) -> bytes:
     """Base 256 where octal does not fit. `tarfile` misreads a sparse member whose size is in a pax record."""
     if 0 <= value < 8 ** (width - 1):
         return b"%0*o" % (width - 1, value)
-    return (b"\xff" if value < 0 else b"\x80") + (value % 256 ** (width - 1)).to_bytes(width - 1)
+    return (b"\xff" if value < 0 else b"\x80") + (value % (1 << 8 * (width - 1))).to_bytes(width - 1)
 
 
 def _record(key: bytes, value: bytes) -> bytes:

@@ -112,8 +112,14 @@ def _page(entries: list[dict[str, Any]], selection: dict[str, str]) -> dict[str,
         name = entry["text"] if entry["leaf"] else f"{entry['text']}/"
         return urlencode({"search": selection.get("search", ""), direction: name})
 
+    focus = ""  # the button that the user pressed is replaced, and may now be disabled
+    if is_backwards:
+        focus = "previous" if has_previous else "next"
+    elif has_previous:
+        focus = "next" if has_next else "previous"
     return {
         "entries": shown,
+        "focus": focus,
         "previous": query("before", shown[0]) if has_previous else "",
         "next": query("after", shown[-1]) if has_next else "",
     }

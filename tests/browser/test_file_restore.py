@@ -29,6 +29,7 @@ def test_a_large_directory_is_paged_and_filtered(visitor, tmp_path):
         dialog.locator("#folder-next").click()
         expect(names.first).to_have_text("file-1000", timeout=WORK_MS)
         expect(dialog.locator("#folder-next")).to_be_disabled()
+        expect(dialog.locator("#folder-previous")).to_be_focused()
         dialog.locator("#folder-previous").click()
         expect(names.last).to_have_text("file-0999", timeout=WORK_MS)
         expect(dialog.locator("#folder-previous")).to_be_disabled()

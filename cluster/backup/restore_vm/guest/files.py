@@ -75,7 +75,8 @@ def browse(
         keys = listing.select(((not is_directory(each), each.name) for each in entries), search, after, before, limit)
     rows: list[Row] = []
     for _, name in keys:
-        rows.append(row := [name.decode("latin-1")])
+        row: Row = [name.decode("latin-1")]
+        rows.append(row)
         with contextlib.suppress(OSError):  # a row without a mode marks the entry as unreadable
             row += _summary(_followed(root, folder + b"/" + name))
     return rows
