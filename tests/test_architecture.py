@@ -51,6 +51,7 @@ SITE_MAY_SEE = {
     "cluster.guests.properties",
     "cluster.guests.tags",
     "cluster.appliances.plan",  # pure: the settings of an imported VM
+    "cluster.backup.listing",  # pure: filtering and paging a directory
     "cluster.events.task_text",  # pure: the wording of tasks
     "cluster.events.task_types",
     "cluster.storage.kinds",  # pure: what each storage type can do
