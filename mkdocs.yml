@@ -36,6 +36,7 @@ nav:
           - tasks/witness-node.md
           - tasks/cluster-links.md
           - tasks/host-checks.md
+          - tasks/acceptance-test.md
           - tasks/boot-and-shutdown.md
           - tasks/updates.md
           - tasks/upgrades.md

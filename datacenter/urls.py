@@ -20,6 +20,7 @@ from datacenter.live.views import upgrade_required
 from datacenter.log import views as log
 from datacenter.mappings import tables as mappings
 from datacenter.membership import (
+    acceptance,
     add_node,
     checks,
     expected,
@@ -71,6 +72,9 @@ urlpatterns = [
     path("datacenter/cluster/nodes/<str:name>/rename", renaming.rename, name="rename-node"),
     path("datacenter/cluster/rename", renaming.rename, name="rename-cluster"),
     path("datacenter/cluster/keys", key_rotation.rotate, name="rotate-keys"),
+    path("datacenter/cluster/acceptance-test", acceptance.results, name="acceptance-test"),
+    path("datacenter/cluster/acceptance-test/start", acceptance.start, name="start-acceptance-test"),
+    path("datacenter/cluster/acceptance-test/report", acceptance.report, name="acceptance-report"),
     path("datacenter/cluster/links/history", link_history.link_history, name="link-history"),
     path("datacenter/cluster/links", link_dialog.change, name="change-links"),
     path("datacenter/cluster/links/repair", link_dialog.repair, name="repair-links"),

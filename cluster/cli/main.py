@@ -6,6 +6,7 @@ import sys
 from collections.abc import Sequence
 
 from cluster.cli import (
+    acceptance,
     alerts,
     answer_file,
     api,
@@ -30,7 +31,7 @@ from cluster.control.blocking import BlockingClient
 
 COMMANDS = Commands()
 _CLUSTER_MODULES = (membership, join_tokens, removal, quorum, witness, links, health, what_if, events, alerts)
-for _module in (*_CLUSTER_MODULES, answer_file, store, history, exchange, api, keys, tunnel):
+for _module in (*_CLUSTER_MODULES, acceptance, answer_file, store, history, exchange, api, keys, tunnel):
     COMMANDS.update(_module.COMMANDS)
 
 

@@ -41,8 +41,10 @@ def run_task(
     return follow(values, daemon, started["upid"])
 
 
-def follow(values: Values, daemon: TaskSource, upid: str, wait_s: float = FOLLOW_S) -> int:
-    """Print the log as it grows, or at the end as JSON or YAML. Returns 1 if the task failed."""
+def follow(values: Values, daemon: TaskSource, upid: str, wait_s: float = FOLLOW_S, *, stops: bool = False) -> int:
+    """Print the log as it grows, or at the end as JSON or YAML. Returns 1 if the task failed.
+
+    With `stops`, Ctrl-C stops the task."""
     lines: list[str] = []
     try:
         status = _poll(daemon, upid, _print if is_text(values) and not values.get("quiet") else lines.append, wait_s)
@@ -51,7 +53,9 @@ def follow(values: Values, daemon: TaskSource, upid: str, wait_s: float = FOLLOW
             print_error(status)
         return 0 if status == "OK" or status.startswith("WARNINGS: ") else 1
     except KeyboardInterrupt:
-        print_error(f"The task continues in the background: {upid}")
+        if stops:
+            daemon.call({"method": "task.stop", "upid": upid})
+        print_error(f"The task {'is stopping' if stops else 'continues'} in the background: {upid}")
         raise
 
 

@@ -19,6 +19,7 @@ TITLES: dict[str, str] = {
     "witnessremove": Message("Remove QDevice"),
     "clusterrename": Message("Rename"),
     "clusterkeys": Message("Rotate Keys"),
+    "acceptancetest": Message("Acceptance Test"),
     "replicarecover": Message("Recover from Replica"),
     "aptupdate": Message("Refresh Package Lists"),
     "aptupgrade": Message("Install Updates"),

@@ -36,6 +36,7 @@ class Daemon(Services):
         await self.background.start(self.in_start_order())
         self.cluster_log.write("this node has started")
         self.router = router = Router(self, self._api)
+        self.acceptance.attach(router.handle)
         self.handlers: dict[type[Request], Handler] = {kind: partial(router.handle, kind) for kind in REQUESTS.values()}
         calls, streams, lines = {}, {}, {}
         for kind, handler in self.handlers.items():

@@ -11,6 +11,8 @@ from cluster.control.proof import ReplayCache, check_proof
 from cluster.errors import NotInCluster
 from cluster.message import Message
 from cluster.node import peer_lines
+from cluster.node.acceptance.local import LocalSteps
+from cluster.node.acceptance.messages import AcceptanceCall
 from cluster.node.access import require
 from cluster.node.access.keys import Keys
 from cluster.node.access.rights import Rights
@@ -57,6 +59,7 @@ class PeerLineHandlers:
     copies: CopyTarget
     ceph: CephLoader
     guest_steps: GuestSteps
+    acceptance: LocalSteps
     seen: ReplayCache = field(default_factory=ReplayCache)
 
     @handles(PeerLine, require.no_user)
@@ -76,6 +79,8 @@ class PeerLineHandlers:
             return await self.shells.open(wanted.user)
         if isinstance(wanted, peer_lines.GuestStep):
             return Answer(self.guest_steps.run(wanted))
+        if isinstance(wanted, AcceptanceCall):
+            return Answer(self.acceptance.respond(wanted))
         if not isinstance(wanted, peer_lines.ConsoleWanted):
             return self._answer(wanted)
         self.rights.demand(wanted.user, f"/vms/{wanted.guest_id}", "VM.Console")

@@ -16,6 +16,7 @@ from cluster.control.peer import LINE_PATH, NODE_HEADER, PROOF_HEADER
 from cluster.control.peer_line import open_line
 from cluster.control.proof import NOT_PROVEN, send_proven
 from cluster.errors import InvalidInput, Unauthenticated
+from cluster.node.acceptance.messages import AcceptanceCall
 from cluster.node.ceph.operations.messages import CephCall
 from cluster.node.evacuation.messages import EvacuationCall
 from cluster.node.forwarding import CONNECT_S, Forwarding
@@ -65,7 +66,7 @@ class GuestStep(msgspec.Struct, frozen=True, tag="guest-step"):
 
 
 Call = JobWanted | Message | CopyCall | ProbeCall | RolloutCall | UpdateCall | EvacuationCall | ReceiveVolume | CephCall
-Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | GuestStep | Call
+Wanted = ConsoleWanted | ShellWanted | ImageWanted | ReleaseWanted | GuestStep | AcceptanceCall | Call
 OpenLine = Callable[[str, Wanted], Awaitable[Line]]  # from the node of that name
 
 

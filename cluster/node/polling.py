@@ -9,7 +9,7 @@ from collections.abc import Callable
 
 from cluster.errors import Unavailable
 
-LOOK_EVERY_S = 0.02
+LOOK_EVERY_S, POLL_S = 0.02, 0.2
 
 
 async def until(holds: Callable[[], bool], timeout_s: float, otherwise: str) -> None:
@@ -19,3 +19,13 @@ async def until(holds: Callable[[], bool], timeout_s: float, otherwise: str) -> 
         if time.monotonic() > deadline_s:
             raise Unavailable(otherwise)
         await asyncio.sleep(LOOK_EVERY_S)
+
+
+async def poll(holds: Callable[[], bool], timeout_s: float) -> bool:
+    """For waits that may take minutes. Returns whether the condition came to hold in time."""
+    deadline_s = time.monotonic() + timeout_s
+    while not holds():
+        if time.monotonic() > deadline_s:
+            return False
+        await asyncio.sleep(POLL_S)
+    return True

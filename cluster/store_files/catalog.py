@@ -152,6 +152,8 @@ CEPH_FILES = (
 )
 _JOBS = (
     _record("realm-sync-runs.json"),
+    _record("acceptance-test/run.json"),
+    _record("acceptance-test/guests/*"),
     _shared(schedules.PATH, without_guest=schedules.without_guest),
     _shared(
         "jobs.cfg",

@@ -55,6 +55,7 @@ from datacenter.api.guests import (
 )
 from datacenter.api.hosts import acme, apt_repositories, hardware, host, host_actions, releases, report, updates
 from datacenter.api.membership import (
+    acceptance_test,
     answer_files,
     checks,
     expected,
@@ -146,6 +147,7 @@ _ANSWERING = (
     *removal.ENDPOINTS,
     *renaming.ENDPOINTS,
     *key_rotation.ENDPOINTS,
+    *acceptance_test.ENDPOINTS,
     *importing.ENDPOINTS,
     *join_tokens.ENDPOINTS,
     *answer_files.ENDPOINTS,

@@ -112,6 +112,7 @@ TOPICS: dict[str, dict[str, str]] = {
         "leave": "cluster#leave-a-cluster",
         "compare": "cluster#check-the-cluster",
         "keys": "keys",
+        "acceptance-test": "acceptance-test",
         "links/history": "cluster-links#monitor-links",
         "links/repair": "cluster-links#change-the-addresses-of-all-nodes",
         "links": "cluster-links#add-change-or-remove-a-link",

@@ -12,6 +12,7 @@ TRASH, FORMER = "trash", "a former node"
 CONFIG = re.compile(r"nodes/([^/]+)/qemu-server/(\d+)\.conf")
 DELETED = re.compile(r"nodes/([^/]+)/deleted-guests/(\d+)-[^/]*\.conf")
 VOLUME = re.compile(rb"^\w+: (nas|local):(\d+/[^,\s]+)", re.MULTILINE)
+TEMPORARY = re.compile(r"(nodes/[^/]+/qemu-server|acceptance-test/guests)/9\d{8}(\.conf)?")  # the acceptance test's
 NOTE = "note-"  # the files that the campaign writes
 
 
@@ -66,7 +67,7 @@ def facts_in(site, files):
     for path, data in files.items():
         if path.startswith(NOTE):
             facts["file", path] = data.decode()
-        elif found := guest_in(path, data):
+        elif not TEMPORARY.fullmatch(path) and (found := guest_in(path, data)):
             vmid, owner = int(found[2]), hosts[found[1]].name if found[1] in hosts else FORMER
             place = TRASH if found.re is DELETED and owner != FORMER else owner
             facts["guest", vmid] = f"{facts['guest', vmid]} and {place}" if ("guest", vmid) in facts else place

@@ -98,6 +98,8 @@ def settle(world):
         files = world.require(4, "all stores are equal", lambda: common_files(world), RETURN_S)
     if not unlocked(world, files):
         files = world.require(8, "no guest stays locked", lambda: unlocked(world, common_files(world)), RETURN_S)
+    if not cleaned_up(world, files):
+        files = world.require(8, "no temporary VM is left", lambda: cleaned_up(world, common_files(world)), FAILOVER_S)
     no_guest_ran_twice(world)
     promises_hold(world)
     revocations_hold(world)
@@ -220,6 +222,18 @@ def unlocked(world, files):
         if found and found[1] in owners and re.search(rb"^lock: ", data, re.MULTILINE):
             return Missing(f"{path} is locked")
     return files
+
+
+def cleaned_up(world, files):
+    """Returns the files, unless an acceptance test has left something on a member or on the shared storage."""
+    if not files:
+        return files
+    members = facts.hosts_by_node(world.site, files)
+    left = [path for path in files if facts.TEMPORARY.fullmatch(path)]
+    if any((found := facts.CONFIG.fullmatch(path)) and found[1] not in members for path in left):
+        return files  # its node was removed
+    left += (world.site.folder / "nas").glob("*/*9????????*")
+    return Missing(f"{left} remain") if left else files
 
 
 def promises_hold(world):

@@ -92,6 +92,7 @@ pvecm leave --even-if-alive -> cluster.leave even_if_alive=True force=False
 pvecm undo join --force -> cluster.undo-join force=True
 pvecm undo removal b --dry-run -> cluster.plan-undo-removal node=b
 pvecm rename node a b -> cluster.rename name=b node=a
+pvecm acceptance-test --nodes a,b --reset b --dry-run -> acceptance.plan nodes=['a', 'b'] reset=b
 pvecm rotate-keys --dry-run -> cluster.plan-key-rotation
 pvecm qdevice remove --dry-run -> cluster.plan-witness remove=True
 pvecm qdevice setup 192.0.2.9 ->

@@ -7,7 +7,7 @@ import contextlib
 import logging
 import time
 from collections import Counter
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 
 from cluster.access.names import ROOT
 from cluster.availability import fence_options
@@ -73,6 +73,7 @@ class Driver:
         else:
             self.watchdog = SimulatedWatchdog(actions.kill)
         self._admitting, self._stepped = Counter[str](), asyncio.Event()
+        self._resetting: dict[frozenset[str], asyncio.Event] = {}
 
     def wake(self) -> None:
         self._woken.set()
@@ -124,6 +125,22 @@ class Driver:
                     await self._next_step()
                     if not self._store.replica.writable and not agent.in_progress:
                         break
+
+    @contextlib.contextmanager
+    def resetting(self, sid: str) -> Iterator[asyncio.Event]:
+        """Stops feeding the watchdog while it guards only this guest. The event is set once that has begun."""
+        guests = frozenset([sid])
+        self._resetting[guests] = asyncio.Event()
+        self._resend_watchdog_settings()
+        try:
+            yield self._resetting[guests]
+        finally:
+            del self._resetting[guests]
+            self._resend_watchdog_settings()
+
+    def _resend_watchdog_settings(self) -> None:
+        self.manager.agent.lease.confirmed = None
+        self.wake()
 
     def observe(self) -> Observation:
         files, membership, local, state = self._files, self._membership, self.local, self._state()
@@ -198,6 +215,10 @@ class Driver:
         match effect:
             case RenewLease():
                 await self._store.driver.barrier(RENEW_TIMEOUT_S)
+            case SetWatchdog() if begun := self._resetting.get(effect.guests):
+                timeout_s = await self.watchdog.configure(SetWatchdog(until_s=clock_s(), reset=True))
+                begun.set()
+                return timeout_s
             case SetWatchdog():
                 return await self.watchdog.configure(effect)
             case Propose():

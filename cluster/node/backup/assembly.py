@@ -153,7 +153,8 @@ class Backups(NodeService):
             rights.demand_on_each(user, (f"/vms/{each}" for each in named), "VM.Backup")
         elif values.get("all") == "1" or values.get("exclude") or "pool" in values:
             chosen = (pool if "pool" in values else every.keys()) - set(options.ids_of(values.get("exclude", "")))
-            named = sorted(each for each in chosen if each in every and rights.may(user, f"/vms/{each}", "VM.Backup"))
+            lasting = (each for each in chosen if each in every and not self._files.is_temporary(each))
+            named = sorted(each for each in lasting if rights.may(user, f"/vms/{each}", "VM.Backup"))
         elif values.get("stop") != "1":
             raise InvalidInput("No guests are selected.", fields={"vmid": "is required unless all or pool is given"})
         return [each for each in named if every.get(each, (here,))[0] == here and values.get("node", here) == here]

@@ -84,14 +84,17 @@ class RestoreTests:
             raise TaskFailed(reason)
         task.log(f"Restored and started in {seconds} s: {outcome}.")
 
+    def forget(self, guest_id: int) -> None:
+        for file in self._screenshots(guest_id):
+            file.unlink(missing_ok=True)
+
     async def recover(self) -> None:
         async with self._turn:
             await self._clean_up()
 
     async def _test(self, task: Task, request: RunRestoreTest, volume: str) -> tuple[str, float]:
         """Returns the outcome, and the time at which the guest was up."""
-        for file in self._screenshots(request.vmid):
-            file.unlink(missing_ok=True)
+        self.forget(request.vmid)
         storage, name = self._archives.locate(volume)
         with self._archives.open(storage) as archive:
             backup = backup_of(storage, name, await archive.do("settings", name=name))

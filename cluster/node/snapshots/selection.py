@@ -31,6 +31,7 @@ class Selection:
             if not schedule.matches(guest_id, pool_of(self.files.read, guest_id), values.get("tags", "")):
                 continue
             is_regular = values.get("template") != "1" and guest_id not in adopted
+            is_regular = is_regular and not self.files.is_temporary(guest_id)
             if guest_id in schedule.guest_ids or (is_regular and self._is_permitted(schedule, guest_id)):
                 found.append(guest_id)
         return found

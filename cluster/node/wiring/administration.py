@@ -1,10 +1,11 @@
-"""Constructs the services for updates, shells and ACME, and Ceph's loader."""
+"""Constructs the services for updates, shells, ACME and the acceptance test, and Ceph's loader."""
 
 from __future__ import annotations
 
 from collections.abc import Callable
 from typing import TYPE_CHECKING
 
+from cluster.node.acceptance.records import Records
 from cluster.node.acme.certificates import AcmeCertificates
 from cluster.node.ceph.loader import CephLoader
 from cluster.node.options import Options
@@ -41,6 +42,7 @@ class AdministrationServices(MembershipServices):
         )
         self.shells = Shells(options, rights, self.cluster_log)
         self.acme = AcmeCertificates(options.name, store, self.tasks)
+        self.acceptance = Records(options.name, store, self.publisher.current, self.tasks)
 
     @property
     def ceph(self) -> Ceph:

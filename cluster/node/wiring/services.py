@@ -66,6 +66,7 @@ class Services(InstallationServices):
             self.task_board,
             self.tasks,
             self.snapshot_scheduler,  # drains before the tasks, so that it starts no more
+            self.acceptance,
             self.acme,
             self.shells,
             self.updates.local,  # drains before the tasks, so that it can tell an exit from a failure

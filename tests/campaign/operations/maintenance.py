@@ -3,7 +3,7 @@
 from demo.places import MOUNT
 from demo.visitor import Refused
 from tests.campaign import invariants
-from tests.campaign.operations.table import administrator, operation
+from tests.campaign.operations.table import administrator, operation, subject
 from tests.campaign.world import DISTURBED_TASK_S, TASK_S, NotApplicable, Unfinished
 
 
@@ -70,3 +70,16 @@ def rolling_update(world):
             raise Unfinished("the rolling update has not ended")
         if update["state"] != "done":
             raise Refused(0, update["message"], {})
+
+
+@operation("acceptance-test")
+def acceptance_test(world):
+    """The test may rightly report any condition. `invariants.cleaned_up` checks what it leaves."""
+    actor = world.pick(each for each in world.healthy if each not in world.witnesses)
+    yield actor
+    nodes = {world.name_of(actor), world.name_of(subject(world, world.members))}
+    try:
+        world.task(actor, "/cluster/acceptance-test", nodes=",".join(nodes), storages="nas")
+    except Refused as refused:
+        if not (world.excuses and "Failed checks" in str(refused)):
+            raise

@@ -45,7 +45,11 @@ class JobFiles:
         await propose(self.store, operations, user)
 
     def guests(
-        self, wanted: Callable[[int, str], bool] = lambda guest_id, node: True, *, with_settings: bool = True
+        self,
+        wanted: Callable[[int, str], bool] = lambda guest_id, node: True,
+        *,
+        with_settings: bool = True,
+        with_temporary: bool = False,
     ) -> list[Guest]:
         tree = self.store.tree
         pools = _pools(tree.read(user_cfg.PATH) or b"")
@@ -59,7 +63,7 @@ class JobFiles:
                 record.parse(tree.read(record.path_of(guest_id))),
             )
             for guest_id, (node, kind) in self._guests.ids().items()
-            if wanted(guest_id, node)
+            if wanted(guest_id, node) and (with_temporary or not self._guests.is_temporary(guest_id))
         ]
 
     def outcomes(self, node: str) -> dict[str, Outcome]:

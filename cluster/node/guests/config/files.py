@@ -33,6 +33,7 @@ from cluster.store_files.guest_lifecycle import Change
 T = TypeVar("T")
 KINDS = {kind.value: kind for kind in Kind}
 OPTIONS = "datacenter.cfg"
+TEMPORARY = "acceptance-test/guests"  # has a file for each VM that the acceptance test has yet to delete
 
 
 @dataclass(frozen=True, slots=True)
@@ -99,6 +100,10 @@ class GuestFiles:
     def is_here(self, guest_id: int) -> bool:
         guest = self._store.tree.guests.get(guest_id)
         return guest is not None and guest.node == self._node and guest.kind in KINDS
+
+    def is_temporary(self, guest_id: int) -> bool:
+        """Backup jobs and snapshot schedules skip such a VM, which may vanish at any moment."""
+        return self._store.tree.find(f"{TEMPORARY}/{guest_id}") is not None
 
     def containing(self, text: str, *, own_only: bool = True) -> list[int]:
         """The guests whose config file contains the lower-case `text` in any case. No file is parsed."""

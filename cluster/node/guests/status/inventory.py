@@ -32,13 +32,13 @@ class Inventory:
         tree = self._jobs.store.tree
         version = (id(tree), tree.version, int(now_s // CACHE_S))
         if version != self._version:
-            self._rows, self._version = self._build(self._jobs.guests(), now_s), version
+            self._rows, self._version = self._build(self._jobs.guests(with_temporary=True), now_s), version
             self._configured = {row["vmid"]: self._configured[row["vmid"]] for row in self._rows}
         return self._rows
 
     def one(self, guest_id: int, now_s: float) -> list[InventoryRow]:
         """Empty if there is no such guest."""
-        return self._build(self._jobs.guests(lambda each, _node: each == guest_id), now_s)
+        return self._build(self._jobs.guests(lambda each, _node: each == guest_id, with_temporary=True), now_s)
 
     def _build(self, guests: list[coverage.Guest], now_s: float) -> list[InventoryRow]:
         if (style := self._files.tag_style()) != self._tag_style:

@@ -10,6 +10,7 @@ SUBSYSTEMS = {
     "administration": ("host", "apt", "update", "acme", "what_if", "notification"),
     "accounts": ("access", "realm", "session"),
     "ceph": ("ceph", "ceph_operation"),
+    "acceptance": ("acceptance",),
     "metric_servers": ("metrics",),
 }
 WITH_CEPH = ("administration", "ceph")  # their handlers receive Ceph's services

@@ -5,6 +5,7 @@ from __future__ import annotations
 from cluster.node.peer_line_handlers import PeerLineHandlers
 from cluster.node.volume_copies.target import CopyTarget
 from cluster.node.wiring.handlers import evacuation
+from cluster.node.wiring.on_demand.acceptance import acceptance_steps
 from cluster.node.wiring.on_demand.guests import guest_steps
 from cluster.node.wiring.on_demand.network import rollout_member
 from cluster.node.wiring.services import Services
@@ -29,5 +30,6 @@ def build_handlers(node: Services) -> list[object]:
             evacuation=evacuation(node).local,
             copies=CopyTarget(guests.disks, migration.transfers),
             guest_steps=guest_steps(node),
+            acceptance=acceptance_steps(node),
         ),
     ]

@@ -1,0 +1,1 @@
+"""The acceptance test: its guest, its decisions and its report. Pure."""
