@@ -67,8 +67,6 @@ ROOT_ONLY = {
     ("POST", "/cluster/config/rename"),
     ("GET", "/cluster/config/rename"),
     ("POST", "/cluster/config/nodes/{node}/retire"),
-    ("GET", "/cluster/acceptance-test"),
-    ("POST", "/cluster/acceptance-test"),
     ("GET", "/cluster/config/rotate-keys"),
     ("POST", "/cluster/config/rotate-keys"),
     ("GET", "/nodes/{node}/missing-disks"),

@@ -72,10 +72,8 @@ async def test_an_inactive_storage_fails_with_its_cause(node):
 
 async def test_a_stopped_test_deletes_its_vm_which_no_job_selects(node):
     await node.ask(AddBackupJob({"all": "1", "schedule": "2100-01-01", "storage": "local"}))
-    await node.write(
-        schedules.PATH,
-        "schedule: all\n\tall 1\n\towner root@pam\n\tuid 0123456789abcdef\n\tschedule daily\n\tkeep-last 1\n",
-    )
+    settings = ("all 1", "owner root@pam", "uid 1", "since 4102444800", "schedule daily", "keep-last 1")
+    await node.write(schedules.PATH, "schedule: all\n" + "".join(f"\t{each}\n" for each in settings))
     daemon = node.daemon
     upid = (await node.ask(StartAcceptanceTest()))["upid"]
     with pytest.raises(Conflict, match="already running on alpha"):

@@ -85,6 +85,8 @@ class AcceptanceHandlers:
     async def _admitted(self, request: Selection) -> tuple[list[str], dict[str, Storage]]:
         records = self.nodes.records
         nodes = _selected("nodes", request.nodes, [each.name for each in records.state().nodes])
+        if all(each.is_witness for each in records.state().nodes if each.name in nodes):
+            raise wrong_field("nodes", Message("must include a node that runs guests"))
         usable = {each.name: each for each in self.storages() if each.is_used and not each.disabled}
         usable = {name: each for name, each in usable.items() if {"images", "backup"} & {*each.content}}
         storages = {name: usable[name] for name in _selected("storages", request.storages, [*usable])}
