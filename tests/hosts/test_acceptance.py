@@ -55,7 +55,7 @@ def assert_nothing_is_left(hosts):
     api = nodes[0].api
     wait_for("the temporary VMs are deleted", lambda: not api.get(PATH)["leftovers"] and not nodes[0].guests())
     assert api.get("/cluster/ha/resources") == []
-    assert nas.shell(FIND_TRACES.format(EXPORT)) == ""
+    wait_for("the NAS has no volume left", lambda: not nas.shell(FIND_TRACES.format(EXPORT)))
     for node in nodes:
         wait_for(f"{node.name} has no volume left", lambda node=node: not node.shell(FIND_TRACES.format("/var/lib/vz")))
         assert node.run("pgrep", "--full", "guest=quire-", check=False) == ""

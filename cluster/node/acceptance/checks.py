@@ -152,8 +152,9 @@ class Checks:
             return run.note("backup", node, name, "skipped", reason)
         async with run.check("backup", node, name, FIX_STORAGE):
             _require_active(storage)
+            disks = self._working[node][0]
             async with run.vm(node, backup_storage=name) as vm:
-                await vm.create(disks := self._working[node][0], self._surveys[node].image)
+                await vm.create(disks, self._surveys[node].image, vga="std")  # a restore test needs a screen
                 await vm.request(BackUp({**BACKUP_OPTIONS, "vmid": str(vm.vmid), "storage": name}))
                 if not (volumes := await run.nodes.call(node, ListBackups(vm.vmid, name))):
                     raise TaskFailed(Message("The storage does not list the new backup."))

@@ -29,6 +29,7 @@ SETTINGS = {
     "memory": "32",
     "serial0": "socket",
     "tablet": "0",
+    "vga": "none",
     "description": "Created by the acceptance test, which also deletes it.",
 }
 
