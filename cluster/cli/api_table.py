@@ -357,6 +357,8 @@ ENDPOINTS = {
     "GET /cluster/config/rename": ("Preview the steps for renaming the cluster.", "clustername"),
     "GET /cluster/config/rotate-keys": ("Preview a key rotation, and list the secrets that it cannot change.", ""),
     "POST /cluster/config/rotate-keys": ("Rotate all cluster keys in a background task. This invalidates all tickets.", ""),
+    "GET /cluster/acceptance-test": ("Get the progress, the results and the report of the last acceptance test.", ""),
+    "POST /cluster/acceptance-test": ("Test KVM, storages, bridges, live migration and backups with temporary VMs, in a background task.", "nodes storages reset"),
     "GET /cluster/config/join/taken": ("List the files, storages and guest IDs that could conflict with those of a joining node.", ""),
     "GET /cluster/config/join/import": ("Preview the configuration that this node would import when joining, assuming no conflicts.", ""),
     "GET /cluster/config/tokens": ("List the join tokens.", ""),
