@@ -12,12 +12,13 @@ from cluster.message import Message
 
 DISK_NAME = re.compile(r"(?:[shv]|xv)d[a-z]+|nvme\d+n\d+|mmcblk\d+")
 SECTOR = 512
+GUEST_SIGNATURE = "quire_guest_disk"  # udev reports it in place of the content; see `isolation/`
 _PARTITION_TYPES = {
     "21686148-6449-6e6f-744e-656564454649": "BIOS boot",
     "c12a7328-f81f-11d2-ba4b-00a0c93ec93b": "EFI",
     "6a945a3b-1dd2-11b2-99a6-080020736631": "ZFS reserved",
 }
-_SIGNATURES = {"zfs_member": "ZFS", "LVM2_member": "LVM"}
+_SIGNATURES = {"zfs_member": "ZFS", "LVM2_member": "LVM", GUEST_SIGNATURE: "guest"}
 
 
 @dataclass(frozen=True, slots=True)

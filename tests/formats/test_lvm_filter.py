@@ -1,6 +1,6 @@
 """Whether LVM's filters hide a device, by the rules of lvm.conf(5)."""
 
-from cluster.formats.lvm_filter import REJECT_GUESTS, hides
+from cluster.formats.lvm_filter import hides, with_own_filter, without_own_filter
 
 
 def test_the_first_matching_rule_decides_for_each_name_and_one_accepted_name_is_enough():
@@ -15,7 +15,7 @@ def test_the_first_matching_rule_decides_for_each_name_and_one_accepted_name_is_
         )
 
 
-def test_the_suggested_rule_hides_only_the_volumes_of_guests():
-    guests = ["/dev/zvol/tank/data/vm-100-disk-0-part1", "/dev/zvol/tank/base-9-disk-0", "/dev/rbd/vms/vm-100-disk-0"]
-    others = ["/dev/zvol/tank/swap", "/dev/zvol/tank/kvm-1-data", "/dev/pve/vm-100-disk-0"]
-    assert [each for each in guests + others if hides(f"global_filter=[{REJECT_GUESTS}]", [each])] == guests
+def test_the_filter_is_added_once_and_removed_without_a_trace():
+    for local in ("", "local {\n\t# filter = x\n}\n"):
+        added = with_own_filter(local, "")
+        assert added != local and with_own_filter(added, "") == added and without_own_filter(added) == local

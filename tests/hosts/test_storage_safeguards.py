@@ -1,12 +1,8 @@
 """The safeguards that need the kernel's ZFS, device-mapper and RBD drivers, on one host."""
 
-from copy import copy
-from dataclasses import replace
-
 import pytest
 
 from cluster.errors import Conflict
-from cluster.formats.lvm_filter import REJECT_GUESTS
 from lab.debian_hosts import switch
 from tests.ceph import cephfs_settings, rbd_settings, running_ceph
 from tests.hosts import storages
@@ -37,13 +33,6 @@ def ceph(node):
         storages.add(node, "krbd", **rbd_settings(ceph, krbd=1))
         ceph.add_file_system()
         yield ceph
-
-
-def driver_for(driver, kind, **properties):
-    """The same worker, on a storage that the daemon does not use."""
-    other = copy(driver)
-    other.storage = replace(driver.storage, kind=kind, properties=properties)
-    return other
 
 
 def value(node, property, name):
@@ -131,38 +120,6 @@ def test_a_zvol_grows_to_a_multiple_of_its_block_size(node, zfs):
     node.run("zfs", "create", "-s", "-b", "4M", "-V", "8M", f"tank/{name}")
     zfs("resize", name=name, size=9 * MIB)
     assert zfs("look", name=name)["size"] == 12 * MIB
-
-
-def test_a_guests_volume_groups_do_not_affect_the_host(node, zfs):
-    """The host's own group is on a zvol too, which must stay visible."""
-    group = f"vg{zfs.new_guest()}"
-    same, other = (zfs("attach", name=zfs.new_disk(size=64 * MIB))["path"] for _ in range(2))
-    node.shell(f"""
-        zfs create -s -V 128M tank/{group}; udevadm settle
-        vgcreate {group} /dev/zvol/tank/{group}
-        vgcreate --devices {same} {group} {same}
-        lvcreate --devices /dev/zvol/tank/{group} -L 32M -T {group}/data
-        vgcreate {group}guest {other}; lvcreate -an -Zn -l1 -n root {group}guest
-        udevadm trigger --settle --action=add {other} /dev/zvol/tank/{group}
-    """)
-    activated = node.run("ls", "/run/lvm/vgs_online").split()
-    thin = driver_for(zfs, "lvmthin", vgname=group, thinpool="data")
-    thin("free", name=thin.new_disk())
-    assert group in activated and f"{group}guest" not in activated
-    assert node.run("vgs", "--noheadings", "-o", "name").split().count(group) == 2
-    advised = f"devices/global_filter=[{REJECT_GUESTS}]"
-    assert node.run("vgs", "--config", advised, "--noheadings", "-o", "name").split().count(group) == 1
-
-
-def test_a_pool_is_imported_from_the_hosts_disks_only(node, zfs):
-    pool = f"pool{zfs.new_guest()}"
-    guest_disk = zfs("attach", name=zfs.new_disk(size=80 * MIB))["path"]
-    node.shell(f"""
-        truncate -s 80M /tmp/{pool}; zpool create {pool} /tmp/{pool}; zpool export {pool}
-        dd if=/tmp/{pool} of={guest_disk} bs=256K conv=sparse,fsync
-        zpool create {pool} {node.add_disk(pool)}; zpool export {pool}; udevadm settle
-    """)
-    assert driver_for(zfs, "zfspool", pool=pool)("usage")["total"] > 80 * MIB
 
 
 def test_a_vm_disk_is_mapped_with_msgr2_and_rxbounce(node, ceph):

@@ -8,8 +8,6 @@ from cluster.health.hosts.facts import RaidArray
 from cluster.health.hosts.findings import HostFinding, passed, warning
 from cluster.message import Message
 
-_GUEST_DISKS = ("zd", "rbd", "nbd")  # udev also assembles the arrays that it finds on these
-
 
 def parse_mdstat(text: str) -> tuple[RaidArray, ...]:
     """Without inactive arrays, and levels that have no redundancy."""
@@ -17,7 +15,7 @@ def parse_mdstat(text: str) -> tuple[RaidArray, ...]:
     for name, head, details in re.findall(r"(?m)^(md\S+) : (.*)((?:\n[ \t]+\S.*)*)", text):
         members = sorted(re.findall(r"(\S+)\[\d+\](\S*)", head))
         counts, recovery = re.search(r"\[(\d+)/(\d+)\]", details), re.search(r"recovery *= *([\d.]*)", details)
-        if counts and not any(each.startswith(_GUEST_DISKS) for each, _ in members):
+        if counts:
             intact = tuple(each for each, flags in members if "(F)" not in flags)
             progress = (recovery[1] or "0") if recovery else ""
             found.append(RaidArray(f"/dev/{name}", int(counts[1]), int(counts[2]), intact, progress))

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Awaitable, Callable, Sequence
 from pathlib import Path
 
-from cluster.formats.lvm_filter import hides
+from cluster.formats.lvm_filter import GUEST_LINKS, hides
 from cluster.storage.definition import Storage
 
 DEVICES_FILE = "etc/lvm/devices/system.devices"  # if it is in use, LVM scans only the devices in it
@@ -26,9 +26,9 @@ def _device_names(storage: Storage) -> tuple[str, ...]:
     """Those that a VM's physical volume would have on the host."""
     if storage.disabled or "images" not in storage.content:
         return ()
-    volume, alias = f"{storage.properties.get('pool', 'rbd')}/vm-100-disk-0-part1", "/dev/disk/by-partuuid/0"
+    volume = f"{storage.properties.get('pool', 'rbd')}/vm-100-disk-0"
     if storage.kind == "zfspool":
-        return "/dev/zd0p1", f"/dev/zvol/{volume}", alias
+        return "/dev/zd0", f"/dev/zvol/{volume}", f"{GUEST_LINKS}/zd0"
     if storage.kind == "rbd" and (storage.is_on("krbd") or storage.properties.get("namespace")):
-        return "/dev/rbd0p1", f"/dev/rbd/{volume}", alias
+        return "/dev/rbd0", f"/dev/rbd/{volume}", f"{GUEST_LINKS}/rbd0"
     return ()

@@ -13,6 +13,7 @@ from cluster.node.guests.assembly import Guests, make_hypervisor
 from cluster.node.guests.config.id_reservations import IdReservations
 from cluster.node.host.simulated_system import SimulatedSystem
 from cluster.node.host.system import RealSystem, System
+from cluster.node.host_disks.isolation import GuestDiskIsolation, of_this_host
 from cluster.node.host_network.assembly import HostNetwork, simulated_host
 from cluster.node.host_network.real_host import RealHost
 from cluster.node.migration.addresses import Endpoint
@@ -125,6 +126,12 @@ class GuestServices(CoreServices):
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         store.phase_changed.connect(self.guests.strays.changed.set)
         self.board.member_joined.connect(self.guests.watcher.tell)
+        isolation = of_this_host(options.name, options.state_dir) if is_real else None
+        self.guest_disks = GuestDiskIsolation(
+            self.guests.files, self.guests.power.devices.resolver, self.storages.all, isolation
+        )
+        store.committed.connect(lambda _changes, _whole: self.guest_disks.committed())
+        self.guest_starting.connect(self.guest_disks.before_start)
         self.storage_cleanup = StorageCleanup(
             runtime=options.storage_runtime,
             storages=self.storages,

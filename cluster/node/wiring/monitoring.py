@@ -69,6 +69,7 @@ class MonitoringServices(AdministrationServices):
                 self.updates.driver.conditions,
                 self.acme.conditions,
                 self.raid.conditions,
+                self.guest_disks.conditions,
                 self.ceph_loader.conditions,
                 self.crashes.conditions,
                 self.snapshot_scheduler.conditions,

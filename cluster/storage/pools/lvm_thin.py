@@ -11,8 +11,8 @@ from cluster.formats.pool_names import pool_name
 from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage.definition import Storage
-from cluster.storage.pools.lvm_devices import run_lvm
 from cluster.storage.pools.pool import BASE, Entry, rounded_up
+from cluster.storage.tools import run
 from cluster.storage.usage import Usage
 
 SECTOR = 512
@@ -173,12 +173,12 @@ class ThinPool:
     def _rows(self) -> list[Row]:
         if self._report is None:
             form = ("--reportformat", "json", "--units", "b", "--nosuffix", "--config", _REPORT)
-            self._report = json.loads(run_lvm("lvs", *form, "--options", _FIELDS, "--", self._group))["report"][0]["lv"]
+            self._report = json.loads(run("lvs", *form, "--options", _FIELDS, "--", self._group))["report"][0]["lv"]
         return self._report
 
     def _change(self, *command: str) -> None:
         self._report = None
-        run_lvm(*command)
+        run(*command)
 
     def _full(self, name: str) -> str:
         return f"{self._group}/{name}"

@@ -27,9 +27,6 @@ md2 : active raid0 sde[1] sdf[0]
 md1 : inactive sdg[0](S)
       524224 blocks super 1.2
 
-md0 : active raid1 zd0p1[0]
-      524224 blocks super 1.2 [2/1] [U_]
-
 unused devices: <none>
 """
 

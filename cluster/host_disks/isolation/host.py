@@ -1,0 +1,165 @@
+"""Installs the rules and LVM's filter, applies them to the present devices, and stops what the host has assembled.
+
+Blocking. Every pass starts from the state of udev and the kernel, so it also completes one that was interrupted.
+"""
+
+from __future__ import annotations
+
+import contextlib
+from collections.abc import Callable, Collection, Iterator
+from dataclasses import dataclass
+from pathlib import Path
+
+import msgspec
+
+from cluster.errors import QuireError
+from cluster.formats import lvm_filter
+from cluster.host_disks.isolation import plan, rules
+from cluster.host_disks.isolation.devices import Devices, text_of
+from cluster.host_disks.isolation.plan import Block, Facts, Plan, Record, Wanted
+from cluster.message import Message
+from cluster.storage import durable, tools
+
+COMMAND_S = 60.0
+TRIGGER_AT_ONCE = 50
+
+
+@dataclass(frozen=True, slots=True)
+class Result:
+    """`problems` are by subject. `for_initramfs` are the files that it must have; none before the first guest disk."""
+
+    problems: dict[str, str]
+    stopped: list[str]
+    for_initramfs: list[Path]
+
+
+def _run(*command: str) -> None:
+    tools.run(*command, timeout_s=COMMAND_S)
+
+
+class Isolation:
+    def __init__(self, name: str, root: Path, record: Path, run: Callable[..., None] = _run) -> None:
+        self._name, self._root, self._record, self._run = name, root, record, run
+        self._devices = Devices(root)
+
+    def apply(self, wanted: Wanted, opening: Collection[str] = ()) -> Result:
+        """`opening` are the paths that a VM is about to open. Raises OSError and QuireError."""
+        known = self._read_record()
+        blocks = self._devices.blocks()
+        decided = self._decide(blocks, wanted, known, opening)
+        _write(self._record, msgspec.json.encode(decided.record).decode())
+        files = {self._root / "etc/udev/rules.d" / name: text for name, text in decided.files.items()}
+        has_changed = [path for path, text in files.items() if _write(path, text)]
+        self._write_lvm_filter()
+        if has_changed:
+            self._run("udevadm", "control", "--reload")
+
+        problems: dict[str, str] = {
+            subject: Message(
+                "The host {name} uses the guest disk {disk}: {use} Stop using it there, or detach or rename it.",
+                name=self._name,
+                disk=subject,
+                use=use,
+            )
+            for subject, use in decided.conflicts.items()
+        }
+        stopped = []
+        if rules.DISABLED not in text_of(self._root / "proc/cmdline").split():
+            for block in self._to_stop(blocks, decided):
+                try:
+                    self._stop(block)
+                    stopped.append(f"/dev/{block.name}")
+                except (QuireError, OSError) as error:
+                    problems[block.name] = Message(
+                        "The host {name} has assembled {device} from guest disks, and cannot stop it: {reason}",
+                        name=self._name,
+                        device=f"/dev/{block.name}",
+                        reason=str(error),
+                    )
+            self._trigger(decided, renamed=bool(has_changed))
+        is_needed = decided.hidden or decided.record != Record() or self._in_initramfs.exists()
+        if is_needed:
+            self._in_initramfs.touch()
+        return Result(problems, stopped, list(files) if is_needed else [])
+
+    @property
+    def _in_initramfs(self) -> Path:
+        """Once the initramfs has the rules, it must also follow the removal of the last disk."""
+        return self._record.with_suffix(".initramfs")
+
+    def _read_record(self) -> Record:
+        try:
+            return msgspec.json.decode(text_of(self._record), type=Record)
+        except msgspec.DecodeError:  # also before the first pass
+            return Record()
+
+    def _decide(self, blocks: dict[str, Block], wanted: Wanted, known: Record, opening: Collection[str]) -> Plan:
+        links = plan.links_of(blocks, wanted.vm_paths, known, opening)
+        bases = plan.candidates(blocks, links)
+        stack = plan.above(blocks, bases)
+        # Opening a guest's volume exclusively could make a container's mount or a deletion fail.
+        settled = {name for name in bases if blocks[name].is_hidden or rules.is_guest_volume(blocks[name].volume)}
+        settled -= {holder for each in stack for holder in each.holders}
+        unknown = (each for each in stack if each.name not in settled)
+        places = [*known.host_volumes.values(), *(place for each in blocks.values() for place in each.mount_points)]
+        facts = Facts(blocks, self._devices.claimed(blocks, unknown), self._devices.boot_mounts(places))
+        return plan.decide(facts, wanted, links, known)
+
+    def _write_lvm_filter(self) -> None:
+        directory = self._root / "etc/lvm"
+        if not directory.is_dir():
+            return
+        local = directory / "lvmlocal.conf"
+        text = local.read_text(errors="surrogateescape") if local.exists() else ""
+        if (directory / "devices/system.devices").exists():  # LVM then ignores filters, and warns about them
+            _write(local, lvm_filter.without_own_filter(text))
+        else:
+            _write(local, lvm_filter.with_own_filter(text, text_of(directory / "lvm.conf")))
+
+    def _to_stop(self, blocks: dict[str, Block], decided: Plan) -> Iterator[Block]:
+        """Topmost first. bcache is stopped through its members."""
+        layers = {each.name for each in decided.layers if each.kind != "bcache"}
+        for block in plan.above(blocks, decided.hidden):
+            if block.name in layers or self._devices.is_bcache_member(block):
+                yield block
+
+    def _stop(self, block: Block) -> None:
+        directory = self._devices.sysfs / block.name
+        if self._devices.is_bcache_member(block):
+            is_cache = not (directory / "bcache/stop").exists()
+            (directory / ("bcache/set/stop" if is_cache else "bcache/stop")).write_text("1")
+        elif block.kind == "md":
+            # Stopping writes the bitmap even of an array that was never writable, over the guest's current data.
+            if text_of(directory / "md/array_state") in ("read-auto", "readonly"):
+                with contextlib.suppress(OSError):  # this level has no bitmap
+                    (directory / "md/bitmap/location").write_text("none")
+            self._run("mdadm", "--stop", f"/dev/{block.name}")
+        else:
+            self._run("dmsetup", "remove", "--retry", text_of(directory / "dm/name"))
+
+    def _trigger(self, decided: Plan, *, renamed: bool) -> None:
+        """Only the devices whose state differs, because a host may have thousands."""
+        passed = {link for each in decided.record.links.values() for link in each}
+        names = []
+        for block in self._devices.blocks().values():
+            is_wanted, is_passed = block.name in decided.hidden, not block.links.isdisjoint(passed)
+            # A partition that was in use could not be deleted. A passed disk may have got another link.
+            is_outdated = renamed if is_passed else bool(block.disk)
+            if block.is_hidden != is_wanted or (is_wanted and is_outdated):
+                names.append(block.name)
+        for start in range(0, len(names), TRIGGER_AT_ONCE):
+            paths = [self._devices.sysfs / each for each in names[start : start + TRIGGER_AT_ONCE]]
+            if present := [str(each) for each in paths if each.exists()]:
+                self._run("udevadm", "trigger", "--action=change", "--settle", *present)
+
+
+def _write(path: Path, text: str) -> bool:
+    """Returns whether the file has changed."""
+    data = text.encode(errors="surrogateescape")
+    if (path.read_bytes() if path.exists() else b"") == data:
+        return False
+    new = path.with_name(f".{path.name}.new")
+    new.write_bytes(data)
+    new.chmod(path.stat().st_mode if path.exists() else 0o644)
+    durable.replace(new, path)
+    return True
