@@ -69,20 +69,22 @@ def test_a_pass_without_a_change_runs_no_program(host):
     assert host.commands == []
 
 
-def mirror(host):
+def mirror(host, state="read-auto"):
     """A guest's volume group on its mirror, as the host has assembled it."""
     host.add_volume("dm-1", "vm-100-disk-0")
     host.add("sdb", DISK)
     host.add("sdb1", disk="sdb")
-    host.add("md127", on=("dm-1", "sdb1"), files={"md/array_state": "read-auto", "md/bitmap/location": "+8"})
+    files = {"md/array_state": state, "md/bitmap/location": "+8", "md/dev-dm-1/state": "in_sync"}
+    host.add("md127", on=("dm-1", "sdb1"), files=files)
     host.add_volume("dm-2", "data_tdata", group="nas", on=("md127",))
 
 
-def test_what_the_host_has_assembled_is_stopped_from_the_top_without_writing_a_bitmap(host):
-    mirror(host)
+@pytest.mark.parametrize(("state", "member"), [("read-auto", "faulty"), ("clean", "in_sync")])
+def test_layers_are_stopped_from_the_top_and_only_a_read_only_array_loses_its_members(host, state, member):
+    mirror(host, state)
     assert host.apply(f"/dev/{DISK}").stopped == ["/dev/dm-2", "/dev/md127"]
     assert host.stopped() == ["dmsetup remove --retry nas-data_tdata", "mdadm --stop /dev/md127"]
-    assert (host.root / "sys/block/md127/md/bitmap/location").read_text() == "none"
+    assert (host.root / "sys/block/md127/md/dev-dm-1/state").read_text() == member
 
 
 def test_an_array_that_cannot_be_stopped_is_reported(host):

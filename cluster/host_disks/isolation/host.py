@@ -12,6 +12,7 @@ from pathlib import Path
 
 import msgspec
 
+from cluster import codec
 from cluster.errors import QuireError
 from cluster.formats import lvm_filter
 from cluster.host_disks.isolation import plan, rules
@@ -47,7 +48,7 @@ class Isolation:
         known = self._read_record()
         blocks = self._devices.blocks()
         decided = self._decide(blocks, wanted, known, opening)
-        _write(self._record, msgspec.json.encode(decided.record).decode())
+        _write(self._record, codec.pack_json(decided.record).decode())
         files = {self._root / "etc/udev/rules.d" / name: text for name, text in decided.files.items()}
         has_changed = [path for path, text in files.items() if _write(path, text)]
         self._write_lvm_filter()
@@ -89,7 +90,7 @@ class Isolation:
 
     def _read_record(self) -> Record:
         try:
-            return msgspec.json.decode(text_of(self._record), type=Record)
+            return codec.unpack_json(text_of(self._record), Record)
         except msgspec.DecodeError:  # also before the first pass
             return Record()
 
@@ -129,10 +130,7 @@ class Isolation:
             is_cache = not (directory / "bcache/stop").exists()
             (directory / ("bcache/set/stop" if is_cache else "bcache/stop")).write_text("1")
         elif block.kind == "md":
-            # Stopping writes the bitmap even of an array that was never writable, over the guest's current data.
-            if text_of(directory / "md/array_state") in ("read-auto", "readonly"):
-                with contextlib.suppress(OSError):  # this level has no bitmap
-                    (directory / "md/bitmap/location").write_text("none")
+            _prevent_writes(directory / "md")
             self._run("mdadm", "--stop", f"/dev/{block.name}")
         else:
             self._run("dmsetup", "remove", "--retry", text_of(directory / "dm/name"))
@@ -151,6 +149,18 @@ class Isolation:
             paths = [self._devices.sysfs / each for each in names[start : start + TRIGGER_AT_ONCE]]
             if present := [str(each) for each in paths if each.exists()]:
                 self._run("udevadm", "trigger", "--action=change", "--settle", *present)
+
+
+def _prevent_writes(array: Path) -> None:
+    """Stopping an array writes its bitmap to each working member, over whatever the guest has stored there since.
+
+    An array that was never writable does not record that its members have failed."""
+    has_bitmap = text_of(array / "bitmap/location") not in ("", "none")
+    if has_bitmap and text_of(array / "array_state") in ("read-auto", "readonly"):
+        (array / "fail_last_dev").write_text("1")
+        for state in array.glob("dev-*/state"):
+            with contextlib.suppress(OSError):  # the kernel reports EBUSY once too few members are left
+                state.write_text("faulty")
 
 
 def _write(path: Path, text: str) -> bool:
