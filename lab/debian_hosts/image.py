@@ -39,6 +39,11 @@ def ifupdown2(image: Image, prefix: Sequence[str] = ()) -> Path:
     return _built(prefix, image.folder.parent, "ifupdown2.sh", str(image.tree))
 
 
+def scanners(image: Image, prefix: Sequence[str] = ()) -> Path:
+    """The directory with mdadm and other programs that scan disks."""
+    return _built(prefix, image.folder.parent, "scanners.sh", str(image.tree))
+
+
 def ceph(image: Image, prefix: Sequence[str] = ()) -> Path:
     """An apt repository with Ceph's servers."""
     return _built(prefix, image.folder.parent, "ceph.sh", str(image.tree))
