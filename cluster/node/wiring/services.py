@@ -36,6 +36,7 @@ class Services(InstallationServices):
             self.sdn,
             self.firewall,
             self.guests,
+            self.guest_disks,
             self.storage_cleanup,
             self.network_test,
             self.backups,

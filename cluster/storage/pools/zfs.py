@@ -13,6 +13,7 @@ from cluster.formats.paths import normal_path
 from cluster.guests.source import Source
 from cluster.message import Message
 from cluster.storage.definition import Storage
+from cluster.storage.pools.host_devices import stable_names
 from cluster.storage.pools.pool import BASE, Entry, rounded_up
 from cluster.storage.tools import run
 from cluster.storage.usage import Usage
@@ -230,9 +231,10 @@ def is_file_system(name: str) -> bool:
 
 
 def _import(pool: str) -> None:
-    """These directories have stable names, and no zvols or RBD devices, on which a guest may have such a pool."""
+    """Without any `-d`, ZFS would search all devices, including the disks of guests."""
+    devices = [word for each in stable_names() or ["/dev/disk/by-id"] for word in ("-d", each)]
     try:
-        run("zpool", "import", "-d", "/dev/disk/by-id", "-d", "/dev/disk/by-path", "-o", "cachefile=none", "--", pool)
+        run("zpool", "import", *devices, "-o", "cachefile=none", "--", pool)
     except (Conflict, Unavailable):
         if [pool] not in _table("zpool", "list", "-H", "-o", "name"):  # otherwise another process was faster
             raise
