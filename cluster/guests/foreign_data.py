@@ -47,6 +47,16 @@ class ForeignData:
         if self.properties and not (by_zfs_send and sets_properties):
             yield Loss(self.property_loss(volume), Message("Update the target node first.") if by_zfs_send else way_out)
 
+    def left_behind(self, volume: str) -> Iterator[Loss]:
+        """Of a migration over a replica, after which the source's volume is the replica."""
+        if self.snapshots:
+            cause = Message(
+                "Snapshots of {volume} that are not in the guest's config stay on the old node: {names}.",
+                volume=volume,
+                names=listed(self.snapshots, NAMED_MAX),
+            )
+            yield Loss(cause, Message("Only an offline migration from ZFS to ZFS preserves them."))
+
     def snapshot_loss(self, volume: str) -> str:
         return Message(
             "Snapshots that are not in the guest's config are deleted with {volume}: {names}.",

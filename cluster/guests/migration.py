@@ -59,6 +59,7 @@ class Host:
     cpu_refusals: dict[str, str] | None = None  # for each surveyed CPU, by its key; release 0.3.0 omits this field
     unmet: Unmet = ()
     lends_replicas: bool = False  # to a migration; release 0.3.0 does not
+    replicates_snapshots: bool = False  # on ZFS; release 0.4.0 does not
 
     def shares(self, volume: str) -> bool:
         return self.storages.get(storage_of(volume), Space()).shared
@@ -88,10 +89,13 @@ class Constraints:
 
 @dataclass(frozen=True, slots=True)
 class Replica:
-    """The volumes that a replication job copies, and those that its target already has."""
+    """The volumes that a replication job copies, and those that its target already has.
+
+    `states` are the RAM, EFI and TPM volumes of snapshots, which it also copies."""
 
     volumes: frozenset[str]
     present: frozenset[str]
+    states: frozenset[str] = frozenset()
 
 
 @dataclass(frozen=True, slots=True)

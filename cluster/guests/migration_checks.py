@@ -214,9 +214,13 @@ def _of_transfers(migrant: Migrant, moved: Plan) -> Iterator[Hindrance]:
                 Message("{volume} is attached to the VM under two names.", volume=volume),
                 Message("Remove it from the VM."),
             )
-        elif each.mirrored and volume in in_snapshots:
+        elif each.mirrored and not each.replicated and volume in in_snapshots:
             cause = Message("The snapshots in {volume} cannot be copied while the VM is running.", volume=volume)
-            yield Hindrance(cause, Message("Migrate it offline, or delete the snapshots."))
+            if each.by_zfs:
+                way_out = Message("Replicate it to that node first, migrate it offline, or delete the snapshots.")
+            else:
+                way_out = Message("Migrate it offline, or delete the snapshots.")
+            yield Hindrance(cause, way_out)
         elif each.to != volume and volume in with_memory:
             cause = Message("{volume} would be renamed, but a snapshot with RAM refers to it.", volume=volume)
             yield Hindrance(cause, Message("Keep the storage, or delete that snapshot."))
@@ -320,6 +324,8 @@ def _of_processor(migrant: Migrant, source: Host, target: Host) -> Iterator[Hind
 def _losses(moved: Plan, target: Host) -> Iterator[Hindrance]:
     for each in moved.transfers:
         is_sent = each.by_zfs and (each.replicated or not each.mirrored)
+        if each.replicated:
+            yield from each.image.foreign.left_behind(each.volume)
         yield from each.image.foreign.losses(
             each.volume, by_zfs_send=is_sent, sets_properties=target.sets_zfs_properties
         )

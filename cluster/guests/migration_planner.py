@@ -78,21 +78,32 @@ def _transfers(migrant: Migrant, source: Host, target: Host, storages: Mapping[s
 
 
 def _using_replica(migrant: Migrant, target: Host, transfers: tuple[Transfer, ...]) -> tuple[Transfer, ...]:
-    """A replica is used as a whole or not at all. It has no snapshots, and its names and storages are fixed."""
+    """A replica is used as a whole or not at all. Its names and storages are fixed, and only ZFS has snapshots."""
     replica, config = migrant.replicas.get(target.name), migrant.config
-    if replica is None or not target.lends_replicas or config.snapshots or adoption.is_adopted(config):
+    if replica is None or not target.lends_replicas or adoption.is_adopted(config):
         return transfers
     covered = [each for each in transfers if each.volume in replica.volumes]
     if len(covered) != len(replica.volumes):
         return transfers
-    if any(each.to != each.volume or each.image.foreign.snapshots or is_base(each.volume) for each in covered):
+    if any(each.to != each.volume or is_base(each.volume) for each in covered):
         return transfers
     is_one_zfs = all(each.by_zfs for each in covered) and len({storage_of(each.to) for each in covered}) == 1
     if any(each.involves_pool for each in covered) and not is_one_zfs:  # the job cannot run
         return transfers
+    if config.snapshots and not (is_one_zfs and target.replicates_snapshots):
+        return transfers
+    # A full copy takes foreign snapshots along, unless it is a live one. With a replica, they stay on the source.
+    if any(each.image.foreign.snapshots for each in covered) and not (migrant.live and is_one_zfs):
+        return transfers
+    states = [each for each in transfers if each.volume in replica.states]
+    if len(states) != len(replica.states) or any(storage_of(each.to) != storage_of(each.volume) for each in states):
+        return transfers
+    included = replica.volumes | replica.states
     reusable = {volume for volume in replica.present if is_verifiable(volume)}
     return tuple(
-        replace(each, replicated=True, has_replica=each.volume in reusable) if each in covered else each
+        replace(each, to=each.volume, replicated=True, has_replica=each.volume in reusable)
+        if each.volume in included
+        else each
         for each in transfers
     )
 

@@ -182,6 +182,11 @@ def _disk_values(values: Values) -> Iterator[str]:
 
 
 def finish_deletion(config: GuestConfig, name: str) -> None:
+    remove(config, name)
+    config.main.pop("lock", None)
+
+
+def remove(config: GuestConfig, name: str) -> None:
     """Its children get its parent."""
     gone = find(config, name)
     del config.snapshots[name]
@@ -190,7 +195,6 @@ def finish_deletion(config: GuestConfig, name: str) -> None:
             del values["parent"]
             if "parent" in gone:
                 values["parent"] = gone["parent"]
-    config.main.pop("lock", None)
 
 
 def free_unused(values: Values) -> str:

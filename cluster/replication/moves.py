@@ -26,7 +26,7 @@ def swapped(tree: Tree, guest_id: int, source: str, target: str) -> list[AnyOper
     operations = moved(tree, guest_id, source, target)
     if copy := records.copy_on(tree, target, guest_id):
         disks = {volume: records.Copied(disk.size) for volume, disk in copy.disks.items()}
-        former = records.Copy(copy.generation, copy.time_s, target, disks)
+        former = records.Copy(copy.generation, copy.time_s, target, disks, copy.states)
         operations += records.writing(records.copy_path(source, guest_id), former)
     return operations
 

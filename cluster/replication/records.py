@@ -25,13 +25,16 @@ class Copied(msgspec.Struct, frozen=True):
     stamp: str = ""
 
 
-class Copy(msgspec.Struct, frozen=True):
-    """Of the guest as it was on `source` at `time_s`. Its files are called by `generation`."""
+class Copy(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Of the guest as it was on `source` at `time_s`. Its files are called by `generation`.
+
+    `states` are the state volumes of its snapshots."""
 
     generation: str
     time_s: int
     source: str
     disks: dict[str, Copied]
+    states: tuple[str, ...] = ()
 
 
 # The record of a job that was removed with `keep` before its first sync. Its node keeps the guest's former disks.
@@ -51,10 +54,14 @@ class Outcome(msgspec.Struct, frozen=True):
     was_offline: bool = False
 
 
-class Stale(msgspec.Struct, frozen=True):
-    """Volumes on a node whose guest was recovered elsewhere."""
+class Stale(msgspec.Struct, frozen=True, omit_defaults=True):
+    """Volumes on a node whose guest was recovered elsewhere.
+
+    The next sync may delete the `expendable` snapshots, which are given with their times, and their `states`."""
 
     volumes: tuple[str, ...]
+    expendable: dict[str, str] = {}
+    states: tuple[str, ...] = ()
 
 
 def copy_path(node: str, guest_id: int) -> str:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster.errors import Conflict
@@ -14,6 +14,7 @@ from cluster.guests.keys import is_drive, is_mount
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import is_image, on_pool, storage_of, without_base
 from cluster.message import Message
+from cluster.replication.snapshots import Times, drop_unreplicated
 from cluster.storage.definition import Storage
 
 
@@ -101,20 +102,22 @@ def zfs_storage(disks: Sequence[LocalDisk], storage: Callable[[str], Storage]) -
     return next((name for name, each in storages.items() if each.can.is_pool), "")
 
 
-def recover(config: GuestConfig, shared: Collection[str], surviving: Collection[str] = ()) -> list[str]:
-    """Makes the file fit its copy, which has no snapshots, memory or unused disks. → a sentence for each loss.
+def recover(
+    config: GuestConfig,
+    shared: Collection[str],
+    surviving: Collection[str] = (),
+    held: Mapping[str, Times] | None = None,
+) -> list[str]:
+    """Removes from the config what its replica lacks. Returns a sentence for each loss.
 
-    The `surviving` volumes exist on this node although they may not be replicated."""
+    `held` has the snapshots in each ZFS volume of the replica. The `surviving` volumes also exist on this node."""
 
     def is_lost(value: str) -> bool:
         named = (each for each in volumes_of(GuestConfig(main={"unused0": value})) if each not in surviving)
         return any(is_image(each) and storage_of(each) not in shared and each not in copied for each in named)
 
-    copied, losses = {disk.volume for disk in local_disks(config, shared)}, []
-    if config.snapshots:
-        losses.append(f"Snapshots are not replicated. These are lost: {', '.join(sorted(config.snapshots))}.")
-    config.snapshots.clear()
-    config.main.pop("parent", None)
+    copied = {disk.volume for disk in local_disks(config, shared)} | set(held or ())
+    losses = drop_unreplicated(config, shared, held or {}, {*copied, *surviving})
     if config.main.get("lock") == "suspended":  # its memory would not fit disks of an earlier time
         losses.append("The hibernation state is discarded, so the VM boots normally.")
         for key in ("lock", "vmstate", "runningmachine", "runningcpu"):

@@ -51,28 +51,34 @@ async def import_volume(target: Source, stream: socket.socket, stream_format: st
     await _run(command, target.path, worker_calls.environment(), stream=stream)
 
 
-async def send_dataset(snapshot: str, since: str, sink: socket.socket) -> None:
+async def send_dataset(snapshot: str, since: str, sink: socket.socket, *, alone: bool = False) -> None:
     """`snapshot` is a full name, and `since` is `@SNAPSHOT`, `#BOOKMARK` or empty.
 
-    A stream since a snapshot includes all snapshots in between."""
-    base = ("-I" if since.startswith("@") else "-i", since) if since else ()
+    A stream since a snapshot includes all snapshots in between, unless it is sent `alone`."""
+    base = ("-I" if since.startswith("@") and not alone else "-i", since) if since else ()
     command = ("zfs", "send", "--large-block", "--compressed", *base, snapshot)
     await _run(command, snapshot, SYSTEM_ENVIRONMENT, sink=sink)
 
 
-async def verify_dataset(snapshot: str) -> None:
-    """Makes ZFS compare each block with its checksum. Raises TaskFailed if one is damaged beyond repair."""
+async def verify_dataset(snapshot: str, since: str = "") -> None:
+    """Makes ZFS compare each block with its checksum. Raises TaskFailed if one is damaged beyond repair.
+
+    With `since`, a `@SNAPSHOT`, it reads the changes in all snapshots after that one."""
+    base = ("-I", since) if since else ()
     sink, stream = socket.socketpair()
     with sink:
         with stream:  # ZFS 2.1 cannot send to /dev/null
             discarding = await aio.start("cat", stdin=stream, stdout=DEVNULL, env=SYSTEM_ENVIRONMENT)
-        await _run(("zfs", "send", "--raw", snapshot), snapshot, SYSTEM_ENVIRONMENT, sink=sink)
+        await _run(("zfs", "send", "--raw", *base, snapshot), snapshot, SYSTEM_ENVIRONMENT, sink=sink)
     await discarding.wait()
 
 
-async def receive_dataset(dataset: str, stream: socket.socket, *, force: bool) -> None:
-    """`force` is for incremental streams: it discards the changes and snapshots that are newer than their base."""
-    command = ("zfs", "receive", "-u", *(("-F",) if force else ()), dataset)
+async def receive_dataset(dataset: str, stream: socket.socket, *, force: bool, origin: str = "") -> None:
+    """`force` is for incremental streams: it discards the changes and snapshots that are newer than their base.
+
+    With `origin`, the full name of that base, the dataset is created as its clone."""
+    options = (*(("-F",) if force else ()), *(("-o", f"origin={origin}") if origin else ()))
+    command = ("zfs", "receive", "-u", *options, dataset)
     await _run(command, dataset, SYSTEM_ENVIRONMENT, stream=stream)
 
 

@@ -192,7 +192,8 @@ POOL_ACTS = (  # of the classes in `pools/`
     "usage", "release_idle", "note_clients", "fence", "finish_receiving", "drop_snapshots", "begin_replication",
     "settle_replicas", "activate_replica", "replica_guests", "set_aside", "foreign_data", "properties",
     "defer_properties", "rewind_replica", "replica_snapshots", "replication_base", "matching_replicas",
-    "prune_generations", "demote", "restore_former",
+    "prune_generations", "demote", "restore_former", "replication_history", "replica_histories", "name_received",
+    "guest_snapshots", "prune_states", "activate_states", "demote_states",
 )  # fmt: skip
 
 

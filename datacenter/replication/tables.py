@@ -152,7 +152,7 @@ ADD = Action(
     title=_("Add replication job"),
     guard=GUARD,
     dialog=Dialog(
-        intro=_("Replicates the guest's local disks incrementally. Snapshots are not replicated."),
+        intro=_("Replicates the guest's local disks incrementally. On ZFS, this includes its snapshots."),
         submit=_("Add"),
         load=_to_add,
     ),

@@ -75,7 +75,7 @@ class ReplicaTransfer:
             request = Sync(self._found.guest_id, outbound, self._log, is_first=not self._generation, digests=digests)
             await self._syncing.emit(request)
         after = self._record()
-        if after is None or after == before or after.disks.keys() != set(self._plan.replicated):
+        if after is None or after == before or {*after.disks, *after.states} != set(self._plan.replicated):
             raise Changed("The replication job was changed. Try again.")
         self._generation = after.generation
 

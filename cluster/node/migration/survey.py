@@ -72,6 +72,7 @@ async def this_host(
         converts_disks=True,
         sets_zfs_properties=True,
         lends_replicas=True,
+        replicates_snapshots=True,
         addresses=await endpoint.addresses(),
         unmet=watcher.unmet,
     )

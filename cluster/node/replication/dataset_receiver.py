@@ -13,7 +13,7 @@ from cluster.node.migration.pool_copies import dataset_of
 from cluster.node.migration.transfers import Transfers
 from cluster.node.replication.messages import ReceiveDataset, VerifyDataset
 from cluster.storage import streams
-from cluster.storage.pools.zfs_names import INCOMING, REPLICA, snapshot_of
+from cluster.storage.pools.zfs_names import INCOMING, RECEIVING, REPLICA, snapshot_of
 
 log = logging.getLogger(__name__)
 
@@ -32,44 +32,75 @@ class DatasetReceiver:
 
     async def receive(self, request: ReceiveDataset) -> list[str]:
         """Returns lines for the job's log."""
-        volume, prefix = request.volume, REPLICA if request.is_incremental else INCOMING
-        act, force = partial(self._disks.act, volume), request.is_incremental
-        before = await act("replica_snapshots")
-        rewound = []
-        if before and request.is_incremental and volume not in self._rejected:
-            newer, rewound = await act("rewind_replica", generation=request.counting or request.origin)
-            _log_deletion(volume, rewound)
-            force = not newer
-        consume = partial(streams.receive_dataset, dataset_of(self._disks, volume, prefix), force=force)
-        try:
-            await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
-        except TaskFailed as error:
-            if "--large-block" in error.message:
-                self._incompatible.add(volume)
-            if before and ("modified" in error.message or await act("replica_snapshots") != before):
-                self._rejected.add(volume)
-            raise
-        self._rejected.discard(volume)
-        self._incompatible.discard(volume)
-        lines = [
-            f"WARN: {each}" for each in await act("defer_properties", prefix=prefix, properties=request.properties)
-        ]
-        kept = await act("replica_snapshots") if before and request.is_incremental else []
-        if lost := [each for each in before if each not in kept]:
+        volume, act = request.volume, partial(self._disks.act, request.volume)
+        prefix = REPLICA if request.is_incremental and request.into == "replica" else INCOMING
+        if request.is_incremental and request.into != "clone":
+            lost, kept = await self._append(request, prefix)
+        else:  # the new dataset replaces the replica after the commit
+            lost, kept = await act("replica_snapshots", after=request.base), []
+            origin = f"{dataset_of(self._disks, volume, REPLICA)}@{request.base}" if request.is_incremental else ""
+            await self._receive(request, prefix, force=False, origin=origin)
+        if request.snapshot:
+            warnings = await act(
+                "name_received", prefix=prefix, snapshot=request.snapshot, properties=request.properties
+            )
+        else:
+            warnings = await act("defer_properties", prefix=prefix, properties=request.properties)
+        lines = [f"WARN: {each}" for each in warnings]
+        if lost:
             lines.append(f"WARN: {volume}: this run deletes snapshots of the replica: {listed(lost, NAMED_MAX)}")
-        if force:
-            _log_deletion(volume, [each for each in lost if each not in rewound])
-        if kept:
+        if kept and not request.snapshot:
             lines.append(
                 f"{volume}: a full transfer or removing the job deletes the replica "
                 f"with its snapshots: {listed(kept, NAMED_MAX)}"
             )
         return lines
 
+    async def _append(self, request: ReceiveDataset, prefix: str) -> tuple[list[str], list[str]]:
+        """Returns the foreign snapshots that were deleted, and those that remain."""
+        volume, act = request.volume, partial(self._disks.act, request.volume, prefix=prefix)
+        before, force = await act("replica_snapshots"), True
+        rewound = []
+        if before and volume not in self._rejected:
+            base = request.base or snapshot_of(request.counting or request.origin)
+            newer, rewound = await act("rewind_replica", snapshot=base)
+            _log_deletion(volume, rewound)
+            force = not newer
+        try:
+            await self._receive(request, prefix, force=force)
+        except TaskFailed as error:
+            if before and ("modified" in error.message or await act("replica_snapshots") != before):
+                self._rejected.add(volume)
+            raise
+        kept = await act("replica_snapshots") if before else []
+        lost = [each for each in before if each not in kept]
+        if force:
+            _log_deletion(volume, [each for each in lost if each not in rewound])
+        return lost, kept
+
+    async def _receive(self, request: ReceiveDataset, prefix: str, *, force: bool, origin: str = "") -> None:
+        """A guest's snapshot gets its name only with its mark, or an interruption would make it look foreign."""
+        volume = request.volume
+        into = dataset_of(self._disks, volume, prefix) + (f"@{RECEIVING}" if request.snapshot else "")
+        consume = partial(streams.receive_dataset, into, force=force, origin=origin)
+        try:
+            await self._transfers.receive(request.source, request.ticket, request.pickup, consume)
+        except TaskFailed as error:
+            if "--large-block" in error.message:
+                self._incompatible.add(volume)
+            raise
+        if not request.snapshot:
+            self._rejected.discard(volume)
+            self._incompatible.discard(volume)
+
     async def verify(self, request: VerifyDataset) -> str:
         replica = dataset_of(self._disks, request.volume, REPLICA)
+        last = request.snapshot or snapshot_of(request.generation)
+        first = next(iter(await self._disks.act(request.volume, "guest_snapshots", prefix=REPLICA)), last)
         try:
-            await streams.verify_dataset(f"{replica}@{snapshot_of(request.generation)}")
+            await streams.verify_dataset(f"{replica}@{first}")
+            if first != last:
+                await streams.verify_dataset(f"{replica}@{last}", f"@{first}")
         except TaskFailed as error:
             return error.message
         return ""

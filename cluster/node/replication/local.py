@@ -11,15 +11,15 @@ from weakref import WeakValueDictionary
 
 from cluster.access.names import ROOT
 from cluster.errors import Conflict, NotFound
-from cluster.guests.volume_ids import on_pool, storage_of
+from cluster.guests.volume_ids import file_of, on_pool, storage_of
 from cluster.hypervisor.base import Run
 from cluster.message import Message
 from cluster.node.guests.config.files import GuestFiles, Store
 from cluster.node.guests.volumes.disks import Disks
-from cluster.node.replication.replicas import present_disks
+from cluster.node.replication.replicas import of_snapshots, present_disks
 from cluster.node.storage.watch import StorageWatch
 from cluster.replica.operations import Remove
-from cluster.replication import records
+from cluster.replication import records, snapshots
 from cluster.replication.records import Copy
 from cluster.storage import names
 from cluster.storage.pools.zfs_names import Demotion
@@ -84,10 +84,16 @@ class LocalReplicas:
             return False
         return True
 
+    def snapshot_times(self, guest_id: int) -> snapshots.Times | None:
+        """Of the guest's snapshots; None if its config is missing, or is empty while it is being written."""
+        config = self.files.find(guest_id).config if guest_id in self.files.ids() else None
+        return snapshots.times(config) if config and config.main else None
+
     async def settle_datasets(self, storage: str, guest_id: int, generation: str, *, keep_former: bool = False) -> Any:
         """Without a generation, the guest's replicas are deleted. `keep_former` spares its demoted volumes."""
+        times = self.snapshot_times(guest_id)
         kept, warnings = await self.disks.on_storage(
-            storage, "settle_replicas", guest=guest_id, generation=generation, keep_former=keep_former
+            storage, "settle_replicas", guest=guest_id, generation=generation, keep_former=keep_former, times=times
         )
         for warning in warnings:
             log.warning("%s", warning)
@@ -108,26 +114,46 @@ class LocalReplicas:
             will_sync = any(job.target == node and job.is_active for job in records.jobs_of(tree, guest_id))
             reuse = will_sync and self.record(guest_id) is None
             bases = {disk.volume for disk in present_disks(tree, guest_id) if reuse and disk.is_wanted}
+            bases.update(of_snapshots(tree, guest_id).detached if reuse else ())
+            states = [volume for volume in stale.states if not self.disks.ownership.obstacle(guest_id, volume)]
             if reused := [volume for volume in left if volume in bases]:
-                await self.demote(guest_id, reused, "failover")
-            if others := [volume for volume in left if volume not in bases]:
+                await self.demote(guest_id, reused, "failover", expendable=stale.expendable)
+                await self.demote_states(guest_id, states)
+            if others := [volume for volume in (*left, *(() if reused else states)) if volume not in bases]:
                 await self.demote(guest_id, others, "failover", reuse=False)
         await self.store.propose([Remove(records.stale_path(node, guest_id), missing_ok=True)], ROOT)
 
     async def demote(
-        self, guest_id: int, unused: Sequence[str], after: Demotion, *, reuse: bool = True, generation: str = ""
+        self,
+        guest_id: int,
+        unused: Sequence[str],
+        after: Demotion,
+        *,
+        reuse: bool = True,
+        generation: str = "",
+        expendable: snapshots.Times | None = None,
     ) -> None:
         """With `reuse`, suitable volumes become the base of the next sync. The others are kept under a new name.
 
-        `generation` is that of their record, if they have one."""
+        `generation` is that of their record, if they have one. `expendable` is as in `records.Stale`."""
         images = self.images(guest_id, dict.fromkeys(unused, 0))
         kept = await process.ask("retire", disks=images, reuse=reuse, generation=generation)
         for volume in filter(on_pool, unused):
             if reuse:
-                kept.append(await self.disks.act(volume, "demote", after=after))
+                kept.append(await self.disks.act(volume, "demote", after=after, expendable=expendable))
             else:
                 kept.append(await self.disks.act(volume, "set_aside"))
         for moved in filter(None, kept):
             log.info("A stale disk of guest %d is kept as %s.", guest_id, moved)
         for volume in unused:
             self.track(storage_of(volume), guest_id)
+
+    async def demote_states(self, guest_id: int, unused: Sequence[str]) -> None:
+        """Turns state volumes of the guest's snapshots into their replicas. Idempotent."""
+        for storage in {storage_of(volume) for volume in unused}:
+            own = [volume for volume in unused if storage_of(volume) == storage]
+            if on_pool(own[0]):
+                await self.disks.on_storage(storage, "demote_states", volumes=[*map(file_of, own)])
+            else:
+                await process.ask("retire_states", disks=self.images(guest_id, dict.fromkeys(own, 0)))
+            self.track(storage, guest_id)

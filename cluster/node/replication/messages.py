@@ -2,9 +2,14 @@
 
 from __future__ import annotations
 
+from typing import Literal
+
 import msgspec
 
 from cluster.node.migration.messages import Pickup
+
+# Where an incremental stream goes: onto the replica, into a new clone of it, or onto the dataset beside it.
+Destination = Literal["replica", "clone", "incoming"]
 
 
 class OfCopy(msgspec.Struct, frozen=True):
@@ -43,24 +48,45 @@ class PrepareDatasets(OfCopy, frozen=True, tag="prepare-datasets"):
     """Returns the names of the volumes whose current generation the target has on this ZFS storage.
 
     Without a current generation, the guest's former volumes may have `origin`. `guids` identify the source's snapshots.
-    Release 0.3.0 neither sends nor reads these two."""
+    Release 0.3.0 neither sends nor reads these two.
+
+    With `storages`, it returns an `Inventory` of those instead. Release 0.4.0 neither sends nor reads that field."""
 
     storage: str
     origin: str = ""
     guids: dict[str, str] | None = None
+    storages: tuple[str, ...] = ()
+
+
+class Inventory(msgspec.Struct, frozen=True):
+    """What a target has of a guest. `current` is the answer of `PrepareDatasets` without `storages`.
+
+    `snapshots` has the GUID of each `@SNAPSHOT`, by the volume's name. `room` has the free bytes of active storages."""
+
+    current: list[str]
+    snapshots: dict[str, dict[str, str]] = {}
+    states: list[str] = []
+    room: dict[str, int] = {}
+    takes_snapshots: bool = True
 
 
 class VerifyDataset(OfCopy, frozen=True, tag="verify-dataset"):
-    """Reads this generation of a volume's replica. Returns ZFS's error message, which is empty if it is intact."""
+    """Reads a volume's replica up to this generation, or up to the guest's `snapshot`.
+
+    Returns ZFS's error message, which is empty if the replica is intact."""
 
     volume: str
     generation: str
+    snapshot: str = ""
 
 
 class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
     """Returns when the `zfs send` stream of `ticket` is on the target's disks, with lines for the job's log.
 
-    The replica gets the ZFS `properties` at a failover. Release 0.3.0 ignores them, and returns None."""
+    The replica gets the ZFS `properties` at a failover. Release 0.3.0 ignores them, and returns None.
+
+    The stream of a guest's `snapshot` has that snapshot's properties instead. An incremental stream follows the
+    snapshot `base`, by default the current generation. These fields need a target that has returned an `Inventory`."""
 
     volume: str
     is_incremental: bool
@@ -68,6 +94,18 @@ class ReceiveDataset(OfCopy, frozen=True, tag="receive-dataset"):
     pickup: Pickup | None = None
     properties: dict[str, str] = {}
     origin: str = ""
+    snapshot: str = ""
+    base: str = ""
+    into: Destination = "replica"
+
+
+class ReceiveState(OfCopy, frozen=True, tag="receive-state"):
+    """Returns when a snapshot's state volume is on the target's disks. Needs a target that returns an `Inventory`."""
+
+    volume: str
+    size: int
+    ticket: str
+    pickup: Pickup | None = None
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
@@ -95,5 +133,5 @@ class ActivateCopy(msgspec.Struct, frozen=True, tag="activate-copy"):
     guest_id: int
 
 
-_Sync = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | SettleCopy
+_Sync = PrepareCopy | CopyDigests | ReceiveCopy | PrepareDatasets | ReceiveDataset | ReceiveState | SettleCopy
 CopyCall = _Sync | VerifyDataset | LendCopy | ReceiveWrites | ActivateCopy

@@ -4,17 +4,18 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import logging
 import socket
 from collections.abc import AsyncIterator
 from typing import Any
 
-from cluster.errors import Conflict, NotFound
+from cluster.errors import Conflict, NotFound, QuireError
 from cluster.guests.volume_ids import on_pool, storage_of
 from cluster.message import Message
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.transfers import Transfers
 from cluster.node.polling import until
-from cluster.node.replication import messages
+from cluster.node.replication import messages, states
 from cluster.node.replication.dataset_receiver import DatasetReceiver
 from cluster.node.replication.local import LocalReplicas
 from cluster.node.replication.takeover import Takeover
@@ -24,7 +25,15 @@ from cluster.storage.replicas import process
 
 BEHIND_S, POLL_S = 10.0, 0.05  # how far this node's tree may lag behind the source's
 # These hold the guest's lock for a long time, so a failover cancels them.
-_TRANSFERS = (messages.ReceiveCopy, messages.ReceiveDataset, messages.ReceiveWrites, messages.VerifyDataset)
+_TRANSFERS = (
+    messages.ReceiveCopy,
+    messages.ReceiveDataset,
+    messages.ReceiveState,
+    messages.ReceiveWrites,
+    messages.VerifyDataset,
+)
+
+log = logging.getLogger(__name__)
 
 
 class Receiver:
@@ -67,6 +76,8 @@ class Receiver:
                 return await self._datasets.verify(request)
             if isinstance(request, messages.ReceiveDataset):
                 return await self._datasets.receive(request)
+            if isinstance(request, messages.ReceiveState):
+                return await states.receive(self._local, self._transfers, request)
             for storage in {storage_of(volume) for volume in (copy.disks if copy else ()) if on_pool(volume)}:
                 await self._local.settle_datasets(storage, guest_id, request.counting)
             return await process.ask("settle", disks=held, generation=request.counting)
@@ -85,6 +96,8 @@ class Receiver:
     async def _lend(self, request: messages.LendCopy) -> list[str]:
         copy, lines = self._for_migration(request), list[str]()
         await self._takeover.activate(request.guest_id, copy, set(copy.disks), lines.append)
+        if missing := set(copy.states) - await self._takeover.activate_states(request.guest_id, copy.states):
+            raise Conflict(f"The replica of {min(missing)} cannot be used. The log of {self._files.node} has details.")
         return lines
 
     async def _receive_writes(self, request: messages.ReceiveWrites) -> None:
@@ -99,7 +112,7 @@ class Receiver:
         copy = self._local.record(request.guest_id)
         if copy is None or not self._leftovers.coming(request.guest_id, request.task):
             raise Conflict("That migration has ended.")
-        for volume in copy.disks:
+        for volume in (*copy.disks, *copy.states):
             self._disks.ownership.check("replace", request.guest_id, volume)
         return copy
 
@@ -112,7 +125,24 @@ class Receiver:
         if request.guids is None:
             return kept
         guids = {name: guid for name, guid in request.guids.items() if name in kept}
-        return await self._disks.on_storage(storage, "matching_replicas", guids=guids, generation=base)
+        current = await self._disks.on_storage(storage, "matching_replicas", guids=guids, generation=base)
+        return await self._inventory(request, current) if request.storages else current
+
+    async def _inventory(self, request: messages.PrepareDatasets, current: list[str]) -> messages.Inventory:
+        guest_id, storage = request.guest_id, request.storage
+        histories = await self._disks.on_storage(storage, "replica_histories", guest=guest_id)
+        usable = {
+            name: each for name, each in histories.items() if not self._datasets.needs_full_stream(f"{storage}:{name}")
+        }
+        inventory = messages.Inventory(current, usable)
+        for name in request.storages:
+            try:
+                inventory.states.extend(await states.prune(self._local, guest_id, name))
+            except QuireError as error:  # the disks are replicated even if the storage for RAM is missing
+                log.warning("Cannot list the snapshot states of guest %d on %s: %s", guest_id, name, error.message)
+            else:
+                inventory.room[name] = self._local.storages.room(name) or 0
+        return inventory
 
     @contextlib.asynccontextmanager
     async def _validated(self, request: messages.OfCopy) -> AsyncIterator[Copy | None]:

@@ -6,9 +6,11 @@ from functools import lru_cache
 
 from cluster.guests.config import parse
 from cluster.guests.migration import Replica
+from cluster.guests.volume_ids import storage_of
 from cluster.node.guests.config.files import KINDS, path_of
 from cluster.replica.tree import Tree
 from cluster.replication import records
+from cluster.replication.snapshots import SnapshotVolumes, snapshot_volumes
 from cluster.replication.volumes import LocalDisk, local_disks
 from cluster.storage import definition
 
@@ -28,7 +30,9 @@ def for_migration(tree: Tree, guest_id: int) -> dict[str, Replica]:
         if job.is_active and (not last.failures or last.was_offline):
             copy = records.copy_on(tree, job.target, guest_id)
             wanted = frozenset(disk.volume for disk in present_disks(tree, guest_id) if disk.is_wanted)
-            found[job.target] = Replica(wanted, frozenset(copy.disks if copy else ()))
+            others = of_snapshots(tree, guest_id)
+            present = frozenset((*copy.disks, *copy.states) if copy else ())
+            found[job.target] = Replica(wanted.union(others.detached), present, frozenset(others.states))
     return found
 
 
@@ -40,6 +44,15 @@ def present_disks(tree: Tree, guest_id: int) -> tuple[LocalDisk, ...]:
     return _disks(tree.read(path_of(guest.node, KINDS[guest.kind], guest_id)) or b"", guest.kind, shared(tree))
 
 
+def of_snapshots(tree: Tree, guest_id: int) -> SnapshotVolumes:
+    """The further volumes that are replicated for the guest's snapshots; none unless its disks are on ZFS."""
+    guest = tree.guests.get(guest_id)
+    if guest is None or guest.kind not in KINDS:
+        return SnapshotVolumes()
+    data = tree.read(path_of(guest.node, KINDS[guest.kind], guest_id)) or b""
+    return _of_snapshots(data, guest.kind, guest_id, tree.read(definition.PATH) or b"")
+
+
 def shared(tree: Tree) -> frozenset[str]:
     return _shared(tree.read(definition.PATH) or b"")
 
@@ -47,6 +60,16 @@ def shared(tree: Tree) -> frozenset[str]:
 @lru_cache(maxsize=2)
 def _shared(data: bytes) -> frozenset[str]:
     return frozenset(each.name for each in definition.storages(data) if each.shared)
+
+
+@lru_cache(maxsize=1024)
+def _of_snapshots(data: bytes, kind: str, guest_id: int, definitions: bytes) -> SnapshotVolumes:
+    storages = {each.name: each for each in definition.storages(definitions)}
+    used = {storage_of(each.volume) for each in _disks(data, kind, _shared(definitions)) if each.is_wanted}
+    pool = storages.get(used.pop()) if len(used) == 1 else None
+    if pool is None or not (pool.can.is_pool and pool.can.replicates):
+        return SnapshotVolumes()
+    return snapshot_volumes(parse(data, KINDS[kind]), guest_id, pool.name, storages)
 
 
 @lru_cache(maxsize=4096)

@@ -30,7 +30,7 @@ from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
 from cluster.node.replication.datasets import Datasets
-from cluster.node.replication.replicas import shared
+from cluster.node.replication.replicas import of_snapshots, shared
 from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import AnyOperation, Expect
 from cluster.replication import records, volumes
@@ -103,16 +103,26 @@ class Run:
         for each in wanted:
             where = await source.disks.source(each.volume)
             disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
-        stamps = [""] * len(disks)
+        stamps, others = [""] * len(disks), of_snapshots(source.store.tree, job.guest_id)
         if is_zfs and not source.is_simulated:
-            outbound = await self._outbound()
-            await Datasets(
-                source.disks, outbound, self._call, self._header, job.name, self._generation, self._log
-            ).send([*disks], source.snapshots.held(self._found, self._log), verify=self._verify)
+            datasets = Datasets(
+                source.disks,
+                await self._outbound(),
+                self._call,
+                self._header,
+                job.name,
+                self._generation,
+                self._log,
+                self._found.config,
+                is_for_migration=self._migration is not None,
+            )
+            frozen = source.snapshots.held(self._found, self._log)
+            others = await datasets.send([*disks], others, frozen, verify=self._verify)
         elif not source.is_simulated:
             stamps = await self._transfer(disks, wanted)
         copied = {volume: Copied(disk.size, stamp) for (volume, disk), stamp in zip(disks.items(), stamps, strict=True)}
-        copy = Copy(self._generation, int(self._time_s), source.files.node, copied)
+        copied |= {volume: Copied(await source.disks.size(volume)) for volume in others.detached}
+        copy = Copy(self._generation, int(self._time_s), source.files.node, copied, others.states)
         await propose(source.store, lambda: self._committing(copy, outcome()))
         if not source.is_simulated:
             await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))

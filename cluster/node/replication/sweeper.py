@@ -10,8 +10,9 @@ from cluster.access.names import ROOT
 from cluster.errors import QuireError
 from cluster.guests.config_volumes import volumes_of
 from cluster.guests.volume_ids import is_image, storage_of
+from cluster.node.replication import states
 from cluster.node.replication.local import LocalReplicas
-from cluster.node.replication.replicas import present_disks
+from cluster.node.replication.replicas import of_snapshots, present_disks
 from cluster.node.storage.volumes import LOOK_S
 from cluster.replica.operations import Remove
 from cluster.replication import records
@@ -59,9 +60,17 @@ class Sweeper:
     async def _remove(self, storage: str, guest_id: int) -> None:
         """A guest that was moved back before the first sync after its failover gets its former disks again."""
         restore = await self._lacks_volumes(storage, guest_id)
+        if restore:
+            named = of_snapshots(self._store.tree, guest_id).states
+            absent = [each for each in named if storage_of(each) == storage and not await self._local.has_volume(each)]
+            await states.activate(self._local, guest_id, absent)
         if self._storages.one(storage).can.is_pool:
-            report = await self._disks.on_storage(storage, "restore_former", guest=guest_id) if restore else []
+            times = self._local.snapshot_times(guest_id)
+            report = (
+                await self._disks.on_storage(storage, "restore_former", guest=guest_id, times=times) if restore else []
+            )
             await self._local.settle_datasets(storage, guest_id, "")
+            report += (await self._disks.on_storage(storage, "prune_states", guest=guest_id, keep=[]))[1]
         else:
             where: dict[str, Any] = {"images_folder": self._local.folder(storage), "guest": guest_id}
             report = await process.ask("restore", **where) if restore else []
@@ -83,8 +92,10 @@ class Sweeper:
         is_target = any(job.target == self._files.node for job in records.jobs_of(tree, guest_id))
         if copy == records.UNSYNCED or (is_target and guest_id not in tree.guests):  # it may yet be recovered
             return not self._files.is_here(guest_id)
-        coming = [disk.volume for disk in present_disks(tree, guest_id)] if is_target else []
-        return any(storage_of(volume) == storage for volume in (*(copy.disks if copy else ()), *coming))
+        wanted = [*copy.disks, *copy.states] if copy else []
+        if is_target:
+            wanted += [*(disk.volume for disk in present_disks(tree, guest_id)), *of_snapshots(tree, guest_id).states]
+        return storage in map(storage_of, wanted)
 
     async def _prune(self, storage: str) -> None:
         """Deletes the replication snapshots of this node's guests whose last job was removed."""

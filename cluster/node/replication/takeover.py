@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import contextlib
 import logging
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Callable, Collection, Mapping, Sequence
 
 from cluster.errors import Changed, Conflict, QuireError, TaskFailed
 from cluster.guests.volume_ids import on_pool, storage_of, without_base
@@ -13,11 +13,13 @@ from cluster.message import Message
 from cluster.node.guests.config.files import written
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.proposals import propose
+from cluster.node.replication import states
 from cluster.node.replication.local import LocalReplicas
-from cluster.node.replication.replicas import present_disks, shared
+from cluster.node.replication.replicas import of_snapshots, present_disks, shared
 from cluster.replica.operations import AnyOperation, Remove
-from cluster.replication import moves, records, volumes
+from cluster.replication import moves, records, snapshots, volumes
 from cluster.replication.records import Copy
+from cluster.replication.snapshots import Times
 from cluster.storage.replicas import process
 
 log = logging.getLogger(__name__)
@@ -57,18 +59,48 @@ class Takeover:
                     )
                 )
             replicated = needed & copy.disks.keys()
-            if (rest := sorted(replicated & surviving)) and not self._local.is_simulated:  # `release` has not finished
+            others = of_snapshots(self._store.tree, guest_id)
+            detached = copy.disks.keys() & others.detached
+            rest = sorted((replicated | detached) & surviving)
+            if rest and not self._local.is_simulated:  # `release` has not finished
                 await self._local.demote(guest_id, rest, "migration", generation=copy.generation)
             await self.activate(guest_id, copy, replicated, log_line)
+            held = await self._held_snapshots(guest_id, copy, replicated, detached, log_line)
+            surviving |= await self.activate_states(guest_id, set(copy.states) & set(others.states))
             for volume in sorted(needed - replicated):
                 log_line(f"{volume} is not replicated. It is as it was when the guest left this node.")
             losses: list[str] = []
-            await propose(self._store, lambda: self._recovering(guest_id, copy, surviving, losses))
+            await propose(self._store, lambda: self._recovering(guest_id, copy, surviving, held, losses))
             log_line(f"The guest now uses the replica from {copy.source}. Changes since the last replication are lost.")
             for line in losses:
                 log_line(line)
-            for storage in {storage_of(volume) for volume in copy.disks}:
+            for storage in {storage_of(volume) for volume in (*copy.disks, *copy.states)}:
                 self._local.track(storage, guest_id)
+
+    async def _held_snapshots(
+        self, guest_id: int, copy: Copy, active: set[str], detached: set[str], log_line: Callable[[str], None]
+    ) -> dict[str, Times]:
+        """Activates the detached disks, which the guest can start without. Returns the snapshots in each volume."""
+        if self._local.is_simulated:
+            return {}
+        usable = set(filter(on_pool, active))
+        for volume in sorted(detached):
+            try:
+                await self.activate(guest_id, copy, {volume}, log_line)
+            except TaskFailed as error:
+                log_line(f"WARN: {error.message}")
+            else:
+                usable.add(volume)
+        return {volume: await self._disks.act(volume, "guest_snapshots") for volume in usable}
+
+    async def activate_states(self, guest_id: int, volumes: Collection[str]) -> set[str]:
+        """Returns those that exist afterwards."""
+        if not self._local.is_simulated:
+            return await states.activate(self._local, guest_id, volumes)
+        for volume in volumes:
+            with contextlib.suppress(Conflict):  # it exists
+                await self._disks.empty(guest_id, volume, 0)
+        return set(volumes)
 
     async def release(self, guest_id: int, replicated: Sequence[str]) -> None:
         """Cleans up after a migration over a replica. On the source, the volumes become the reversed job's replica.
@@ -82,7 +114,10 @@ class Takeover:
             copy = self._local.record(guest_id)
             if self._local.is_simulated or copy is None:
                 await self._disks.free(guest_id, unused, log.info)
-            elif self._left_behind(guest_id):
+                return
+            await self._local.demote_states(guest_id, [each for each in unused if each in copy.states])
+            unused = [each for each in unused if each not in copy.states]
+            if self._left_behind(guest_id):
                 await self._local.demote(guest_id, unused, "migration", generation=copy.generation)
             elif any(map(on_pool, unused)):
                 await self._local.demote(guest_id, unused, "lending")
@@ -110,7 +145,7 @@ class Takeover:
             return []
         try:
             if any(map(on_pool, sizes)):
-                return await self._place_datasets(sizes, copy.generation, log_line)
+                return await self._place_datasets(guest_id, sizes, copy.generation, log_line)
             moved: list[str] = await process.ask(
                 "place", disks=self._local.images(guest_id, sizes), generation=copy.generation
             )
@@ -121,25 +156,33 @@ class Takeover:
         return moved
 
     async def _place_datasets(
-        self, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]
+        self, guest_id: int, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]
     ) -> list[str]:
         """Returns the new names of the volumes that were in the way."""
-        renamed = []
+        renamed, times = [], self._local.snapshot_times(guest_id)
         for volume, size in sizes.items():
-            moved, warnings = await self._disks.act(volume, "activate_replica", generation=generation, size=size)
+            moved, warnings = await self._disks.act(
+                volume, "activate_replica", generation=generation, size=size, times=times
+            )
             renamed += [moved] if moved else []
             for warning in warnings:
                 report(f"WARN: {warning}")
         return renamed
 
-    def _recovering(self, guest_id: int, copy: Copy, surviving: set[str], losses: list[str]) -> list[AnyOperation]:
+    def _recovering(
+        self, guest_id: int, copy: Copy, surviving: set[str], held: dict[str, Times], losses: list[str]
+    ) -> list[AnyOperation]:
         tree, node, found = self._store.tree, self._files.node, self._files.here(guest_id)
         if self._local.record(guest_id) != copy:
             raise Changed("The guest's replica was changed in the meantime. Try again.")
-        stale = records.Stale(tuple(disk.volume for disk in present_disks(tree, guest_id)))
+        before, replicated = found.config.copy(), of_snapshots(tree, guest_id).states
+        disks = tuple(dict.fromkeys([*(disk.volume for disk in present_disks(tree, guest_id)), *held]))
         sources = (job.source for job in records.jobs_of(tree, guest_id) if job.source not in ("", node))
         source = next(sources, copy.source)
-        losses[:] = volumes.recover(found.config, shared(tree), surviving)
+        losses[:] = volumes.recover(found.config, shared(tree), surviving, held)
+        expendable = snapshots.expendable(before, found.config, copy.time_s) if held else {}
+        their_states = (each for name in expendable for each in snapshots.states_of(before.snapshots[name]))
+        stale = records.Stale(disks, expendable, tuple(each for each in their_states if each in replicated))
         noted = records.writing(records.stale_path(source, guest_id), stale) if tree.find(f"nodes/{source}") else []
         forgotten = Remove(records.stale_path(node, guest_id), missing_ok=True)
         return [*written(found, node), *moves.moved(tree, guest_id, source, node), *noted, forgotten]

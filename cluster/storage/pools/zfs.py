@@ -112,6 +112,9 @@ class ZfsPool:
         options = (word for each in properties for word in ("-o", each))
         run("zfs", "clone", *options, self.dataset(f"{name}@{snapshot}"), self.dataset(new))
 
+    def promote(self, name: str) -> None:
+        _when_idle("zfs", "promote", self.dataset(name))
+
     def clones(self, name: str) -> Sequence[str]:
         found = (clone for (clones,) in self._of_snapshots(name, "clones") for clone in clones.split(","))
         return [each.removeprefix(f"{self._parent}/") for each in found if each not in ("", "-")]
@@ -126,6 +129,12 @@ class ZfsPool:
     def snapshots_with(self, name: str, user_property: str) -> Sequence[str]:
         rows = self._of_snapshots(name, f"name,{user_property}")
         return [full.partition("@")[2] for full, value in rows if value != "-"]
+
+    def history(self, name: str, user_property: str) -> Sequence[tuple[str, str, str]]:
+        """Each `@SNAPSHOT` and `#BOOKMARK` with its GUID and that property, oldest first."""
+        selection = ("-t", "snapshot,bookmark", "-d", "1", "-s", "createtxg")
+        rows = _table("zfs", "list", "-Hp", *selection, "-o", f"name,guid,{user_property}", self.dataset(name))
+        return [(full.removeprefix(self.dataset(name)), guid, value) for full, guid, value in rows]
 
     def all_snapshots(self) -> Sequence[tuple[str, str]]:
         """The volume and the name of each."""

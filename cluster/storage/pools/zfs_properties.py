@@ -11,13 +11,13 @@ from collections.abc import Mapping
 
 from cluster.errors import Conflict, Unavailable
 from cluster.storage.pools.zfs import is_file_system
-from cluster.storage.pools.zfs_names import FORMER
+from cluster.storage.pools.zfs_names import FORMER, SNAPTIME
 from cluster.storage.tools import run
 
 Properties = Mapping[str, Mapping[str, str]]  # by `@SNAPSHOT`; the volume's own are under ""
 
 DEFERRED = "quire:properties"  # on a replica: the properties that it gets at a failover, as JSON
-_MANAGED = ("volsize", "refquota", DEFERRED, FORMER)
+_MANAGED = ("volsize", "refquota", DEFERRED, FORMER, SNAPTIME)
 _USUAL = ("acltype=posix", "xattr=sa", "xattr=on", "quota=0", "reservation=0", "refreservation=0")
 BATCH_BYTES = 8000  # a request travels in an HTTP header, and `DEFERRED` holds at most 8191 bytes
 

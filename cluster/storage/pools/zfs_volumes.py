@@ -3,6 +3,9 @@
 The target keeps a replica as a dataset with a snapshot that is named after the generation that the store has committed.
 The source sends the changes since its bookmark of that generation. It also keeps the snapshot, because only a snapshot
 can receive the changes after the job has reversed.
+
+The guest's own snapshots are sent one by one, so that no foreign snapshot is included. Their state volumes have
+replicas without generations.
 """
 
 from __future__ import annotations
@@ -15,7 +18,7 @@ from cluster.errors import Conflict, Unavailable
 from cluster.formats.pool_names import pool_name
 from cluster.storage import names
 from cluster.storage.definition import Storage
-from cluster.storage.pools import zfs_properties
+from cluster.storage.pools import zfs_properties, zfs_snapshots
 from cluster.storage.pools.volumes import PoolVolumes, flush_device, is_internal
 from cluster.storage.pools.zfs import FILE_SYSTEM, ZfsPool, is_file_system
 from cluster.storage.pools.zfs_names import (
@@ -23,8 +26,11 @@ from cluster.storage.pools.zfs_names import (
     FORMER,
     INCOMING,
     ORIGIN,
+    RECEIVING,
     REPLICA,
     SNAPSHOTS,
+    SNAPTIME,
+    STATE,
     Demotion,
     bookmark_of,
     snapshot_of,
@@ -70,15 +76,31 @@ class ZfsVolumes(PoolVolumes):
             return ()
         return zfs_properties.apply(self._zfs.dataset(replica), {"": {DEFERRED: text}})
 
-    def replica_snapshots(self, name: str) -> Sequence[str]:
-        """The foreign snapshots of the volume's replica."""
-        replica = REPLICA + self._own(name)
-        known = self._zfs.snapshots(replica) if self._zfs.entry(replica) else ()
-        return [each for each in known if not is_internal(each)]
+    def replica_snapshots(self, name: str, prefix: str = REPLICA, after: str = "") -> Sequence[str]:
+        """The foreign snapshots of the volume's replica, optionally only those that are newer than `after`."""
+        replica = prefix + self._own(name)
+        if not self._zfs.entry(replica):
+            return []
+        known = self._check_has(replica, after) if after else self._zfs.snapshots(replica)
+        marked = zfs_snapshots.marked(self._zfs, replica)
+        return [each for each in known if not is_internal(each) and each not in marked]
 
-    def rewind_replica(self, name: str, generation: str) -> tuple[Sequence[str], Sequence[str]]:
-        """Discard the changes since this generation. Returns the newer snapshots that remain, and the deleted ones."""
-        return self._rewind(REPLICA + self._own(name), snapshot_of(generation))
+    def guest_snapshots(self, name: str, prefix: str = "") -> Mapping[str, str]:
+        """The time of each replicated snapshot, oldest first."""
+        return zfs_snapshots.marked(self._zfs, prefix + self._own(name))
+
+    def name_received(self, name: str, prefix: str, snapshot: str, properties: Mapping[str, str]) -> Sequence[str]:
+        """Make the snapshot that was just received one of the guest's. Returns warnings."""
+        replica, others = prefix + self._own(name), dict(properties)
+        run("zfs", "set", f"{SNAPTIME}={others.pop(SNAPTIME)}", self._zfs.dataset(f"{replica}@{RECEIVING}"))
+        warnings = zfs_properties.apply(self._zfs.dataset(replica), {f"@{RECEIVING}": others})
+        warnings += zfs_snapshots.vacate(self._zfs, replica, snapshot)
+        self._zfs.rename(f"{replica}@{RECEIVING}", f"{replica}@{snapshot}")
+        return warnings
+
+    def rewind_replica(self, name: str, prefix: str, snapshot: str) -> tuple[Sequence[str], Sequence[str]]:
+        """Discard the changes since this snapshot. Returns the newer snapshots that remain, and the deleted ones."""
+        return self._rewind(prefix + self._own(name), snapshot)
 
     def _rewind(self, replica: str, snapshot: str) -> tuple[Sequence[str], Sequence[str]]:
         newer = self._check_has(replica, snapshot)
@@ -96,6 +118,21 @@ class ZfsVolumes(PoolVolumes):
         base = current or next((each.removeprefix(prefix) for each in known if each.startswith(prefix)), "")
         bookmark = bookmark_of(job if bookmark_of(job, base) in known else ORIGIN, base)
         return base, bookmark, {name: own[bookmark] for name, own in bookmarks.items() if bookmark in own}
+
+    def replication_history(self, name: str, times: Mapping[str, str]) -> tuple[Mapping[str, str], int]:
+        """Mark the guest's snapshots. Returns their GUIDs and those of the bookmarks, and the bytes of a full copy."""
+        own = self._own(name)
+        zfs_snapshots.mark(self._zfs, own, times)
+        size = sum(int(self._zfs.value(own, each)) for each in ("referenced", "usedbysnapshots")) if times else 0
+        return zfs_snapshots.guids(self._zfs, own), size
+
+    def replica_histories(self, guest: int) -> Mapping[str, Mapping[str, str]]:
+        """The GUIDs of the guest's snapshots, for each volume whose replica has no known damage."""
+        replicas = {name: dataset for owner, dataset, name in self._replicas() if owner == guest}
+        found = {
+            name: zfs_snapshots.guids(self._zfs, each) for name, each in replicas.items() if each == REPLICA + name
+        }
+        return {name: guids for name, guids in found.items() if guids and not self._zfs.is_damaged(REPLICA + name)}
 
     def matching_replicas(self, guids: Mapping[str, str], generation: str) -> Sequence[str]:
         """The volumes whose replica has no known damage, and the source's snapshot rather than one of its name."""
@@ -122,30 +159,91 @@ class ZfsVolumes(PoolVolumes):
                 self._zfs.delete_snapshot(name, snapshot)
 
     def settle_replicas(
-        self, guest: int, generation: str, keep_former: bool = False
+        self, guest: int, generation: str, keep_former: bool = False, times: Mapping[str, str] | None = None
     ) -> tuple[Sequence[str], Sequence[str]]:
-        """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings."""
-        wanted, kept, warnings = snapshot_of(generation), {}, []
+        """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings.
+
+        `times` are the snapshots in the guest's config. Its other snapshots are deleted."""
+        wanted, kept, outdated, warnings = snapshot_of(generation), {}, [], list[str]()
         for owner, dataset, name in self._replicas():
             if owner == guest and generation and wanted in self._zfs.snapshots(dataset):
                 kept[name] = dataset
             elif owner == guest and not (keep_former and self._zfs.snapshots_with(dataset, FORMER)):
-                parts = self._delete(dataset)
-                warnings += [f"{self._id(dataset)} is deleted, including {', '.join(parts)}"] if parts else []
+                outdated.append(dataset)
+        for name, dataset in kept.items():
+            if dataset != REPLICA + name and self._zfs.value(dataset, "origin") != "-":
+                warnings += self._promote(dataset, REPLICA + name)
+        for dataset in sorted(outdated, key=lambda each: not self._is_clone_of_replica(each)):
+            warnings += self._delete_replica(dataset)
         for name, dataset in kept.items():
             if dataset != REPLICA + name:
                 self._zfs.rename(dataset, REPLICA + name)
-            for each in self._zfs.snapshots(REPLICA + name):
-                if each != wanted and is_internal(each):
-                    self._zfs.delete_snapshot(REPLICA + name, each)
+            warnings += self._prune(REPLICA + name, wanted, times)
         return sorted(kept), warnings
 
-    def activate_replica(self, name: str, generation: str, size: int) -> tuple[str, Sequence[str]]:
+    def _is_clone_of_replica(self, name: str) -> bool:
+        return self._zfs.value(name, "origin").startswith((self._zfs.dataset(REPLICA), self._zfs.dataset(INCOMING)))
+
+    def _promote(self, clone: str, replica: str) -> Sequence[str]:
+        """Move the snapshots up to the clone's origin into it, so that the old replica can be deleted."""
+        origin, known = self._zfs.value(clone, "origin").partition("@")[2], self._zfs.snapshots(replica)
+        taken = set(known[: known.index(origin) + 1]) & set(self._zfs.snapshots(clone))
+        warnings = [line for each in sorted(taken) for line in zfs_snapshots.vacate(self._zfs, replica, each)]
+        self._zfs.promote(clone)
+        return warnings
+
+    def _prune(self, replica: str, generation: str, times: Mapping[str, str] | None) -> Sequence[str]:
+        """The guest's snapshots after the `generation` snapshot are from an interrupted sync or a failed node."""
+        known, marked = self._zfs.snapshots(replica), zfs_snapshots.marked(self._zfs, replica)
+        for each in known:
+            if each != generation and is_internal(each):
+                self._zfs.delete_snapshot(replica, each)
+        newer = [each for each in known[known.index(generation) :] if each in marked and not is_internal(each)]
+        keep = {name: time for name, time in (marked if times is None else times).items() if name not in newer}
+        warnings = zfs_snapshots.prune(self._zfs, replica, keep) if marked else []
+        if newer:
+            warnings.append(f"Snapshots of {self._id(replica)} since its last sync were deleted: {', '.join(newer)}.")
+        return warnings
+
+    def _delete_replica(self, name: str) -> list[str]:
+        """Returns a warning if it had foreign snapshots or child datasets."""
+        own = {f"@{each}" for each in zfs_snapshots.marked(self._zfs, name)}
+        parts = [each for each in self._delete(name) if each not in own]
+        return [f"{self._id(name)} is deleted, including {', '.join(parts)}"] if parts else []
+
+    def prune_states(self, guest: int, keep: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
+        """Delete the replicas of the guest's other state volumes. Returns those that remain, and warnings."""
+        held = [name for owner, name in self._states() if owner == guest]
+        warnings = [line for name in held if name not in keep for line in self._delete_replica(STATE + name)]
+        return [name for name in held if name in keep], warnings
+
+    def activate_states(self, volumes: Sequence[str]) -> Sequence[str]:
+        """Give their replicas the names of these state volumes. Returns those that exist afterwards. Idempotent."""
+        existing = {each.name for each in self._zfs.entries()}
+        for name in map(self._own, volumes):
+            if STATE + name in existing:
+                if name in existing:
+                    self.set_aside(name)
+                self._zfs.rename(STATE + name, name)
+        return [name for name in volumes if existing & {name, STATE + name}]
+
+    def demote_states(self, volumes: Sequence[str]) -> None:
+        """The reverse of `activate_states`."""
+        existing = {each.name for each in self._zfs.entries()}
+        for name in existing & set(map(self._own, volumes)):
+            if STATE + name in existing:
+                self.set_aside(name)
+            else:
+                self._zfs.rename(name, STATE + name)
+
+    def activate_replica(
+        self, name: str, generation: str, size: int, times: Mapping[str, str] | None = None
+    ) -> tuple[str, Sequence[str]]:
         """Make the replica the guest's volume. Idempotent.
 
         Returns the new name of a volume that was in its way, and warnings."""
         own, moved = self._own(name), ""
-        kept, deletions = self.settle_replicas(names.parse(own).guest or 0, generation)
+        kept, deletions = self.settle_replicas(names.parse(own).guest or 0, generation, times=times)
         warnings = [*deletions]
         if own in kept:
             moved = self.set_aside(own)
@@ -159,15 +257,18 @@ class ZfsVolumes(PoolVolumes):
         self._zfs.create_bookmark(own, snapshot_of(generation), bookmark_of(ORIGIN, generation))
         return moved, [*warnings, *self.finish_receiving(own, size, {"": self._deferred(own)})]
 
-    def demote(self, name: str, after: Demotion) -> str:
+    def demote(self, name: str, after: Demotion, expendable: Mapping[str, str] | None = None) -> str:
         """Turn an unused volume into a replica, or else set it aside and return its new name. Idempotent.
 
-        Its data is unchanged until the next sync rolls it back, which would delete newer snapshots."""
+        Its data is unchanged until the next sync rolls it back, which would delete newer snapshots. After a failover,
+        it may therefore have only the guest's `expendable` snapshots, which are given with their times."""
         own = self._own(name)
         if self._zfs.entry(own) is None:
             return ""
-        if not self._can_demote(own, after):
+        if not self._can_demote(own, after, expendable or {}):
             return self.set_aside(own)
+        if expendable:
+            zfs_snapshots.mark(self._zfs, own, expendable)
         if after != "lending":
             self._save_settings(own)
         dataset, limits = self._zfs.dataset(own), ["refreservation=none"]
@@ -192,22 +293,28 @@ class ZfsVolumes(PoolVolumes):
             self.defer_properties(name, "", batch.get("", {}) | ({} if quota == "0" else {"refquota": quota}))
             run("zfs", "set", f"{FORMER}=1", *(self._zfs.dataset(f"{name}@{each}") for each in generations))
 
-    def restore_former(self, guest: int) -> Sequence[str]:
-        """Undo `demote` for the volumes that no sync has replaced. Returns lines for the log."""
+    def restore_former(self, guest: int, times: Mapping[str, str] | None = None) -> Sequence[str]:
+        """Undo `demote` for the volumes that no sync has replaced. Returns lines for the log.
+
+        `times` is as in `settle_replicas`."""
         report: list[str] = []
         for owner, dataset, name in self._replicas():
             if owner == guest and (marked := self._zfs.snapshots_with(dataset, FORMER)):
-                self._rewind(dataset, marked[-1])  # an interrupted sync may have updated only some of the volumes
+                # An interrupted sync may have updated only some of the volumes.
+                if deleted := self._rewind(dataset, marked[-1])[1]:
+                    report.append(f"Newer snapshots of {self._id(dataset)} were deleted: {', '.join(deleted)}.")
+                report += [] if times is None else zfs_snapshots.prune(self._zfs, dataset, times)
                 self._zfs.rename(dataset, new := self._stale_name(name) if self._zfs.entry(name) else name)
                 report.append(f"A former disk of guest {guest} was restored as {self._id(new)}.")
                 if new == name:
                     report += self.finish_receiving(name, 0, {"": self._deferred(name)})
         return report
 
-    def _can_demote(self, name: str, after: Demotion) -> bool:
+    def _can_demote(self, name: str, after: Demotion, expendable: Mapping[str, str]) -> bool:
         snapshots = self._zfs.snapshots(name)
         generations = [each for each in snapshots if each.startswith(SNAPSHOTS)]
-        if not generations or (generations != snapshots and after == "failover") or self._zfs.entry(REPLICA + name):
+        others = set(snapshots) - set(generations) - expendable.keys()
+        if not generations or (others and after == "failover") or self._zfs.entry(REPLICA + name):
             return False
         if after != "failover":  # the store already records it as a replica
             return True
@@ -232,7 +339,7 @@ class ZfsVolumes(PoolVolumes):
         return next(each for number in range(len(taken) + 1) if (each := f"{name}-stale-{number}") not in taken)
 
     def replica_guests(self) -> Sequence[int]:
-        return sorted({guest for guest, _, _ in self._replicas()})
+        return sorted({guest for guest, _, _ in self._replicas()} | {guest for guest, _ in self._states()})
 
     def _delete(self, name: str) -> Sequence[str]:
         children = self._zfs.children(name) if is_file_system(name) else ()
@@ -241,6 +348,12 @@ class ZfsVolumes(PoolVolumes):
     def _deferred(self, name: str) -> Mapping[str, str]:
         text = self._zfs.value(name, DEFERRED)
         return {} if text == "-" else dict(json.loads(text))
+
+    def _states(self) -> Iterator[tuple[int, str]]:
+        """The guest and the name of each state volume that has a replica."""
+        for entry in self._zfs.entries():
+            if entry.name.startswith(STATE) and (found := pool_name(entry.name.removeprefix(STATE))):
+                yield found.guest, found.name
 
     def _replicas(self) -> Iterator[tuple[int, str, str]]:
         """The guest, the dataset and the volume of each."""

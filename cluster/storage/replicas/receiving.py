@@ -224,6 +224,10 @@ def _apply(patch: Path, base: Path, format: str) -> None:
 def place(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     """Links the replica as the guest's volumes; it stays until `remove`. Returns the new paths of displaced files."""
     settle(disks, generation)
+    return link(disks, generation)
+
+
+def link(disks: Sequence[ReplicaDisk], generation: str) -> list[str]:
     moved = []
     with locked(disks):
         for disk in disks:

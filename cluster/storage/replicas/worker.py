@@ -17,7 +17,7 @@ from cluster.errors import Changed, QuireError, Unavailable
 from cluster.message import joined
 from cluster.process.descriptors import memory_file
 from cluster.storage import os_errors
-from cluster.storage.replicas import live_writes, receiving, sending
+from cluster.storage.replicas import live_writes, receiving, sending, states
 from cluster.storage.replicas.chunks import SourceDisk
 from cluster.storage.replicas.disks import stamp_of
 
@@ -25,6 +25,8 @@ ACTS: dict[str, Callable[..., Any]] = {
     "prepare": receiving.prepare, "digests": receiving.digests, "settle": receiving.settle, "place": receiving.place,
     "retire": receiving.retire, "restore": receiving.restore, "guests": receiving.guests, "remove": receiving.remove,
     "make_buffer": sending.make_buffer, "remove_buffer": sending.remove_buffer,
+    "prune_states": states.prune, "begin_state": states.begin, "finish_state": states.finish,
+    "place_states": states.place, "retire_states": states.retire,
     "stamps": lambda paths: [stamp_of(path) for path in paths],
 }  # fmt: skip
 
