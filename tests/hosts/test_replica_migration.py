@@ -86,6 +86,42 @@ def test_a_vm_migrates_and_fails_over_incrementally(nodes):
     )
 
 
+def test_a_vm_with_snapshots_migrates_live_and_has_them_after_a_failover(nodes):
+    alpha, beta = nodes
+    path, disk = "/qemu/107", "tank/vm-107-disk-1"
+    devices = {"virtio0": f"tank:0,import-from={IMAGE}", "tpmstate0": "tank:1,version=v2.0"}
+    alpha.task("/qemu", vmid=107, **devices, **SMALL_VM)
+    alpha.task(f"{path}/status/start")
+    ask(alpha, 107, "first")
+    alpha.task(f"{path}/snapshot", snapname="first", vmstate=1)
+    alpha.api.post("/cluster/replication", id="107-0", type="local", target="beta", schedule="2099-01-01")
+    synced(alpha, 107)
+    ask(alpha, 107, "second")
+    alpha.task(f"{path}/snapshot", snapname="second")
+    ask(alpha, 107, "current")
+
+    log = alpha.finish(begin(alpha, beta, "qemu/107", online=1))
+    assert "snapshot second" in log and "full transfer (zfs send)" not in log, log
+    assert synced(beta, 107) < MIB and ask(beta, 107) == "current"
+
+    beta.task(f"{path}/snapshot", snapname="late")
+    beta.task(f"{path}/status/stop")
+    alpha.run("mv", "/etc/pve/nodes/beta/qemu-server/107.conf", "/etc/pve/nodes/alpha/qemu-server/")
+    alpha.task(f"{path}/status/start")
+    assert [each["name"] for each in alpha.api.get(f"/nodes/alpha{path}/snapshot")] == ["first", "second", "current"]
+    assert synced(alpha, 107) < MIB and not re.search(r"vm-107\S*stale", beta.run("zfs", "list"))
+    alpha.task(f"{path}/snapshot/second/rollback", start=1)
+    assert ask(alpha, 107) == "second"
+    alpha.finish(alpha.api.delete(f"/nodes/alpha{path}/snapshot/second"))
+    alpha.task(f"{path}/snapshot/first/rollback")
+    assert ask(alpha, 107) == "first"
+
+    log = alpha.finish(begin(alpha, beta, "qemu/107", online=1))
+    assert "since snapshot first" in log and ask(beta, 107) == "first", log
+    assert "@first" in beta.run("zfs", "list", "-t", "snapshot", disk)
+    beta.task(f"{path}/status/stop")
+
+
 def test_a_container_migrates_there_and_back_incrementally(nodes):
     alpha, beta = nodes
     alpha.task("/lxc", vmid=101, ostemplate=TEMPLATE, rootfs="tank:0.125", start=1)
