@@ -29,7 +29,6 @@ from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.proposals import propose
 from cluster.node.replication import messages
-from cluster.node.replication.datasets import Datasets
 from cluster.node.replication.replicas import of_snapshots, shared
 from cluster.node.replication.snapshots import Snapshots
 from cluster.replica.operations import AnyOperation, Expect
@@ -105,6 +104,8 @@ class Run:
             disks[each.volume] = SourceDisk(where.path, where.format, await source.disks.size(each.volume))
         stamps, others = [""] * len(disks), of_snapshots(source.store.tree, job.guest_id)
         if is_zfs and not source.is_simulated:
+            from cluster.node.replication.datasets import Datasets  # most nodes never need it
+
             datasets = Datasets(
                 source.disks,
                 await self._outbound(),
