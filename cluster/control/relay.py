@@ -19,6 +19,7 @@ import ssl
 import sys
 import threading
 import time
+from collections.abc import Callable, Iterator
 from typing import NoReturn
 
 import msgspec
@@ -34,7 +35,7 @@ BLOCK_BYTES, NOBODY = 1 << 20, 65534
 
 class Job(msgspec.Struct, frozen=True):
     """`stream` is an inherited socket, and `node` the name of the other end. The target is given the source's `port`.
-    `limit` is in bytes per second; 0 for none."""
+    `limit` is in bytes per second; 0 for none. `connections` is for `live_relay.py`."""
 
     credentials: Credentials
     local: str
@@ -44,6 +45,7 @@ class Job(msgspec.Struct, frozen=True):
     stream: int
     port: int = 0
     limit: int = 0
+    connections: int = 1
 
 
 def tcp_socket(address: str) -> socket.socket:
@@ -67,6 +69,8 @@ def listening(address: str, port: int) -> socket.socket:
 
 
 def reason_of(error: OSError) -> str:
+    if isinstance(error, ssl.SSLEOFError):  # OpenSSL reports a reset like this too
+        return "Connection closed"
     if isinstance(error, ssl.SSLError):
         return f"TLS error ({str(error.reason or 'connection closed').replace('_', ' ').lower()})"
     if isinstance(error, TimeoutError):
@@ -74,24 +78,25 @@ def reason_of(error: OSError) -> str:
     return os.strerror(error.errno) if error.errno else str(error) or "Connection closed"
 
 
-def _report(word: str, text: object = "") -> None:
+def report(word: str, text: object = "") -> None:
     with contextlib.suppress(BrokenPipeError):  # the input has ended as well
         os.write(1, f"{word} {text}\n".encode())
 
 
-class _Gate:
-    """Admits one connection. Handshakes run concurrently, so that no other client can delay or end the transfer."""
+class Gate:
+    """Admits the target. Handshakes run concurrently, so that no other client can delay or end the transfer."""
 
     def __init__(self, job: Job, context: ssl.SSLContext) -> None:
         self._job, self._context, self._refusals = job, context, itertools.count()
         self._admitted: queue.SimpleQueue[ssl.SSLSocket] = queue.SimpleQueue()
 
-    def admit(self) -> ssl.SSLSocket:
+    @contextlib.contextmanager
+    def listening(self) -> Iterator[Callable[[], ssl.SSLSocket]]:
+        """Yields a function that waits for the next admitted connection."""
         with self._listen() as listener:
             threading.Thread(target=self._accept, args=(listener,), daemon=True).start()
-            connection = self._admitted.get()
+            yield self._admitted.get
             listener.shutdown(socket.SHUT_RDWR)
-        return connection
 
     def _listen(self) -> socket.socket:
         for port in PORTS:
@@ -102,7 +107,7 @@ class _Gate:
                     raise
             else:
                 break
-        _report("listening", port)
+        report("listening", port)
         return listener
 
     def _accept(self, listener: socket.socket) -> None:
@@ -136,13 +141,38 @@ class _Gate:
 
     def _refuse(self, address: str, reason: str) -> None:
         if next(self._refusals) < REFUSALS_REPORTED:
-            _report("refused", f"{address}: {reason}")
+            report("refused", f"{address}: {reason}")
+
+
+def connect(job: Job, context: ssl.SSLContext) -> ssl.SSLSocket:
+    """The target's side of `Gate`."""
+    plain = tcp_socket(job.remote)
+    plain.bind((job.local, 0))
+    plain.settimeout(CONNECT_S)
+    plain.connect((job.remote, job.port))
+    plain.settimeout(HANDSHAKE_S)
+    connection = context.wrap_socket(plain, server_hostname=job.node.encode())
+    connection.sendall(job.ticket.encode())
+    if connection.recv(1) != ACCEPTED:
+        raise ConnectionError
+    return connection
+
+
+def read_job() -> tuple[Job, ssl.SSLContext]:
+    """Also drops the privileges of the process."""
+    job = msgspec.json.decode(sys.stdin.buffer.readline(), type=Job)
+    context = job.credentials.client_context() if job.port else job.credentials.server_context()
+    if os.geteuid() == 0:
+        with contextlib.suppress(OSError):  # a user namespace may map no other user
+            os.setgroups([])
+            os.setresgid(NOBODY, NOBODY, NOBODY)
+            os.setresuid(NOBODY, NOBODY, NOBODY)
+    return job, context
 
 
 class _Relay:
-    def __init__(self, job: Job) -> None:
-        self._job, self._stream = job, socket.socket(fileno=job.stream)
-        self._context = job.credentials.client_context() if job.port else job.credentials.server_context()
+    def __init__(self, job: Job, context: ssl.SSLContext) -> None:
+        self._job, self._context, self._stream = job, context, socket.socket(fileno=job.stream)
         self._may_send, self._sent = threading.Event(), 0
 
     def run(self) -> NoReturn:
@@ -152,7 +182,7 @@ class _Relay:
             if select.select([0], [], [], REPORT_S)[0] and (has_input := bool(os.read(0, 1))):
                 self._may_send.set()
             if (sent := self._sent) > reported:
-                _report("sent", sent - reported)
+                report("sent", sent - reported)
                 reported = sent
         os._exit(0)
 
@@ -160,12 +190,14 @@ class _Relay:
         try:
             self._receive() if self._job.port else self._send()
         except OSError as error:
-            _report("failed", reason_of(error))
+            report("failed", reason_of(error))
 
     def _send(self) -> None:
         limit = self._job.limit
-        with _Gate(self._job, self._context).admit() as connection:
-            _report("connected")
+        with Gate(self._job, self._context).listening() as admit:
+            connection = admit()
+        with connection:
+            report("connected")
             self._may_send.wait()
             connection.settimeout(None)
             connection.sendall(ACCEPTED)
@@ -178,16 +210,8 @@ class _Relay:
                 connection.sendall(block[:size])
 
     def _receive(self) -> NoReturn:
-        job, plain = self._job, tcp_socket(self._job.remote)
-        plain.bind((job.local, 0))
-        plain.settimeout(CONNECT_S)
-        plain.connect((job.remote, job.port))
-        plain.settimeout(HANDSHAKE_S)
-        connection = self._context.wrap_socket(plain, server_hostname=job.node.encode())
-        connection.sendall(job.ticket.encode())
-        if connection.recv(1) != ACCEPTED:
-            raise ConnectionError
-        _report("connected")
+        connection = connect(self._job, self._context)
+        report("connected")
         connection.settimeout(None)
         block = memoryview(bytearray(BLOCK_BYTES))
         while size := connection.recv_into(block):
@@ -195,15 +219,5 @@ class _Relay:
         raise ConnectionError
 
 
-def main() -> None:
-    relay = _Relay(msgspec.json.decode(sys.stdin.buffer.readline(), type=Job))
-    if os.geteuid() == 0:
-        with contextlib.suppress(OSError):  # a user namespace may map no other user
-            os.setgroups([])
-            os.setresgid(NOBODY, NOBODY, NOBODY)
-            os.setresuid(NOBODY, NOBODY, NOBODY)
-    relay.run()
-
-
 if __name__ == "__main__":
-    main()
+    _Relay(*read_job()).run()

@@ -20,7 +20,7 @@ class _Refusing:
         raise Unavailable(REASON)
 
     dirty_rate = mark = listening = send = progress = allow_pause = has_stayed = unmark = _refuse
-    expect = connect = reclaim = released = divide_limit = software = qemu_group = _refuse
+    expect = connect = open = reclaim = released = software = _refuse
     catalog = of_running = refusal = restore_refusal = _refuse
     begin = end = forget = frozen = thaw = pull = screen = _refuse
 

@@ -28,7 +28,7 @@ BACKUP_REUSE = 1  # virDomainBackupBeginFlags: the scratch files exist
 PULL_BANDWIDTH_BYTES = 64  # virDomainBlockPullFlags
 PAUSED_IOERROR = 5  # virDomainPausedReason
 # virDomainEventID, virDomainEventType
-EVENT_LIFECYCLE, EVENT_JOB_COMPLETED = 0, 21
+EVENT_LIFECYCLE = 0
 STARTED, SUSPENDED, RESUMED, STOPPED, PMSUSPENDED, CRASHED = 2, 3, 4, 5, 7, 8
 STARTED_MIGRATED, SUSPENDED_IOERROR = 1, 2
 SHUT_OFF_MIGRATED = (5, 4)  # virDomainState, virDomainShutoffReason
@@ -40,7 +40,7 @@ COMPARE_EXPLAINED = 1  # virConnectCompareCPUFlags: an incompatible CPU is an er
 UUID_CHARS = 37
 # virDomainMigrateFlags
 LIVE, PEER_TO_PEER, UNDEFINE_SOURCE, ARRIVE_PAUSED, WITH_DISKS = 1 << 0, 1 << 1, 1 << 4, 1 << 5, 1 << 6
-UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE, TLS, PARALLEL = 1 << 9, 1 << 12, 1 << 13, 1 << 16, 1 << 17
+UNSAFE, ABORT_ON_ERROR, AUTO_CONVERGE = 1 << 9, 1 << 12, 1 << 13
 KEEP_NVRAM, KEEP_TPM = 1 << 3, 1 << 6  # virDomainUndefineFlagsValues
 JOB_NONE = 0  # virDomainJobType
 STOPPED_REASONS = {0: "shutdown", 1: "destroyed", 2: "crashed", 3: "migrated", 4: "saved", 5: "failed", 6: "restored"}
@@ -59,8 +59,6 @@ typedef struct { char field[80]; int type; union { int i; unsigned int ui; long 
 typedef struct { virDomainPtr dom; virTypedParameter *params; int nparams; } virDomainStatsRecord;
 typedef void (*virErrorFunc)(void *, void *);
 typedef int (*virConnectDomainEventCallback)(virConnectPtr, virDomainPtr, int event, int detail, void *opaque);
-typedef void (*virConnectDomainEventJobCompletedCallback)(virConnectPtr, virDomainPtr, virTypedParameter *, int,
-                                                          void *);
 int virInitialize(void);
 int virGetVersion(unsigned long *library, const char *type, unsigned long *version);
 void virSetErrorFunc(void *, virErrorFunc);
@@ -143,7 +141,6 @@ void *virSecretDefineXML(virConnectPtr, const char *, unsigned int);
 int virSecretSetValue(void *, const unsigned char *, size_t, unsigned int);
 int virSecretFree(void *);
 void free(void *);
-int pidfd_getfd(int, int, unsigned int);
 """
 
 QEMU_DECLARATIONS = """

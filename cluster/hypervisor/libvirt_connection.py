@@ -40,9 +40,7 @@ class Connection:
         self._by_uuid: dict[str, int] = {}
         self._loop: asyncio.AbstractEventLoop | None = None
         self._heard: Any = None  # the C callback
-        self._completed: Any = None  # the C callback
-        self._subscriptions: list[int] = []
-        self.job_completed: Callable[[int, dict[str, Any]], None] = lambda guest_id, statistics: None
+        self._subscription = -1
 
     async def close(self) -> None:
         await asyncio.get_running_loop().run_in_executor(None, self._disconnect)
@@ -122,21 +120,18 @@ class Connection:
             raise Unavailable(Message("libvirt is not responding on this node: {lib}", lib=_reason(lib)))
         lib.main.virConnectSetKeepAlive(connection, KEEPALIVE_S, KEEPALIVES)
         self._heard = self._heard or lib.ffi.callback("virConnectDomainEventCallback", self._hear, error=0)
-        self._completed = self._completed or lib.ffi.callback("virConnectDomainEventJobCompletedCallback", self._on_job)
-        _callbacks.update((self._heard, self._completed))
-        null = lib.ffi.NULL
-        self._subscriptions = [
-            lib.main.virConnectDomainEventRegisterAny(connection, null, event, lib.ffi.cast("void *", call), null, null)
-            for event, call in ((c.EVENT_LIFECYCLE, self._heard), (c.EVENT_JOB_COMPLETED, self._completed))
-        ]
+        _callbacks.add(self._heard)
+        null, callback = lib.ffi.NULL, lib.ffi.cast("void *", self._heard)
+        self._subscription = lib.main.virConnectDomainEventRegisterAny(
+            connection, null, c.EVENT_LIFECYCLE, callback, null, null
+        )
         self._connection = connection
         return connection
 
     def _disconnect(self) -> None:
         with self._lock:
             if self._connection is not None:
-                for subscription in self._subscriptions:
-                    c.load().main.virConnectDomainEventDeregisterAny(self._connection, subscription)
+                c.load().main.virConnectDomainEventDeregisterAny(self._connection, self._subscription)
                 c.load().main.virConnectClose(self._connection)
                 self._connection = None
 
@@ -148,12 +143,6 @@ class Connection:
             name = lib.ffi.string(lib.main.virDomainGetName(domain)).decode(errors="replace")
             self._loop.call_soon_threadsafe(self._tell, guest_id, event, detail, name)
         return 0
-
-    def _on_job(self, _connection: Any, domain: Any, parameters: Any, count: int, _opaque: Any) -> None:
-        """On the thread of events."""
-        guest_id = self.guest_of(c.load(), domain)
-        if guest_id is not None and self._loop is not None and not self._loop.is_closed():
-            self._loop.call_soon_threadsafe(self.job_completed, guest_id, typed_values(c.load(), parameters, count))
 
     def guest_of(self, lib: c.Libvirt, domain: Any) -> int | None:
         """None for a machine that is not ours."""

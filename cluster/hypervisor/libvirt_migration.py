@@ -1,4 +1,4 @@
-"""Live migration by libvirt. A tunneled connection is a UNIX socket that has the same path on both nodes.
+"""Live migration by libvirt. Each connection is a UNIX socket that has the same path on both nodes.
 
 A machine's mark is a definition in libvirt, which removes it together with a machine that has migrated.
 """
@@ -12,16 +12,16 @@ import os
 import shutil
 import socket
 import struct
-from collections.abc import AsyncIterator, Iterable, Mapping, Sequence
+from collections.abc import AsyncIterator, Iterable, Sequence
 from functools import partial
 from pathlib import Path
 from typing import Any, get_args
 from urllib.parse import quote
 from xml.etree import ElementTree as ET
 
-from cluster.control.line import BULK_BYTES, Line, StreamLine
-from cluster.deadline import time_limit
-from cluster.errors import NotFound, TaskFailed, Unavailable
+from cluster.control.line import Line, StreamLine
+from cluster.deadline import within
+from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
 from cluster.hypervisor import library as c
 from cluster.hypervisor.block_exports import Monitor
 from cluster.hypervisor.incoming_control import IncomingControl
@@ -36,32 +36,22 @@ from cluster.hypervisor.libvirt_connection import (
 )
 from cluster.hypervisor.libvirt_cpus import topology_flags
 from cluster.hypervisor.libvirt_statistics import sampled_dirty_rate
-from cluster.hypervisor.migrating_qemu import MigratingQemu, has_backlog, pace
-from cluster.hypervisor.migration_abort import MigrationAbort
-from cluster.hypervisor.migration_bandwidth import initial_mib_s, shares
-from cluster.hypervisor.migration_target import (
-    Software,
-    can_detect_zeroes,
-    enable_discard,
-    multifd_channels,
-    needs_discard,
-    raw_disks,
-)
+from cluster.hypervisor.migrating_qemu import MigratingQemu
+from cluster.hypervisor.migration_target import Software, can_detect_zeroes, enable_discard, needs_discard, raw_disks
 from cluster.hypervisor.migration_xml import devices, exempt_shared, relocate, writable_files
-from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
+from cluster.hypervisor.migrator import Carry, Channel, Outgoing, Progress
 from cluster.hypervisor.nfs_disks import drop_exemptions
-from cluster.shielding import shielded
 
 FOLDER = Path("/run/libvirt/quire")
 SEND_S = 48 * 3600.0
 SAMPLE_S, LOOK_S, LOOKS_MAX = 1, 0.1, 600
 # UNSAFE: libvirt takes a folder for shared only on file systems that it knows; here storage.cfg says so.
+# No multifd: QEMU before 11.0 can crash when such a channel breaks. No TLS: the daemon's relays encrypt.
 FLAGS = c.LIVE | c.PEER_TO_PEER | c.UNDEFINE_SOURCE | c.ARRIVE_PAUSED | c.UNSAFE | c.ABORT_ON_ERROR | c.AUTO_CONVERGE
 SOCKET_PATH_MAX = 107  # bytes
 CREDENTIALS = struct.Struct("iII")
-STATISTICS_S = 1.0  # for the event that follows a migration
-
-Parameters = list[tuple[str, str | int]]
+QUERY_S = 1.0
+DISCONNECTED = "client socket is closed"  # libvirt reports this instead of the cause if the target is lost too
 
 log = logging.getLogger(__name__)
 
@@ -71,10 +61,9 @@ class LibvirtMigrator:
 
     def __init__(self, libvirt: Connection, sockets: Sequence[Path], monitor: Monitor) -> None:
         self._libvirt, self._sockets, self._monitor = libvirt, sockets, monitor
-        self._account: tuple[int, int] | None = None
+        self._qemu_uid: int | None = None
         self._leaving: dict[int, MigratingQemu] = {}
-        self._sizes: dict[int, asyncio.Future[tuple[int, int]]] = {}
-        libvirt.job_completed = self._on_job_completed
+        self._sending_memory: set[int] = set()
 
     async def reclaim(self, guest_id: int) -> None:
         """On a file system that it does not know as shared, the other node's libvirt has given the disks to root."""
@@ -83,9 +72,6 @@ class LibvirtMigrator:
 
     async def software(self) -> Software:
         return await self._libvirt.call(_software)
-
-    async def qemu_group(self) -> int:
-        return (await self._ids())[1]
 
     async def dirty_rate(self, guest_id: int) -> int:
         with contextlib.suppress(TaskFailed):  # it is being sampled for somebody else
@@ -105,16 +91,16 @@ class LibvirtMigrator:
         await self._libvirt.on(guest_id, define)
 
     @contextlib.asynccontextmanager
-    async def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AsyncIterator[None]:
-        abort = MigrationAbort(self._libvirt, self._monitor, guest_id)
+    async def listening(self, guest_id: int, carry: Carry) -> AsyncIterator[None]:
+        def accept(listener: socket.socket, channel: Channel) -> None:
+            with contextlib.suppress(BlockingIOError, ConnectionError):
+                carry(channel, listener.accept()[0])
+            if channel == "memory":
+                self._sending_memory.add(guest_id)
 
-        def accept(channel: Channel, reader: asyncio.StreamReader, writer: asyncio.StreamWriter) -> None:
-            line = StreamLine(reader, writer, BULK_BYTES)
-            carry(channel, abort.guard(line) if direct and channel == "control" else line)
-
-        uid = await self._uid()
+        loop, uid = asyncio.get_running_loop(), await self._uid()
         name = await self._libvirt.on(guest_id, lambda lib, one: lib.ffi.string(lib.main.virDomainGetName(one)))
-        with contextlib.closing(abort), contextlib.ExitStack() as afterwards:
+        with contextlib.ExitStack() as afterwards:
             try:
                 self._leaving[guest_id] = qemu = MigratingQemu(os.fsdecode(name))
             except (OSError, ValueError) as error:
@@ -122,58 +108,46 @@ class LibvirtMigrator:
             else:
                 afterwards.callback(qemu.close)
                 afterwards.callback(self._leaving.pop, guest_id)
-                if direct:
-                    afterwards.callback(qemu.disconnect, direct.address, direct.ports)
+            afterwards.callback(self._sending_memory.discard, guest_id)
             folder = _new_folder(guest_id)
             afterwards.callback(shutil.rmtree, folder, ignore_errors=True)
             for channel in get_args(Channel):
                 path = _socket(guest_id, channel)
-                server = await asyncio.start_unix_server(partial(accept, channel), path, limit=BULK_BYTES)
-                afterwards.callback(server.close)
+                listener = afterwards.enter_context(socket.socket(socket.AF_UNIX))
+                listener.bind(bytes(path))
+                listener.listen()
+                listener.setblocking(False)
+                loop.add_reader(listener, accept, listener, channel)
+                afterwards.callback(loop.remove_reader, listener)
                 path.chmod(0o600)
                 if channel != "control":  # which leads to the other node's libvirt, and is not for QEMU
                     os.chown(path, uid, -1)
             folder.chmod(0o711)
-            try:
-                yield
-            except BaseException:
-                if direct and guest_id in self._leaving:
-                    await shielded(abort.cancel(self._leaving[guest_id], direct))
-                raise
+            yield
 
-    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
-        self._sizes[guest_id] = size = asyncio.get_running_loop().create_future()
+    async def send(self, guest_id: int, outgoing: Outgoing) -> tuple[str, ...]:
         try:
-            notes = await self._libvirt.on_separately(guest_id, partial(_migrate, guest_id, outgoing), SEND_S)
-            async with time_limit(STATISTICS_S):
-                memory, disks = await size
-            return Sent(memory, disks, notes)
-        except TimeoutError:
-            return Sent(notes=notes)
+            return tuple(await self._libvirt.on_separately(guest_id, partial(_migrate, guest_id, outgoing), SEND_S))
         except NotFound:
-            raise TaskFailed("QEMU exited on one of the two nodes.") from None
-        finally:
-            del self._sizes[guest_id]
+            reason = "QEMU exited on one of the two nodes"
+        except TaskFailed as error:
+            lost = "The connection to the target's libvirt was closed"
+            reason = lost if DISCONNECTED in error.message else f"libvirt reported: {' '.join(error.message.split())}"
+        cause, reason = await self._qemu_error(guest_id), reason.rstrip(".")
+        raise TaskFailed(f"{reason}." if cause in reason else f"QEMU reported: {cause}. {reason}.")
+
+    async def _qemu_error(self, guest_id: int) -> str:
+        """QEMU keeps the error of an earlier migration until it sends memory again."""
+        if guest_id in self._sending_memory:
+            with contextlib.suppress(QuireError, TimeoutError):
+                return str(
+                    (await within(self._monitor(guest_id, "query-migrate", None), QUERY_S)).get("error-desc", "")
+                )
+        return ""
 
     async def released(self, guest_id: int) -> None:
         qemu = self._leaving.get(guest_id)
         await (asyncio.Event().wait() if qemu is None else qemu.kill_when_confirmed())
-
-    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
-        """The kernel takes over limiting the disks, because QEMU also charges a mirror for the holes that it skips."""
-        jobs = await self._monitor(guest_id, "query-block-jobs", None)
-        if not jobs or (qemu := self._leaving.get(guest_id)) is None:
-            return
-        with qemu.connections(direct.address, direct.ports[1:]) as disks:
-            if len(disks) < len(jobs):
-                return
-            own, *others = shares(direct.limit, [memory, *map(has_backlog, disks)])
-            for connection, rate in zip(disks, others, strict=True):
-                pace(connection, rate)
-        await self._monitor(guest_id, "migrate-set-parameters", {"max-bandwidth": own})
-        for job in jobs:
-            if job["speed"]:
-                await self._monitor(guest_id, "block-job-set-speed", {"device": job["device"], "speed": 0})
 
     async def progress(self, guest_id: int) -> Progress | None:
         found: Progress | None = await self._libvirt.on(guest_id, _progress)
@@ -206,32 +180,42 @@ class LibvirtMigrator:
         os.chown(_new_folder(guest_id), await self._uid(), -1)
 
     async def connect(self, guest_id: int, channel: Channel) -> Line:
-        flags = await self._libvirt.call(topology_flags) if channel == "control" else None
-        own = next(filter(Path.exists, self._sockets), self._sockets[0])
-        usual = _socket(guest_id, channel)
-        path = own if channel == "control" else next(usual.parent.glob(f"{channel}.*"), usual)
-        try:
-            reader, writer = await asyncio.open_unix_connection(path)
-        except OSError as error:
-            raise Unavailable(f"Cannot connect to the incoming VM at {path}: {error.strerror}.") from None
-        peer = writer.get_extra_info("socket").getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size)
-        if channel != "control" and CREDENTIALS.unpack(peer)[1] != await self._uid():  # its folder may hold any link
-            writer.close()
+        if channel != "control":
+            return StreamLine(*await asyncio.open_unix_connection(sock=await self.open(guest_id, channel)))
+        flags = await self._libvirt.call(topology_flags)
+        connection = await _connected(next(filter(Path.exists, self._sockets), self._sockets[0]))
+        return IncomingControl(StreamLine(*await asyncio.open_unix_connection(sock=connection)), flags, _kill_incoming)
+
+    async def open(self, guest_id: int, channel: Channel) -> socket.socket:
+        uid, usual = await self._uid(), _socket(guest_id, channel)
+        connection = await _connected(path := next(usual.parent.glob(f"{channel}.*"), usual))
+        peer = connection.getsockopt(socket.SOL_SOCKET, socket.SO_PEERCRED, CREDENTIALS.size)
+        if CREDENTIALS.unpack(peer)[1] != uid:  # its folder may hold any link
+            connection.close()
             raise Unavailable(f"The process listening at {path} is not QEMU.")
-        line = StreamLine(reader, writer)
-        return IncomingControl(line, flags) if flags else line
+        return connection
 
     async def _uid(self) -> int:
-        return (await self._ids())[0]
+        if self._qemu_uid is None:
+            self._qemu_uid = await self._libvirt.call(qemu_uid)
+        return self._qemu_uid
 
-    async def _ids(self) -> tuple[int, int]:
-        if self._account is None:
-            self._account = await self._libvirt.call(_qemu_account)
-        return self._account
 
-    def _on_job_completed(self, guest_id: int, statistics: Mapping[str, Any]) -> None:
-        if (size := self._sizes.get(guest_id)) is not None and not size.done():
-            size.set_result((statistics.get("memory_processed", 0), statistics.get("disk_processed", 0)))
+async def _connected(path: Path) -> socket.socket:
+    with contextlib.ExitStack() as on_failure:
+        connection = on_failure.enter_context(socket.socket(socket.AF_UNIX))
+        connection.setblocking(False)
+        try:
+            await asyncio.get_running_loop().sock_connect(connection, str(path))
+        except OSError as error:
+            raise Unavailable(f"Cannot connect to the incoming VM at {path}: {error.strerror}.") from None
+        on_failure.pop_all()
+    return connection
+
+
+def _kill_incoming(name: str) -> None:
+    with contextlib.suppress(OSError, ValueError), contextlib.closing(MigratingQemu(name)) as qemu:  # if it still runs
+        qemu.kill_if_incoming()
 
 
 def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> tuple[str, ...]:
@@ -239,21 +223,18 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     uri, mirrored = f"qemu+unix:///system?socket={_socket(guest_id, 'control')}".encode(), outgoing.mirrored
     machine = description(lib, domain, c.XML_MIGRATABLE)
     source, target = _software(lib, lib.main.virDomainGetConnect(domain)), outgoing.target or _software_at(lib, uri)
-    wanted: Parameters = [("migrate_disks", device) for device in devices(machine, mirrored)]
+    wanted = [("migrate_disks", device) for device in devices(machine, mirrored)]
     sparse = frozenset(filter(_is_sparse, raw_disks(machine, mirrored)))
     if can_detect_zeroes(source, target):
         wanted += [("migrate_disks_detect_zeroes", device) for device in devices(machine, sparse)]
     discarding = enable_discard(machine, sparse) if needs_discard(source, target) else []
     # No synchronous writes: QEMU 7.2 crashes on the source when the target is lost during one.
     flags = FLAGS | (c.WITH_DISKS if mirrored else 0)
-    if outgoing.direct:
-        wanted += _direct(outgoing.direct, len(mirrored), multifd_channels(source.qemu, os.cpu_count() or 1))
-        flags |= c.TLS | c.PARALLEL  # never TLS alone: GnuTLS can crash when it renews the keys of a two-way channel
-    else:  # release 0.2.0 connects only to the usual name
-        name = machine.findtext("name", "") if target.apparmor else _usual_name(guest_id)
-        wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
-        if mirrored:
-            wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
+    is_confined = target.apparmor or (source.apparmor and outgoing.target is not None)
+    name = machine.findtext("name", "") if is_confined else _usual_name(guest_id)  # release 0.2.0 knows only the latter
+    wanted.append(("migrate_uri", _socket_uri(guest_id, "memory", name)))
+    if mirrored:
+        wanted.append(("disks_uri", _socket_uri(guest_id, "disks", name)))
     shared = outgoing.shared.intersection(writable_files(machine))
     exempt = shared if source.uid == target.uid and machine.find("seclabel[@model='dac']") is None else frozenset()
     _give(exempt, source.uid)
@@ -261,32 +242,13 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     drop_exemptions(machine, mirrored | outgoing.replicated)
     relocate(machine, outgoing.paths, outgoing.converted)
     wanted.append(("destination_xml", ET.tostring(machine, encoding="unicode")))
-    values = [(key.encode(), *_typed(lib, key, value)) for key, value in wanted]
+    values = [(key.encode(), c.STRING, {"s": lib.ffi.new("char[]", value.encode())}) for key, value in wanted]
     parameters = lib.ffi.new("virTypedParameter[]", values)
     checked(lib, lib.main.virDomainMigrateToURI3(domain, uri, parameters, len(values), flags))
     _give(shared, target.uid)  # this node's libvirt may have given them to root after the VM resumed on the target
     return tuple(
         f"Discard is enabled for {outgoing.paths[each]} until the VM stops, to keep it sparse." for each in discarding
     )
-
-
-def _direct(direct: Direct, disks: int, channels: int) -> Parameters:
-    host = f"[{direct.address}]" if ":" in direct.address else direct.address
-    return [
-        ("migrate_uri", f"tcp://{host}:{direct.ports[0]}"),
-        ("listen_address", direct.address),
-        ("tls.destination", direct.name),
-        ("parallel.connections", channels),
-        # Not `disks_port`, which libvirt 9.0 keeps reserved until it restarts.
-        *([("disks_uri", f"tcp://{host}:{direct.ports[1]}")] if disks else []),
-        *([("bandwidth", initial_mib_s(direct.limit, disks))] if direct.limit else []),
-    ]
-
-
-def _typed(lib: c.Libvirt, key: str, value: str | int) -> tuple[int, dict[str, Any]]:
-    if isinstance(value, str):
-        return c.STRING, {"s": lib.ffi.new("char[]", value.encode())}
-    return (c.ULLONG, {"ul": value}) if key == "bandwidth" else (c.INT, {"i": value})
 
 
 def _give(paths: Iterable[str], uid: int) -> None:
@@ -326,7 +288,7 @@ def _software(lib: c.Libvirt, connection: Any) -> Software:
     checked(lib, lib.main.virConnectGetLibVersion(connection, libvirt))
     checked(lib, lib.main.virConnectGetVersion(connection, qemu))
     host = _capabilities(lib, connection)
-    return Software(libvirt[0], qemu[0], host.find("host/secmodel[model='apparmor']") is not None, _account(host)[0])
+    return Software(libvirt[0], qemu[0], host.find("host/secmodel[model='apparmor']") is not None, _uid_in(host))
 
 
 def _software_at(lib: c.Libvirt, uri: bytes) -> Software:
@@ -351,16 +313,11 @@ def _new_folder(guest_id: int) -> Path:
 
 
 def qemu_uid(lib: c.Libvirt, connection: Any) -> int:
-    return _qemu_account(lib, connection)[0]
+    return _uid_in(_capabilities(lib, connection))
 
 
-def _qemu_account(lib: c.Libvirt, connection: Any) -> tuple[int, int]:
-    return _account(_capabilities(lib, connection))
-
-
-def _account(capabilities: ET.Element) -> tuple[int, int]:
-    uid, _, gid = capabilities.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")
-    return int(uid), int(gid)
+def _uid_in(capabilities: ET.Element) -> int:
+    return int(capabilities.findtext("host/secmodel[model='dac']/baselabel", "+0:+0").partition(":")[0])
 
 
 def _progress(lib: c.Libvirt, domain: Any) -> Progress | None:

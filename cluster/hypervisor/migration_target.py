@@ -9,7 +9,6 @@ from xml.etree import ElementTree as ET
 # Versions as libvirt encodes them: major * 1,000,000 + minor * 1,000 + patch.
 DETECTS_ZEROES_SINCE = 10_009_000  # libvirt
 FILLS_HOLES_SINCE = 9_001_000  # QEMU allocates the zeroes that it writes, unless discard is enabled
-SAFE_CHANNELS_SINCE = 9_000_000  # QEMU
 
 
 @dataclass(frozen=True, slots=True)
@@ -29,11 +28,6 @@ def needs_discard(source: Software, target: Software) -> bool:
     """Whether the source sends holes as holes, but the target would fill them on a disk without discard."""
     sends_holes = source.qemu < FILLS_HOLES_SINCE or can_detect_zeroes(source, target)
     return sends_holes and target.qemu >= FILLS_HOLES_SINCE
-
-
-def multifd_channels(source_qemu: int, cpus: int) -> int:
-    """When one channel fails, an older QEMU may wait forever for another. The VM could then never migrate again."""
-    return min(max(cpus // 4, 2), 8) if source_qemu >= SAFE_CHANNELS_SINCE else 1
 
 
 def raw_disks(machine: ET.Element, paths: Collection[str]) -> frozenset[str]:

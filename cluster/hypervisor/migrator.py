@@ -1,7 +1,8 @@
-"""A hypervisor's part in a live migration. The daemon carries all connections that are not `Direct`."""
+"""A hypervisor's part in a live migration. The daemon carries all its connections."""
 
 from __future__ import annotations
 
+import socket
 from collections.abc import Callable, Mapping
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
@@ -12,7 +13,7 @@ from cluster.guests.source import Source
 from cluster.hypervisor.migration_target import Software
 
 Channel = Literal["control", "memory", "disks"]
-Carry = Callable[[Channel, Line], None]  # to what `connect` gives on the target; whoever carries a line closes it
+Carry = Callable[[Channel, socket.socket], None]  # takes over a connection, and joins it to the target's
 
 
 @dataclass(frozen=True, slots=True)
@@ -25,18 +26,6 @@ class Progress:
 
 
 @dataclass(frozen=True, slots=True)
-class Direct:
-    """Where the target's QEMU listens: the port for the memory, then one for the disks if any are mirrored.
-
-    `name` is in its certificate. `limit` is in bytes per second for all streams together; 0 for none."""
-
-    address: str
-    ports: tuple[int, ...]
-    name: str
-    limit: int = 0
-
-
-@dataclass(frozen=True, slots=True)
 class Outgoing:
     """`paths` maps the VM's files to those on the target. `mirrored` files are copied, and `shared` ones are the same
     on both nodes. `target` is None for a node of release 0.2.0. `converted` has, by path, the disks whose format or
@@ -45,19 +34,9 @@ class Outgoing:
     paths: Mapping[str, str]
     mirrored: frozenset[str] = frozenset()
     shared: frozenset[str] = frozenset()
-    direct: Direct | None = None
     target: Software | None = None
     converted: Mapping[str, Source] = field(default_factory=dict)
     replicated: frozenset[str] = frozenset()
-
-
-@dataclass(frozen=True, slots=True)
-class Sent:
-    """The sizes are in bytes, or 0 if unknown. `disks` can include holes. `notes` are for the task log."""
-
-    memory: int = 0
-    disks: int = 0
-    notes: tuple[str, ...] = ()
 
 
 class Migrator(Protocol):
@@ -68,9 +47,6 @@ class Migrator(Protocol):
 
     async def software(self) -> Software: ...
 
-    async def qemu_group(self) -> int:
-        """The ID of the group that QEMU runs as."""
-
     # --- on the source ----------------------------------------------------------------------------------------------
 
     async def dirty_rate(self, guest_id: int) -> int:
@@ -79,18 +55,16 @@ class Migrator(Protocol):
     async def mark(self, guest_id: int) -> None:
         """Before `send`. The mark goes when the machine has left, and outlives any other end of it and of its host."""
 
-    def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AbstractAsyncContextManager[None]:
-        """Around `send` and `released`. Its end closes the direct connections."""
+    def listening(self, guest_id: int, carry: Carry) -> AbstractAsyncContextManager[None]:
+        """Around `send` and `released`."""
 
-    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
-        """Returns when the VM waits on the target, paused, and is gone from this node."""
+    async def send(self, guest_id: int, outgoing: Outgoing) -> tuple[str, ...]:
+        """Returns when the VM waits on the target, paused, and is gone from this node. The result has notes for the
+        task log."""
 
     async def released(self, guest_id: int) -> None:
         """Call during the final pause. Returns, ahead of `send`, once the target has the VM's last state and the VM
         can never run here again. May never return."""
-
-    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
-        """Give most of a direct migration's bandwidth to the streams that need it. `memory`: that one does."""
 
     async def progress(self, guest_id: int) -> Progress | None:
         """None while nothing is being sent."""
@@ -108,4 +82,8 @@ class Migrator(Protocol):
 
     async def expect(self, guest_id: int) -> None: ...
 
-    async def connect(self, guest_id: int, channel: Channel) -> Line: ...
+    async def connect(self, guest_id: int, channel: Channel) -> Line:
+        """Closing the control connection kills an incoming VM whose migration has not been completed."""
+
+    async def open(self, guest_id: int, channel: Channel) -> socket.socket:
+        """As `connect`, for a data channel that another process carries."""

@@ -17,6 +17,10 @@ _NOT_CANCELED = bytes(4)  # its last argument
 _LENGTH_BYTES = 4
 
 
+def is_finish(message: bytes, *, canceled: bool) -> bool:
+    return message.startswith(FINISH_CALL, _LENGTH_BYTES) and message.endswith(_NOT_CANCELED) != canceled
+
+
 class OutgoingControl:
     """Calls `on_finish` when libvirt wants to complete the migration, and withholds that call until `proceed`.
 
@@ -33,8 +37,7 @@ class OutgoingControl:
 
     async def read(self) -> bytes:
         message = await self._next_message()
-        is_canceled = not message.endswith(_NOT_CANCELED)
-        if message.startswith(FINISH_CALL, _LENGTH_BYTES) and is_canceled == self._canceled:
+        if is_finish(message, canceled=self._canceled):
             self._on_finish(self)
             await self._decided.wait()
         return b"" if self._is_closed else message

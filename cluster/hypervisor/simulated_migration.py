@@ -4,7 +4,6 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
-import os
 import socket
 from collections.abc import AsyncIterator, Mapping
 from typing import Protocol
@@ -12,7 +11,7 @@ from typing import Protocol
 from cluster.control.line import Line, StreamLine
 from cluster.errors import TaskFailed
 from cluster.hypervisor.migration_target import Software
-from cluster.hypervisor.migrator import Carry, Channel, Direct, Outgoing, Progress, Sent
+from cluster.hypervisor.migrator import Carry, Channel, Outgoing, Progress
 
 END = b"\0"
 CLEANUP_TURNS = 20  # of the event loop: as with libvirt, `send` returns after `released`
@@ -43,9 +42,6 @@ class SimulatedMigrator:
     async def software(self) -> Software:
         return Software(0, 0)
 
-    async def qemu_group(self) -> int:
-        return os.getgid()
-
     async def dirty_rate(self, guest_id: int) -> int:
         return 1 << 20
 
@@ -53,18 +49,18 @@ class SimulatedMigrator:
         self.marked.add(guest_id)
 
     @contextlib.asynccontextmanager
-    async def listening(self, guest_id: int, carry: Carry, direct: Direct | None) -> AsyncIterator[None]:
+    async def listening(self, guest_id: int, carry: Carry) -> AsyncIterator[None]:
         self._carry[guest_id], self._released[guest_id] = carry, asyncio.Event()
         try:
             yield
         finally:
             del self._carry[guest_id], self._released[guest_id]
 
-    async def send(self, guest_id: int, outgoing: Outgoing) -> Sent:
+    async def send(self, guest_id: int, outgoing: Outgoing) -> tuple[str, ...]:
         xml = self._hypervisor.description(guest_id)
-        near, far = [StreamLine(*await asyncio.open_unix_connection(sock=end)) for end in socket.socketpair()]
-        with contextlib.closing(near):
-            self._carry[guest_id]("memory", far)
+        ours, far = socket.socketpair()
+        self._carry[guest_id]("memory", far)
+        with contextlib.closing(StreamLine(*await asyncio.open_unix_connection(sock=ours))) as near:
             await near.write(xml.encode() + END)
             if await near.read() != END:
                 raise TaskFailed("Lost connection to destination host")
@@ -74,13 +70,10 @@ class SimulatedMigrator:
         self._released[guest_id].set()
         for _ in range(CLEANUP_TURNS):
             await asyncio.sleep(0)
-        return Sent()
+        return ()
 
     async def released(self, guest_id: int) -> None:
         await self._released[guest_id].wait()
-
-    async def divide_limit(self, guest_id: int, direct: Direct, *, memory: bool) -> None:
-        return
 
     async def progress(self, guest_id: int) -> Progress | None:
         return None
@@ -99,6 +92,9 @@ class SimulatedMigrator:
 
     async def connect(self, guest_id: int, channel: Channel) -> Line:
         return _Incoming(self._hypervisor, guest_id)
+
+    async def open(self, guest_id: int, channel: Channel) -> socket.socket:
+        raise TaskFailed("A simulated VM migrates only through the tunnel.")
 
 
 class _Incoming:

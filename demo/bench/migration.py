@@ -1,5 +1,6 @@
-"""Live migration beside `virsh migrate` with the same TLS and multifd settings: `script/bench migration`.
+"""Live migration beside `virsh migrate` and an earlier release: `script/bench migration`.
 
+Like Quire, virsh sends the memory and each disk over one connection, with TLS 1.3 and client certificates.
 The guest answers pings, and half of its memory holds random bytes. Downtime is the longest gap between its replies.
 """
 
@@ -10,14 +11,16 @@ import itertools
 import json
 import os
 import random
+import shutil
 import statistics
 import subprocess
 import tempfile
 import threading
 import time
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from dataclasses import dataclass
+from datetime import UTC, datetime
 from functools import partial
 from pathlib import Path
 
@@ -25,20 +28,22 @@ import psutil
 
 from cluster.control.blocking import BlockingClient
 from cluster.guests.forecast import PAUSE_S
-from cluster.hypervisor.migration_target import multifd_channels
-from cluster.node.migration.certificates import qemu_name
+from cluster.node.certificates import migration_authority
 from demo import containers
 from demo.bench.ui import Line, Readings
 from demo.machines import COUNTER, LOCAL, Machine, furnish, lab_of
 from demo.noise import TICKS_PER_S, noise, used_ticks
-from demo.visitor import Visit, Visited, eventually, visit
-from lab import guest, libvirt, pings, processes
+from demo.visitor import DEMO, ROOT, Visit, Visited, eventually, visit
+from lab import faults, guest, libvirt, pings, processes
 
+BASELINE = "0.4.0"
+TIME_GOAL, DOWNTIME_GOAL_MS, BROKEN_GOAL_S = 1.1, 30, 10  # the first two are relative to virsh
 ROUNDS, IN_A_ROW, EMPTIED, SOON_S = 4, 30, 10, 120.0
 RAM_MIB, DISK_MB, CONTAINER_MB = 1024, 250, 200
 REPLICATED_MIB = 1000
 ECHO = "local:import/echo.raw"
 WAYS = [("alpha", "beta"), ("beta", "alpha")]
+VMS = {"shared": 100, "local": 101}
 WRITE_EVERY_S, IDLE_S = 0.01, 5.0
 Move = Callable[[Visit, int, str, str], Callable[[], object]]  # prepares a migration, and returns it
 
@@ -53,26 +58,51 @@ class Timing:
     daemons_s: float
 
 
-def run_migration(first_address: str) -> list[Line]:
+def run_migration(first_address: str, *, only_speed: bool = False) -> list[Line]:
     lines: list[Line] = []
-    with (
-        tempfile.TemporaryDirectory(prefix="quire-m") as state,
-        visit(Path(state), 3, "corosync", first_address, hypervisor="libvirt") as here,
-    ):
-        here.form()
-        furnish(here)
-        pings.connect(lab_of(here))
-        guest.build(lab_of(here).path("alpha", f"{LOCAL}/import/echo.raw"), "echo.s")
-        for part in (shared_disk, local_disks, replicated, in_a_row, restarted, emptied):
+    before = _baseline(first_address)
+    parts = [partial(shared_disk, before=before["shared"]), partial(local_disks, before=before["local"])]
+    others = [] if only_speed else [broken, replicated, in_a_row, restarted, emptied]
+    with _cluster(first_address, DEMO) as here:
+        _install_qemu_certificates(here)
+        for part in (*parts, *others):
             with noise(f"QUIRE_DEMO={here.state}") as during:
                 read = list(part(here))
             lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]
     return lines
 
 
-def shared_disk(here: Visit) -> Readings:
-    machine = _started(here, 100, "shared")
-    yield from _beside_virsh(here, machine, "shared disk")
+@contextlib.contextmanager
+def _cluster(first_address: str, program: Sequence[str]) -> Iterator[Visit]:
+    with (
+        tempfile.TemporaryDirectory(prefix="quire-m") as state,
+        visit(Path(state), 3, "corosync", first_address, hypervisor="libvirt", program=program) as here,
+    ):
+        here.form()
+        furnish(here)
+        pings.connect(lab_of(here))
+        guest.build(lab_of(here).path("alpha", f"{LOCAL}/import/echo.raw"), "echo.s")
+        yield here
+
+
+def _baseline(first_address: str) -> dict[str, Timing]:
+    """The same migrations on a cluster of the earlier release, by storage."""
+    timings = {}
+    with tempfile.TemporaryDirectory(prefix="quire-b") as folder:
+        shutil.unpack_archive(ROOT / f"tests/releases/{BASELINE}.tar.xz", folder)
+        Path(folder, ".venv").symlink_to(ROOT / ".venv")
+        with _cluster(first_address, (f"{folder}/.venv/bin/python", f"{folder}/script/demo")) as here:
+            for storage, vmid in VMS.items():
+                machine = _started(here, vmid, storage)
+                with pings.pinging(lab_of(here), "gamma") as replies:
+                    timings[storage] = _timed(here, vmid, _by_quire, replies)
+                machine.do("status/stop")
+    return timings
+
+
+def shared_disk(here: Visit, before: Timing) -> Readings:
+    machine = _started(here, VMS["shared"], "shared")
+    yield from _beside_virsh(here, machine, "shared disk", before)
     idle = _write_p99_ms(here, partial(time.sleep, IDLE_S))
     ours = _write_p99_ms(here, partial(_there_and_back, here, machine, _by_quire))
     with _without_config(machine):
@@ -81,10 +111,26 @@ def shared_disk(here: Visit) -> Readings:
     yield "store write p99 on the source", ours, "ms", round(2 * idle, 1), f"idle {idle:.1f} ms, virsh {virsh:.1f} ms"
 
 
-def local_disks(here: Visit) -> Readings:
-    machine = _started(here, 101, "local")
-    yield from _beside_virsh(here, machine, f"local disks, {DISK_MB} MB")
+def local_disks(here: Visit, before: Timing) -> Readings:
+    machine = _started(here, VMS["local"], "local")
+    yield from _beside_virsh(here, machine, f"local disks, {DISK_MB} MB", before)
     machine.do("status/stop")
+
+
+def broken(here: Visit) -> Readings:
+    """A silent network takes longest to detect."""
+    machine, node = _started(here, 104, "shared"), here.first
+    upid = node.post(f"{machine.path}/migrate", target="beta", online=1, bwlimit=10_000)
+    sent = _transmitted(node)
+    eventually("memory is sent", lambda: _transmitted(node) > sent + (20 << 20), SOON_S, pause_s=0.2)
+    with faults.isolated(lab_of(here), "beta"):
+        began_s = time.monotonic()
+        outcome = node.task_end(upid, SOON_S)
+        took_s = time.monotonic() - began_s
+    assert outcome.endswith("still runs on alpha."), outcome
+    here.await_online(len(here.nodes), list(here.nodes.values()), SOON_S)
+    machine.do("status/stop")
+    yield "the target is cut off: until the task has ended", took_s, "s", BROKEN_GOAL_S, ""
 
 
 def replicated(here: Visit) -> Readings:
@@ -169,18 +215,38 @@ def _started(here: Visit, vmid: int, storage: str) -> Machine:
     return machine
 
 
-def _beside_virsh(here: Visit, machine: Machine, name: str) -> Readings:
-    """Quire goes first: it installs the certificates, and virsh leaves old images behind."""
+def _beside_virsh(here: Visit, machine: Machine, name: str, before: Timing) -> Readings:
+    """Quire goes first, because virsh leaves old images behind."""
     with pings.pinging(lab_of(here), "gamma") as replies:
         ours = _timed(here, machine.vmid, _by_quire, replies)
         with _without_config(machine):
             virsh = _timed(here, machine.vmid, _by_virsh, replies)
-    goal_s, beside = 1.2 * virsh.total_s + 0.3, f"virsh {virsh.total_s:.2f} s; medians of {ROUNDS}"
-    yield f"{name}: total time", ours.total_s, "s", round(goal_s, 2), beside
-    ours_ms, virsh_ms = 1000 * ours.downtime_s, 1000 * virsh.downtime_s
-    yield f"{name}: downtime", ours_ms, "ms", round(virsh_ms + 50), f"virsh {virsh_ms:.0f} ms"
-    beside = f"{ours.daemons_s:.2f} of {ours.cpu_s:.2f} s; with virsh {virsh.daemons_s:.2f} of {virsh.cpu_s:.2f} s"
+    change = f"{BASELINE} {before.total_s:.2f} s ({ours.total_s / before.total_s - 1:+.0%})"
+    beside = f"virsh {virsh.total_s:.2f} s; {change}; medians of {ROUNDS}"
+    yield f"{name}: total time", ours.total_s, "s", round(TIME_GOAL * virsh.total_s, 2), beside
+    ours_ms, virsh_ms, before_ms = (1000 * each.downtime_s for each in (ours, virsh, before))
+    beside = f"virsh {virsh_ms:.0f} ms; {BASELINE} {before_ms:.0f} ms ({ours_ms - before_ms:+.0f} ms)"
+    yield f"{name}: downtime", ours_ms, "ms", round(virsh_ms + DOWNTIME_GOAL_MS), beside
+    beside = "; ".join(
+        f"{label} {each.daemons_s:.2f} of {each.cpu_s:.2f} s"
+        for label, each in (("now", ours), ("virsh", virsh), (BASELINE, before))
+    )
     yield f"{name}: the daemons' CPU time", 100 * ours.daemons_s / ours.cpu_s, "%", 10, beside
+
+
+def _install_qemu_certificates(here: Visit) -> None:
+    """For virsh. Without the parameters, QEMU would generate some for each migration."""
+    authority = migration_authority.create((), "", datetime.now(UTC))
+    generate = ["openssl", "genpkey", "-genparam", "-algorithm", "DH", "-pkeyopt", "group:ffdhe2048"]
+    parameters = subprocess.run(generate, check=True, capture_output=True, text=True, timeout=SOON_S).stdout
+    for name in WAYS[0]:
+        issued, folder = migration_authority.issue(authority, name), lab_of(here).path(name, "/etc/pki/qemu")
+        files = {"dh-params": parameters, "ca-cert": issued.authority}
+        for end in ("server", "client"):
+            files |= {f"{end}-cert": issued.certificate, f"{end}-key": issued.key}
+        folder.mkdir(parents=True, exist_ok=True)
+        for file, text in files.items():
+            (folder / f"{file}.pem").write_text(text)
 
 
 @contextlib.contextmanager
@@ -206,12 +272,16 @@ def _timed(here: Visit, vmid: int, move: Move, replies: pings.Replies) -> Timing
 
 
 def _cpu_s(here: Visit) -> tuple[float, float]:
-    """Of all processes on the two nodes, and of Quire's among them: daemons, web servers and workers. A process that
-    has exited counts for its parent."""
+    """Of all processes on the two nodes, and of the daemons and web servers among them. A process that has exited, such
+    as a relay, counts only for the first."""
     pids = [pid for node in WAYS[0] for pid in lab_of(here).processes(node)]
     own = {each.pid for node in WAYS[0] for each in psutil.Process(here[node].pid).children(recursive=True)}
     own = {pid for pid in own if "python" in processes.command(pid)} | {here[node].pid for node in WAYS[0]}
-    return sum(map(used_ticks, pids)) / TICKS_PER_S, sum(map(used_ticks, own)) / TICKS_PER_S
+    own_s = 0.0
+    for pid in own:
+        with contextlib.suppress(psutil.NoSuchProcess):
+            own_s += sum(psutil.Process(pid).cpu_times()[:2])
+    return sum(map(used_ticks, pids)) / TICKS_PER_S, own_s
 
 
 def _there_and_back(here: Visit, machine: Machine, move: Move) -> None:
@@ -253,12 +323,10 @@ def _by_quire(here: Visit, vmid: int, source: str, target: str) -> Callable[[], 
 def _by_virsh(here: Visit, vmid: int, source: str, target: str) -> Callable[[], object]:
     lab, address = lab_of(here), lab_of(here).management_address(target)
     near, far = (f"qemu+unix:///system?socket={lab.path(each, libvirt.SOCKET)}" for each in (source, target))
-    major = int(here[source].command("qemu-system-x86_64", "--version").stdout.split()[3].partition(".")[0])
-    channels = multifd_channels(major * 1_000_000, os.cpu_count() or 1)
     command = (
         f"migrate-setmaxdowntime quire-{vmid} {PAUSE_S * 1000:.0f}; migrate quire-{vmid} {far} --live --unsafe"
         f" --auto-converge --migrateuri tcp://{address} --listen-address {address}"
-        f" --tls --tls-destination {qemu_name(target)} --parallel --parallel-connections {channels}"
+        f" --tls --tls-destination {target}"
     )
     folder = f"{LOCAL}/images/{vmid}"
     if any(lab.path(source, folder).glob("*.qcow2")):

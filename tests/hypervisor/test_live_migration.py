@@ -1,4 +1,4 @@
-"""The definition, addresses, bandwidth and bitmaps of a live migration, and the call that completes it."""
+"""The definition and bitmaps of a live migration, and the call that completes it."""
 
 import asyncio
 import struct
@@ -11,9 +11,6 @@ import pytest
 from cluster.errors import TaskFailed
 from cluster.guests.source import Source
 from cluster.hypervisor import migration_xml
-from cluster.hypervisor.libvirt_migration import _direct
-from cluster.hypervisor.migration_bandwidth import shares
-from cluster.hypervisor.migrator import Direct
 from cluster.hypervisor.outgoing_control import OutgoingControl
 from cluster.hypervisor.write_tracking import WriteTracker
 
@@ -41,21 +38,6 @@ def test_only_shared_writable_files_keep_their_owner():
     for shared, with_variables, expected in (("/a /c /efi", True, "/efi /a"), ("/efi /d", False, ""), ("", True, "")):
         migration_xml.exempt_shared(machine := ET.fromstring(DOMAIN), shared.split(), with_variables=with_variables)
         assert [each.get("file") for each in machine.iterfind(".//seclabel[@relabel='no']/..")] == expected.split()
-
-
-def test_memory_and_disks_have_their_own_ports_and_share_the_limit():
-    assert dict(_direct(Direct("2001:db8::2", (60001, 60002), "beta", 90 << 20), 2, 4)) == {
-        "migrate_uri": "tcp://[2001:db8::2]:60001",
-        "disks_uri": "tcp://[2001:db8::2]:60002",
-        "bandwidth": 30,
-        "listen_address": "2001:db8::2",
-        "tls.destination": "beta",
-        "parallel.connections": 4,
-    }
-    plain = dict(_direct(Direct("192.0.2.2", (60001,), "beta"), 0, 1))
-    assert plain["migrate_uri"] == "tcp://192.0.2.2:60001" and not plain.keys() & {"disks_uri", "bandwidth"}
-    idle, busy, other = shares(1000, [False, True, False])
-    assert 0 < idle == other < busy / 10 and 997 <= idle + busy + other <= 1000
 
 
 @pytest.mark.parametrize("canceled", [False, True])

@@ -8,7 +8,6 @@ from cluster.hypervisor.migration_target import (
     Software,
     can_detect_zeroes,
     enable_discard,
-    multifd_channels,
     needs_discard,
     raw_disks,
 )
@@ -35,8 +34,3 @@ def test_discard_is_enabled_only_for_mirrored_raw_disks():
     machine = ET.fromstring(f'<domain><devices>{text}<disk><driver type="raw"/></disk></devices></domain>')
     assert enable_discard(machine, raw_disks(machine, {"/a", "/b", "/c"})) == ["/a"]
     assert [each.get("discard") for each in machine.iter("driver")] == ["unmap", "unmap", "ignore", "ignore", None]
-
-
-def test_only_a_qemu_that_survives_a_failed_channel_gets_several():
-    assert [multifd_channels(BOOKWORM.qemu, cpus) for cpus in (2, 64)] == [1, 1]
-    assert [multifd_channels(TRIXIE.qemu, cpus) for cpus in (2, 16, 64)] == [2, 4, 8]

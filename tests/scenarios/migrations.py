@@ -1,17 +1,23 @@
 """Watches a real migration, and injects faults into it."""
 
+import contextlib
 import itertools
-import re
+import json
 import signal
+import subprocess
+from collections.abc import Iterator
 from pathlib import Path
 
-from cluster.node.migration.direct import PORTS
-from demo.machines import LOCAL, Machine, lab_of
+from cluster.control.relay import PORTS
+from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
-from lab import faults, libvirt, processes
+from lab import faults, guest, libvirt, processes
+from lab.kernel import nft
 
 IDS, SOON_S = itertools.count(100), 120.0
 RAM_MIB, FILLED_MIB, SLOW_KIB_S = 40, 16, 2048
+DIRECT, TUNNEL = "Sending directly", "Using the slower tunnel"
+DATA_PORTS = f"tcp sport {PORTS[0]}-{PORTS[-1]} tcp dport != 8006"  # matches the relay's packets to the target
 
 
 def qemus(hosts: Visit, vmid: int) -> dict[str, int]:
@@ -43,22 +49,42 @@ def migrated(machine: Machine, target: str, **more: int) -> str:
     return " ".join(machine.node.task_log(upid))
 
 
-def sockets(hosts: Visit, state: str) -> list[list[str]]:
-    """Those of beta's QEMU on the migration ports, as `ss` lists them."""
-    ports = f"sport >= :{PORTS[0]} and sport <= :{PORTS[-1]}"
-    listed = hosts["beta"].command("ss", "-Htnpi", "--oneline", "state", state, ports).stdout
-    return [[state, *line.split()] for line in listed.splitlines() if "qemu" in line]
+def start_filled(hosts: Visit, web: Machine, storage: str, *, with_disk: bool, **more: str) -> tuple[int, str]:
+    """Returns the guest's count, and the digest of the random bytes in its memory."""
+    web.create(storage=storage, image=COUNTER, memory=RAM_MIB, start=0, **more)
+    for disk in lab_of(hosts).path("alpha", f"{LOCAL}/images/{web.vmid}").glob("*.qcow2") if with_disk else ():
+        subprocess.run(["qemu-io", "-c", f"write -P 7 16M {FILLED_MIB}M", disk], check=True, capture_output=True)
+    web.do("status/start")
+    return web.check()[0], libvirt.fill_memory(qemus(hosts, web.vmid)["alpha"], RAM_MIB, FILLED_MIB)
 
 
-def connections(hosts: Visit) -> list[list[str]]:
-    return sockets(hosts, "established")
+def has_lost_nothing(hosts: Visit, machine: Machine, before: int) -> None:
+    count, lost = machine.check()
+    assert count > before and lost == 0
+    machine.do("status/stop")
+    assert guest.counted(*images(hosts, machine.vmid).values()) >= count
 
 
-def is_receiving_memory(hosts: Visit) -> bool:
-    """The main channel and the multifd channels share a port, and are past their handshakes."""
-    found = [(each[3], re.search(r"bytes_received:(\d+)", " ".join(each))) for each in connections(hosts)]
-    ports = [port for port, _ in found]
-    return any(ports.count(port) >= 2 and size and int(size[1]) > 300_000 for port, size in found)
+def is_receiving_memory(hosts: Visit, vmid: int) -> bool:
+    """Only for the first migration of a QEMU on alpha."""
+    answer = hosts["alpha"].command("virsh", "qemu-monitor-command", f"quire-{vmid}", "query-migrate").stdout
+    return json.loads(answer or "{}").get("return", {}).get("ram", {}).get("transferred", 0) > 300_000
+
+
+def is_receiving_disks(hosts: Visit, vmid: int) -> bool:
+    copy = images(hosts, vmid).get("beta")
+    return copy is not None and copy.stat().st_size > 256 << 10  # the size of an empty image
+
+
+@contextlib.contextmanager
+def filtered(hosts: Visit, name: str, rule: str) -> Iterator[None]:
+    """Applies an nftables rule to the packets that this node receives."""
+    netns, chain = lab_of(hosts).netns(name), "add chain inet fault input { type filter hook input priority 0; }"
+    nft(netns, ["add table inet fault", chain, f"add rule inet fault input {rule}"])
+    try:
+        yield
+    finally:
+        nft(netns, ["delete table inet fault"])
 
 
 def strike(hosts: Visit, web: Machine, upid: str, name: str, what: str) -> None:

@@ -1,7 +1,7 @@
 """Live migration on real corosync, libvirt and QEMU, of a guest that writes all the time.
 
-Here faults strike during the transfer; with LAB_EVERY_KILL also at the other moments that can be seen from outside.
-`tests/node/migration/test_departure.py` tries every step.
+With LAB_EVERY_KILL, faults strike at each moment that can be seen from outside. `test_migration_faults.py` breaks the
+transfer itself, and `tests/node/migration/test_departure.py` tries every step.
 """
 
 from __future__ import annotations
@@ -10,44 +10,40 @@ import contextlib
 import itertools
 import re
 import signal
-import socket
-import ssl
 import subprocess
 from collections.abc import Iterator
-from concurrent.futures import ThreadPoolExecutor
-from datetime import UTC, datetime
 
 import pytest
 
-from cluster.node.certificates import migration_authority
-from cluster.node.migration import qemu_certificates
-from cluster.node.migration.direct import PORTS
 from demo.machines import COUNTER, LOCAL, Machine, lab_of
 from demo.visitor import Visit, eventually
-from lab import guest, libvirt, pings, processes, threads
-from lab.kernel import enter_netns, nft
+from lab import guest, libvirt, pings, processes
 from tests.cheap import EXHAUSTIVE
 from tests.scenarios.ansible import Ansible
 from tests.scenarios.conftest import hosts_with_libvirt
 from tests.scenarios.migrations import (
+    DATA_PORTS,
+    DIRECT,
     FILLED_MIB,
     IDS,
     RAM_MIB,
     SLOW_KIB_S,
     SOON_S,
-    connections,
+    TUNNEL,
+    filtered,
+    has_lost_nothing,
     images,
+    is_receiving_disks,
     is_receiving_memory,
     migrated,
     qemus,
     settled,
-    sockets,
+    start_filled,
     strike,
 )
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
 
-EMPTY_QCOW2_BYTES = 256 << 10
 VICTIMS = ("alpha daemon", "beta daemon", "beta qemu", "alpha network", "alpha task")
 TRANSFERS = ("memory", "disks")
 FAULTS = [("alpha daemon", "disks", "local"), ("beta daemon", "memory", "local")]
@@ -56,7 +52,6 @@ if EXHAUSTIVE:  # some minutes
     FAULTS = [*itertools.product((*VICTIMS, "beta libvirtd"), ("memory", "paused", "gone"), ("local", "shared"))]
     FAULTS += [(victim, "disks", "local") for victim in (*VICTIMS, "beta libvirtd")]
     FINAL_FAULTS += ["network"]
-DIRECT, TUNNEL = "Sending directly to QEMU", "Using the slower tunnel"
 
 
 @pytest.fixture(scope="module")
@@ -71,13 +66,6 @@ def web(hosts: Visit) -> Iterator[Machine]:
     for name in hosts.nodes:
         for pid in libvirt.machines(lab_of(hosts), name).values():
             processes.send(pid, signal.SIGKILL)
-
-
-def has_lost_nothing(hosts: Visit, machine: Machine, before: int) -> None:
-    count, lost = machine.check()
-    assert count > before and lost == 0
-    machine.do("status/stop")
-    assert guest.counted(*images(hosts, machine.vmid).values()) >= count
 
 
 @pytest.mark.parametrize("storage", ["shared", "local"])
@@ -111,8 +99,8 @@ def test_after_a_fault_it_runs_on_one_node_with_all_it_has_written(
     first = qemus(hosts, web.vmid)
     upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S * (moment in TRANSFERS))
     has_come = {
-        "disks": lambda: connections(hosts) and is_being_filled(hosts, web.vmid),
-        "memory": lambda: is_receiving_memory(hosts),
+        "disks": lambda: is_receiving_disks(hosts, web.vmid),
+        "memory": lambda: is_receiving_memory(hosts, web.vmid),
         "paused": lambda: not processes.alive(first["alpha"]) or web.state() == "paused",
         "gone": lambda: not processes.alive(first["alpha"]),
     }
@@ -138,7 +126,7 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
     libvirt.fill_memory(source, RAM_MIB, 4)
     with large_send_buffers(hosts):  # they must take the rest of the memory, which the target will not read
         upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=1024)
-        eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
+        eventually("memory", lambda: is_receiving_memory(hosts, web.vmid), SOON_S, pause_s=0.02)
     target, disk = qemus(hosts, web.vmid)["beta"], images(hosts, web.vmid)["shared"]
     processes.send(target, signal.SIGSTOP)
     is_unlocked = ["qemu-img", "info", disk]
@@ -160,65 +148,16 @@ def test_a_target_that_dies_in_the_final_pause_leaves_the_vm_running(hosts: Visi
 def test_canceling_a_migration_that_is_stuck_in_its_final_pause_resumes_the_vm(
     hosts: Visit, web: Machine, storage: str
 ) -> None:
-    """The long downtime pauses the VM at once. The network then drops most of its memory."""
+    """The long downtime pauses the VM at once. The target then stops reading its memory."""
     before, digest = start_filled(hosts, web, storage, with_disk=False, migrate_downtime="600")
-    source, netns = qemus(hosts, web.vmid), lab_of(hosts).netns("beta")
-    chain = "add chain inet cut input { type filter hook input priority 0; }"
-    rule = f"add rule inet cut input tcp dport {PORTS[0]}-{PORTS[-1]} tcp sport != 8006 quota over 8 mbytes drop"
-    nft(netns, ["add table inet cut", chain, rule])
-    try:
-        upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
-        eventually("paused", lambda: web.state() == "paused", SOON_S, pause_s=0.2)
-        strike(hosts, web, upid, "alpha", "task")
-        assert web.node.task_end(upid, SOON_S) != "OK"
-    finally:
-        nft(netns, ["delete table inet cut"])
+    source = qemus(hosts, web.vmid)
+    upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
+    eventually("paused", lambda: web.state() == "paused", SOON_S, pause_s=0.2)
+    processes.send(qemus(hosts, web.vmid)["beta"], signal.SIGSTOP)
+    strike(hosts, web, upid, "alpha", "task")
+    assert web.node.task_end(upid, SOON_S) != "OK"
     assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == source
     assert libvirt.memory_digest(source["alpha"], RAM_MIB, FILLED_MIB) == digest
-    has_lost_nothing(hosts, web, before)
-
-
-@pytest.mark.parametrize("victim", ["alpha task", "beta qemu", *(["beta qemu daemon"] if EXHAUSTIVE else [])])
-def test_the_vm_survives_an_abort_that_qemu_is_slow_to_notice(hosts: Visit, web: Machine, victim: str) -> None:
-    """QEMU 7.2 crashes if libvirt turns multifd off before the migration thread has ended."""
-    before, _ = start_filled(hosts, web, "shared", with_disk=False)
-    upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
-    eventually("memory", lambda: is_receiving_memory(hosts), SOON_S, pause_s=0.02)
-    source, target = qemus(hosts, web.vmid).values()
-    processes.send(target, signal.SIGSTOP)
-    samples = []
-
-    def stays_full() -> bool:
-        """A write may also block briefly, and QEMU does not notice that an idle channel breaks."""
-        samples.append(threads.waits_to_send(source))
-        return samples[-5:] == [True] * 5
-
-    eventually("the channel is full", stays_full, SOON_S, pause_s=0.2)
-
-    def has_reacted() -> bool:
-        is_gone = not lab_of(hosts).path("beta", f"/run/libvirt/qemu/quire-{web.vmid}.xml").exists()
-        status = web.node.command("virsh", "qemu-monitor-command", f"quire-{web.vmid}", "query-migrate").stdout
-        return "cancelling" in status or ("failed" in status and is_gone)
-
-    with threads.stopped(source, "live_migration", "mig/src/main"):
-        node, first, *others = victim.split()
-        strike(hosts, web, upid, node, first)
-        eventually("libvirt has reacted", has_reacted, SOON_S, pause_s=0.2)
-        for each in others:
-            strike(hosts, web, upid, node, each)
-    processes.send(target, signal.SIGCONT)
-    assert web.node.task_end(upid, SOON_S) != "OK"
-    assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == {"alpha": source}
-    has_lost_nothing(hosts, web, before)
-
-
-def test_a_disk_port_can_be_used_again(hosts: Visit, web: Machine) -> None:
-    """A daemon that has restarted begins with the first ports again."""
-    before, _ = web.create(image=COUNTER).check()
-    for _ in range(2):
-        strike(hosts, web, "", "beta", "daemon")
-        eventually("beta is back", lambda: "beta" in web.node.get(f"{web.path}/migrate")["allowed_nodes"], SOON_S)
-        web.migrate(hosts["beta"]).migrate(hosts["alpha"])
     has_lost_nothing(hosts, web, before)
 
 
@@ -232,58 +171,11 @@ def test_the_guest_answers_pings_on_its_new_switch_port(hosts: Visit, web: Machi
         replies.await_more()
 
 
-def test_qemu_refuses_clients_and_sources_without_the_right_certificate(hosts: Visit, web: Machine) -> None:
-    before, _ = start_filled(hosts, web, "local", with_disk=True)
-    first, lab = qemus(hosts, web.vmid), lab_of(hosts)
-    foreign = migration_authority.issue(migration_authority.create((), "", datetime.now(UTC)), "qemu.alpha")
-    upid = web.node.post(f"{web.path}/migrate", target="beta", online=1, bwlimit=SLOW_KIB_S)
-    eventually("disks", lambda: connections(hosts) and is_being_filled(hosts, web.vmid), SOON_S, pause_s=0.1)
-    listening = {each[3] for each in sockets(hosts, "listening")}
-    assert {each.rpartition(":")[0] for each in listening} == {lab.management_address("beta")}
-    (memory,) = listening - {each[3] for each in connections(hosts)}
-    context = foreign.client_context()
-    context.check_hostname, context.verify_mode = False, ssl.CERT_NONE
-    with ThreadPoolExecutor(1, initializer=enter_netns, initargs=(lab.netns("gamma"),)) as gamma:
-        plain = gamma.submit(socket.create_connection, memory.rsplit(":", 1), 30).result()
-    with contextlib.suppress(ssl.SSLError, ConnectionResetError), context.wrap_socket(plain) as client:
-        assert client.recv(1) == b""
-    web.node.delete(f"/nodes/alpha/tasks/{upid}")
-    web.node.task_end(upid, SOON_S)
-    settled(hosts, web.vmid)
-
-    # Only the source's QEMU sees these files, so the daemon finds nothing wrong.
-    ours, other = (lab.path("alpha", each) for each in ("/etc/pki/qemu", "/etc/other/pki/qemu"))
-    other.parents[1].mkdir()
-    qemu_certificates.install(foreign, (ours / "client-key.pem").stat().st_gid, other.parents[1])
-    (other / "ca-cert.pem").write_text((ours / "ca-cert.pem").read_text() + foreign.authority)
-    with libvirt_started_with(hosts, 'migrate_tls_x509_cert_dir = "/etc/other/pki/qemu"\n'):
-        upid = web.node.post(f"{web.path}/migrate", target="beta", online=1)
-        assert web.node.task_end(upid, SOON_S).endswith("still runs on alpha.")
-    assert DIRECT in " ".join(web.node.task_log(upid))
-    assert settled(hosts, web.vmid) == web and qemus(hosts, web.vmid) == first
-    has_lost_nothing(hosts, web, before)
-
-
-def test_closed_ports_and_foreign_certificates_fall_back_to_the_tunnel(hosts: Visit, web: Machine) -> None:
+def test_closed_ports_fall_back_to_the_tunnel(hosts: Visit, web: Machine) -> None:
     before, _ = web.create(image=COUNTER).check()
-    lab, chain = lab_of(hosts), "add chain inet closed input { type filter hook input priority 0; }"
-    rule = f"add rule inet closed input tcp dport {PORTS[0]}-{PORTS[-1]} tcp flags & (syn|ack) == syn drop"
-    nft(lab.netns("beta"), ["add table inet closed", chain, rule])
-    try:
-        assert re.search(rf"{TUNNEL}.* port 49\d+ on \S+ is not reachable \(no response\)", migrated(web, "beta"))
-    finally:
-        nft(lab.netns("beta"), ["delete table inet closed"])
-
-    theirs = lab.path("alpha", "/etc/pki/qemu/server-cert.pem")
-    theirs.write_text("an administrator's")
-    try:
-        log = migrated(Machine(hosts["beta"], web.vmid), "alpha")
-        assert TUNNEL in log and "on alpha, /etc/pki/qemu contains files that Quire did not create" in log
-        assert theirs.read_text() == "an administrator's"
-    finally:
-        for each in theirs.parent.iterdir():
-            each.unlink()
-    has_lost_nothing(hosts, web, before)
+    with filtered(hosts, "beta", f"{DATA_PORTS} drop"):
+        assert re.search(rf"{TUNNEL}.* beta cannot connect .*timed out.* 60000 to 60050", migrated(web, "beta"))
+    has_lost_nothing(hosts, Machine(hosts["beta"], web.vmid), before)
 
 
 def test_memory_and_disks_share_the_bandwidth_limit(hosts: Visit, web: Machine) -> None:
@@ -293,31 +185,7 @@ def test_memory_and_disks_share_the_bandwidth_limit(hosts: Visit, web: Machine) 
     log = migrated(web, "beta", bwlimit=limit >> 10)
     seconds, size = map(float, re.search(r"Migrated in (\S+) s, transferred (\d+) MiB", log).groups())
     assert DIRECT in log and 3 * FILLED_MIB <= size < 4 * FILLED_MIB
-    assert seconds >= 0.8 * (3 * FILLED_MIB << 20) / limit  # QEMU starts each stream with a burst
-
-
-def start_filled(hosts: Visit, web: Machine, storage: str, *, with_disk: bool, **more: str) -> tuple[int, str]:
-    """Returns the guest's count, and the digest of the random bytes in its memory."""
-    web.create(storage=storage, image=COUNTER, memory=RAM_MIB, start=0, **more)
-    for disk in lab_of(hosts).path("alpha", f"{LOCAL}/images/{web.vmid}").glob("*.qcow2") if with_disk else ():
-        subprocess.run(["qemu-io", "-c", f"write -P 7 16M {FILLED_MIB}M", disk], check=True, capture_output=True)
-    web.do("status/start")
-    return web.check()[0], libvirt.fill_memory(qemus(hosts, web.vmid)["alpha"], RAM_MIB, FILLED_MIB)
-
-
-@contextlib.contextmanager
-def libvirt_started_with(hosts: Visit, setting: str) -> Iterator[None]:
-    """On alpha. The setting is in effect, but no longer in the file."""
-    lab = lab_of(hosts)
-    try:
-        libvirt.kill(lab, "alpha")
-        libvirt.start(lab, "alpha", setting)
-        hosts.first.command("virsh", "list").check_returncode()
-        lab.path("alpha", "/etc/libvirt/qemu.conf").write_text(libvirt.QEMU_CONF)
-        yield
-    finally:
-        libvirt.kill(lab, "alpha")
-        libvirt.start(lab, "alpha")
+    assert seconds >= 0.8 * (3 * FILLED_MIB << 20) / limit
 
 
 @contextlib.contextmanager
@@ -330,7 +198,3 @@ def large_send_buffers(hosts: Visit) -> Iterator[None]:
         yield
     finally:
         hosts.first.command("sysctl", f"{key}={usual}").check_returncode()
-
-
-def is_being_filled(hosts: Visit, vmid: int) -> bool:
-    return all(path.stat().st_size > EMPTY_QCOW2_BYTES for path in images(hosts, vmid).values())

@@ -107,7 +107,7 @@ def test_a_live_migration_uses_the_network_directly_and_through_the_tunnel(hosts
     with only_on(hosts, "link1", 2):
         text = task_log(vm, "migrate", target="beta", online=1)
     assert f"{NETWORK}, from 10.77.1.1 to 10.77.1.2" in text and TUNNEL not in text
-    with closed(hosts, "49152-49215"), only_on(hosts, "link1", 2):
+    with closed(hosts, "60000-60050"), only_on(hosts, "link1", 2):
         assert TUNNEL in task_log(Machine(hosts["beta"], vm.vmid), "migrate", target="alpha", online=1)
     assert libvirt.memory_digest(libvirt.machines(lab, "alpha")[vm.vmid], RAM_MIB, PAYLOAD_MIB) == memory
     assert vm.check()[1] == 0 and digest(raw_disk(hosts, "alpha", vm.vmid)) == disk

@@ -87,7 +87,7 @@ class ReplicatedVm:
         """Returns when the target has overwritten a part of its replica. Its QEMU is stopped."""
         libvirt.fill_memory(qemus(self.hosts, self.id)["alpha"], RAM_MIB, 16)
         upid = self.machine.node.post(f"{self.machine.path}/migrate", target="beta", online=1, bwlimit=2048)
-        eventually("memory", lambda: is_receiving_memory(self.hosts), SOON_S, pause_s=0.05)
+        eventually("memory", lambda: is_receiving_memory(self.hosts, self.id), SOON_S, pause_s=0.05)
         processes.send(qemus(self.hosts, self.id)["beta"], signal.SIGSTOP)
         self.change_one_percent()
         lent = image(self.hosts, "beta", self.id, DATA)
@@ -189,7 +189,7 @@ def test_removing_the_job_aborts_the_migration_with_that_reason(hosts: Visit, vm
 
 
 @pytest.mark.exhaustive
-def test_firmware_volumes_and_an_unreplicated_disk_migrate_through_the_tunnel(hosts: Visit, vm: ReplicatedVm) -> None:
+def test_firmware_volumes_and_an_unreplicated_disk_migrate_too(hosts: Visit, vm: ReplicatedVm) -> None:
     machine, extra = vm.machine, {"tpmstate0": "local:1,version=v2.0", "efidisk0": "local:1", "ide2": "local:cloudinit"}
     machine.do("status/stop")
     machine.do(
@@ -198,7 +198,7 @@ def test_firmware_volumes_and_an_unreplicated_disk_migrate_through_the_tunnel(ho
     vm.disk(DATA).write_bytes(content := b"not replicated".ljust(MIB, b"."))
     machine.do("status/start")
     log = migrated(machine, "beta", bwlimit=2048)
-    assert "to the replica" in log and "slower tunnel" in log
+    assert "to the replica" in log
     arrived, former = image(hosts, "beta", vm.id, DATA), kept(hosts, "alpha", vm.id, "*.raw")
     assert arrived.read_bytes() == content and len(former) >= 2
     assert all(each.read_bytes() == arrived.with_name(each.parent.name).read_bytes() for each in former)

@@ -1,6 +1,6 @@
 """The migration CA and its certificates, as functions from PEM to PEM.
 
-Every QEMU on a node can read the node's migration key, so nothing but migration may trust this CA. Its
+The relays, which face the network, have their node's key, so nothing but migration may trust this CA. Its
 certificates are valid at any time, so that transfers work with any clock: trust ends when the CA is replaced.
 """
 
@@ -88,7 +88,7 @@ def create(nodes: tuple[int, ...], epoch: str, now: datetime, replaces: Authorit
 
 
 def issue(authority: Authority, name: str) -> Credentials:
-    """The certificate has no key usage extension: QEMU would demand key encipherment, which EC keys cannot do."""
+    """The certificate has no key usage extension, and is valid for a server and for a client."""
     issuer, issuer_key = pki.load(authority.certificate.encode()), pki.load_key(authority.key.encode())
     key = ec.generate_private_key(ec.SECP256R1())
     subject = x509.Name([x509.NameAttribute(NameOID.COMMON_NAME, name[:64])])
@@ -102,12 +102,3 @@ def issue(authority: Authority, name: str) -> Credentials:
         .sign(issuer_key, hashes.SHA256())
     )
     return Credentials(authority.certificate, pki.to_pem(certificate).decode(), pki.key_to_pem(key).decode())
-
-
-def is_ours(certificate_pem: bytes) -> bool:
-    """Whether a migration CA of any Quire cluster has issued the certificate, according to the issuer's name."""
-    try:
-        names = pki.load(certificate_pem).issuer.get_attributes_for_oid(NameOID.COMMON_NAME)
-    except Unavailable:
-        return False
-    return [name.value for name in names] == [COMMON_NAME]

@@ -9,7 +9,6 @@ from collections.abc import Callable
 from functools import partial
 from typing import TypeVar
 
-from cluster.control.line import join
 from cluster.deadline import time_limit
 from cluster.errors import Conflict, NotFound, QuireError, TaskFailed
 from cluster.guests import cloud_init, unfinished
@@ -28,6 +27,7 @@ from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import pool_copies
 from cluster.node.migration.discs import BringDisc
 from cluster.node.migration.leftovers import Leftovers
+from cluster.node.migration.live_arrival import LiveArrival
 from cluster.node.migration.messages import (
     Connect,
     Expect,
@@ -37,6 +37,7 @@ from cluster.node.migration.messages import (
     Holds,
     OfMigration,
     Prepare,
+    RunRelay,
 )
 from cluster.node.migration.restart import run_again
 from cluster.node.migration.transfers import Transfers
@@ -66,6 +67,7 @@ class Arrival:
         self._files, self._hypervisor, self._disks, self._power = files, hypervisor, disks, power
         self._leftovers, self._transfers, self._bring_disc = leftovers, transfers, bring_disc
         self._containers, self._committed = containers, asyncio.Event()
+        self.live = LiveArrival(hypervisor.migrator, transfers)
 
     def committed(self) -> None:
         self._committed.set()
@@ -131,9 +133,10 @@ class Arrival:
             return await pool_copies.finish_volume(self._disks, request)
 
     async def connect(self, request: Connect) -> None:
-        source = (await self._coming(request)).node
-        with contextlib.closing(await self._hypervisor.migrator.connect(request.guest_id, request.channel)) as near:
-            await join(await self._transfers.pull(source, request.ticket, request.pickup), near)
+        await self.live.connect((await self._coming(request)).node, request)
+
+    async def run_relay(self, request: RunRelay) -> str:
+        return await self.live.run_relay((await self._coming(request)).node, request)
 
     async def holds(self, request: Holds) -> bool:
         await self._coming(request)

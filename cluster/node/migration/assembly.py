@@ -27,7 +27,6 @@ from cluster.node.migration.balance import Balance
 from cluster.node.migration.calls import Answer
 from cluster.node.migration.certificates import MigrationCertificates
 from cluster.node.migration.departure import Departure
-from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.leftovers import Leftovers
 from cluster.node.migration.maintenance import Maintenance
 from cluster.node.migration.planning import Planning, Wish
@@ -77,19 +76,8 @@ class Migration:
             files, store, hypervisor, surveyor, lines, peers.names, containers.host, speeds, disks.limits
         )
         restart = Restart(files, containers)
-        direct = DirectMigration(files.node, hypervisor.migrator, self.certificates, lines)
         self.departure = Departure(
-            files,
-            store,
-            operations,
-            hypervisor,
-            disks,
-            power,
-            self.planning,
-            self.leftovers,
-            transfers,
-            restart,
-            direct,
+            files, store, operations, hypervisor, disks, power, self.planning, self.leftovers, transfers, restart
         )
         self.arrival = Arrival(files, hypervisor, disks, power, self.leftovers, transfers, peers.bring_disc, containers)
         self.maintenance = Maintenance(
@@ -101,13 +89,14 @@ class Migration:
             messages.Measure: speeds.measure,
             messages.FetchDisc: lambda request: discs.fetch(transfers, peers.bring_disc, request),
             messages.Survey: self._survey,
-            messages.Listen: direct.listen,
+            messages.Listen: self.arrival.live.listen,
             messages.Expect: self.arrival.expect,
             messages.Prepare: self.arrival.prepare,
             messages.Fetch: self.arrival.fetch,
             messages.FetchState: self.arrival.fetch_state,
             messages.FinishVolume: self.arrival.finish_volume,
             messages.Connect: self.arrival.connect,
+            messages.RunRelay: self.arrival.run_relay,
             messages.Holds: self.arrival.holds,
             messages.StartClone: lambda request: start_clone(files, power, runner, request),
             messages.SendBack: lambda request: self.maintenance.move(

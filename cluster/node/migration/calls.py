@@ -20,16 +20,16 @@ BEAT_S, SILENT_S = 1.0, 15.0
 ANSWER_BYTES_MAX = 1 << 20
 
 
-async def call(open_line: OpenLine, node: str, request: Wanted) -> Any:
-    """Raises PeerError, or the other node's error."""
-    received = b""
+async def call(open_line: OpenLine, node: str, request: Wanted, silent_s: float = 0) -> Any:
+    """Raises PeerError, or the other node's error. `silent_s` shortens the wait for a sign of life."""
+    received, silent_s = b"", min(silent_s or SILENT_S, SILENT_S)
     with contextlib.closing(await open_line(node, request)) as line:
         while not received.endswith(b"\n"):
             try:
-                async with time_limit(SILENT_S):
+                async with time_limit(silent_s):
                     piece = await line.read()
             except TimeoutError:
-                raise PeerError(f"{node} has not responded for {SILENT_S:g} s.") from None
+                raise PeerError(f"{node} has not responded for {silent_s:g} s.") from None
             if not piece or len(received) > ANSWER_BYTES_MAX:
                 raise PeerError(f"The connection to {node} was lost.")
             received = (received + piece).lstrip()

@@ -26,15 +26,10 @@ from cluster.replica.operations import AnyOperation, Expect, Mkdir, Write, diges
 BEHIND_S, POLL_S = 10.0, 0.01
 
 
-def qemu_name(node: str) -> str:
-    """Differs from the node's name, so that a QEMU cannot pose as a copy worker."""
-    return f"qemu.{node}"
-
-
 class MigrationCertificates:
     def __init__(self, node: str, store: Store, clock_s: Callable[[], float] = time.time) -> None:
         self._node, self._store, self._clock_s = node, store, clock_s
-        self._issued: dict[str, Credentials] = {}
+        self._issued: Credentials | None = None
 
     async def authority(self) -> str:
         """On the node that begins a transfer: the fingerprint of the current CA, for `credentials` on both nodes.
@@ -58,24 +53,20 @@ class MigrationCertificates:
             return other.fingerprint  # a concurrent transfer has replaced it
         return created.fingerprint
 
-    async def credentials(self, authority: str, *, for_qemu: bool = False) -> Credentials:
+    async def credentials(self, authority: str) -> Credentials:
         """A certificate for this node's name. Waits until the CA with this fingerprint has reached this node."""
-        issuer, current = await self._stored(authority)
-        if for_qemu and issuer != current:  # all QEMU processes of a node read the same files
-            raise Unavailable("the migration CA has just been replaced")
-        name = qemu_name(self._node) if for_qemu else self._node
-        if name not in self._issued or self._issued[name].authority != issuer.certificate:
-            self._issued[name] = migration_authority.issue(issuer, name)
-        return self._issued[name]
+        issuer = await self._stored(authority)
+        if self._issued is None or self._issued.authority != issuer.certificate:
+            self._issued = migration_authority.issue(issuer, self._node)
+        return self._issued
 
-    async def _stored(self, fingerprint: str) -> tuple[Authority, Authority]:
-        """Returns the CA with this fingerprint, and the current one."""
+    async def _stored(self, fingerprint: str) -> Authority:
         try:
             async with time_limit(BEHIND_S):
                 while True:
                     stored = migration_authority.read(self._store.tree.read(PATH))
                     if stored is not None and (found := stored.find(fingerprint)):
-                        return found, stored
+                        return found
                     await asyncio.sleep(POLL_S)
         except TimeoutError:
             raise Unavailable(f"{self._node} does not have the current migration CA. Try again.") from None

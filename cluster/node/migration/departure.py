@@ -32,7 +32,6 @@ from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import leftovers
 from cluster.node.migration.arrival import cold_start, restore_run_state
 from cluster.node.migration.calls import call
-from cluster.node.migration.direct import DirectMigration
 from cluster.node.migration.messages import Expect, Holds
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.planning import Planning, Wish
@@ -68,11 +67,10 @@ class Departure:
         left: leftovers.Leftovers,
         transfers: Transfers,
         restart: Restart,
-        direct: DirectMigration,
     ) -> None:
         self._files, self._store, self._hypervisor, self._disks = files, store, hypervisor, disks
         self._power, self._planning, self._leftovers, self._open_line = power, planning, left, transfers.open_line
-        self._restart, self._direct, self._places = restart, direct, asyncio.Semaphore(AT_ONCE)
+        self._restart, self._places = restart, asyncio.Semaphore(AT_ONCE)
         self._transfers, self._operations = transfers, operations
         self.syncing: AsyncSignal[[Sync]] = AsyncSignal()
         self._crashed: dict[int, str] = {}  # the UPID of the migration during which a VM exited, until it is started
@@ -155,9 +153,7 @@ class Departure:
         outbound.describe(plan.transport)
         tunnel.depend_on(arrival)
         replica = ReplicaTransfer(task, found, plan, self._store, self._hypervisor, outbound, self.syncing)
-        sending = Sending(
-            task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, self._direct, outbound, replica
-        )
+        sending = Sending(task, found, plan, tunnel, self._hypervisor, self._disks, self._open_line, outbound, replica)
         try:
             async with self._leftovers.turn(guest_id):  # no cleanup while libvirt still finishes after the handover
                 await self._decide(task, guest_id, sending, run, wish.shutdown_s)

@@ -29,7 +29,7 @@ class Pull(msgspec.Struct, frozen=True, tag="pull"):
 
 
 class Listen(msgspec.Struct, frozen=True, tag="listen"):
-    """Installs QEMU's certificates from the CA with this fingerprint, and opens that many `ports` for a probe."""
+    """Returns `Listening`. Release 0.4.0 requires the fields, and with 0 `ports` it only reports its software."""
 
     authority: str
     address: str
@@ -37,12 +37,11 @@ class Listen(msgspec.Struct, frozen=True, tag="listen"):
 
 
 class Listening(msgspec.Struct, frozen=True):
-    """The response to `Listen`. Each port sends `token` to its first client, and is then free for QEMU."""
+    """Release 0.4.0 sends through the tunnel if there is a `problem`. `has_relay`: the node supports `RunRelay`."""
 
     software: Software
     problem: str = ""
-    ports: tuple[int, ...] = ()
-    token: str = ""
+    has_relay: bool = False
 
 
 class Pickup(msgspec.Struct, frozen=True):
@@ -139,6 +138,16 @@ class Connect(OfMigration, frozen=True, tag="connect"):
     pickup: Pickup | None = None
 
 
+class RunRelay(OfMigration, frozen=True, tag="run-relay"):
+    """Makes `count` connections to the source's live relay: one for the memory, then one for each mirrored disk.
+
+    Lasts as long as the migration. Returns the reason if it cannot connect."""
+
+    ticket: str
+    count: int
+    pickup: Pickup
+
+
 class Holds(OfMigration, frozen=True, tag="holds"):
     """Returns whether the VM is waiting, paused, on the target."""
 
@@ -159,5 +168,6 @@ class StartClone(msgspec.Struct, frozen=True, tag="start-clone"):
 
 
 _Volumes = FetchDisc | Fetch | FetchState | FinishVolume
-Call = ListAddresses | Measure | Survey | Listen | Expect | Prepare | _Volumes | Connect | Holds | SendBack | StartClone
+_Live = Listen | Connect | RunRelay
+Call = ListAddresses | Measure | Survey | Expect | Prepare | _Volumes | _Live | Holds | SendBack | StartClone
 Message = Call | Probe | Pull

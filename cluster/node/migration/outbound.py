@@ -102,7 +102,7 @@ class Outbound:
         """Yields its port."""
         credentials = await self.transfers.certificates.credentials(pickup.authority)
         job = Job(credentials, pickup.source, pickup.target, self.target, ticket, data.fileno(), 0, self.tunnel.limit)
-        async with relays.started(job, self._on_report) as relay:
+        async with relays.started(job, self.on_report) as relay:
             port = int(await relay.ready("listening"))
             serving = asyncio.create_task(self._serve(relay, ticket, claimed))
             try:
@@ -120,7 +120,7 @@ class Outbound:
                 relay.release()
                 await relay.until(None)
 
-    def _on_report(self, word: str, text: str) -> None:
+    def on_report(self, word: str, text: str) -> None:
         if word == "sent":
             self.tunnel.add(int(text))
         elif word == "refused":

@@ -1,19 +1,25 @@
-"""The daemon's side of `cluster/control/relay.py`."""
+"""The daemon's side of `cluster/control/relay.py` and `live_relay.py`."""
 
 from __future__ import annotations
 
 import contextlib
+import socket
 import sys
 from asyncio.subprocess import STDOUT, Process
 from collections.abc import AsyncIterator, Callable
 
+from msgspec.structs import replace
+
 from cluster import codec
 from cluster.control.relay import Job
 from cluster.deadline import time_limit
+from cluster.errors import PeerError
 from cluster.process import aio
 from cluster.storage.worker_calls import environment
 
 START_S = 60.0
+
+OnReport = Callable[[str, str], None]
 
 
 class RelayFailed(Exception):
@@ -21,7 +27,7 @@ class RelayFailed(Exception):
 
 
 class Relay:
-    def __init__(self, process: Process, on_report: Callable[[str, str], None]) -> None:
+    def __init__(self, process: Process, on_report: OnReport) -> None:
         assert process.stdin is not None and process.stdout is not None
         self._input, self._output, self._on_report = process.stdin, process.stdout, on_report
 
@@ -50,12 +56,38 @@ class Relay:
         self._input.write(b"\n")
 
 
+class LiveRelay:
+    def __init__(self, relay: Relay, sockets: socket.socket) -> None:
+        self.ready, self.until, self._sockets = relay.ready, relay.until, sockets
+
+    def attach(self, number: int, connection: socket.socket) -> None:
+        """The caller then closes its copy, so that QEMU notices when the relay exits."""
+        with contextlib.suppress(OSError):  # the relay has exited, which `until` reports
+            socket.send_fds(self._sockets, [bytes([number])], [connection.fileno()])
+
+
+def interrupted(target: str, address: str, reason: object) -> PeerError:
+    return PeerError(f"The transfer to {target} at {address} was interrupted: {reason}.")
+
+
 @contextlib.asynccontextmanager
-async def started(job: Job, on_report: Callable[[str, str], None] = lambda word, text: None) -> AsyncIterator[Relay]:
+async def started_live(job: Job, on_report: OnReport = lambda word, text: None) -> AsyncIterator[LiveRelay]:
+    """Sets the job's `stream`."""
+    ours, theirs = socket.socketpair()
+    with ours, theirs:
+        async with started(replace(job, stream=theirs.fileno()), on_report, "live_relay") as relay:
+            theirs.close()
+            yield LiveRelay(relay, ours)
+
+
+@contextlib.asynccontextmanager
+async def started(
+    job: Job, on_report: OnReport = lambda word, text: None, module: str = "relay"
+) -> AsyncIterator[Relay]:
     """`on_report` gets the reports that nobody waits for, up to the last."""
     try:
         process = await aio.start(
-            *(sys.executable, "-P", "-m", "cluster.control.relay"),
+            *(sys.executable, "-P", "-m", f"cluster.control.{module}"),
             env=environment(),
             stderr=STDOUT,
             pass_fds=[job.stream],

@@ -7,32 +7,29 @@ import contextlib
 import time
 from collections.abc import Awaitable, Callable
 from dataclasses import dataclass, field
-from functools import partial
 from typing import Any
 
-from cluster.control.line import Line
-from cluster.errors import TaskFailed
+from cluster.errors import PeerError, TaskFailed
 from cluster.guests.forecast import wanted_pause_s
 from cluster.guests.foreign_data import Loss
 from cluster.guests.migration import Plan, Transfer
 from cluster.guests.source import Source
 from cluster.guests.volume_ids import format_of, is_of_host, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
-from cluster.hypervisor.migrator import Channel, Outgoing, Sent
+from cluster.hypervisor.migrator import Outgoing
 from cluster.node.guests.config.files import Found
 from cluster.node.guests.runtime.launcher import opened_volumes
 from cluster.node.guests.tasks import Task
 from cluster.node.guests.volumes.disks import Disks
 from cluster.node.migration import discs
 from cluster.node.migration.calls import call
-from cluster.node.migration.direct import DataPath, DirectMigration
-from cluster.node.migration.messages import Call, Connect, Fetch, Prepare
+from cluster.node.migration.live_streams import LiveStreams
+from cluster.node.migration.messages import Call, Fetch, Prepare
 from cluster.node.migration.outbound import Outbound
 from cluster.node.migration.pool_copies import PoolCopy
 from cluster.node.migration.replica_transfer import ReplicaTransfer
 from cluster.node.migration.steering import Steering
 from cluster.node.migration.tunnel import Tunnel
-from cluster.node.migration.write_mirror import WriteMirror
 from cluster.node.peer_lines import OpenLine
 from cluster.storage import streams
 
@@ -52,7 +49,6 @@ class Sending:
     hypervisor: Hypervisor
     disks: Disks
     open_line: OpenLine
-    direct: DirectMigration
     outbound: Outbound
     replica: ReplicaTransfer
     paused_s: float = 0.0
@@ -88,36 +84,29 @@ class Sending:
         if self.replica.mirrored:  # the RAM and the writes are limited separately
             self.tunnel.limit //= 2
         async with self.replica.mirroring() as mirror:
-            await self._send_machine(await self._outgoing(mirrored, preparing), mirror, hand_over)
+            live_streams = LiveStreams(self.task, self.found.guest_id, self.outbound, mirror)
+            await self._send_machine(await self._outgoing(mirrored, preparing, live_streams), live_streams, hand_over)
 
-    async def _outgoing(self, mirrored: list[Transfer], preparing: Awaitable[dict[str, str]]) -> Outgoing:
-        negotiating = self.tunnel.start(self._choose_path(len(mirrored)))
+    async def _outgoing(
+        self, mirrored: list[Transfer], preparing: Awaitable[dict[str, str]], live: LiveStreams
+    ) -> Outgoing:
+        opening = self.tunnel.start(live.open(self.plan.route, len(mirrored), with_relay=self.hypervisor.opens_disks))
         here = {volume: (await self.disks.source(volume)).path for volume in opened_volumes(self.found.config)}
         there, names = await preparing, {each.volume: each.to for each in self.plan.transfers}
         paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
         shared = frozenset(path for volume, path in here.items() if volume not in names)
-        chosen, images = await negotiating, frozenset(each.image.path for each in mirrored)
+        target, images = await opening, frozenset(each.image.path for each in mirrored)
         converted = {
             here[each.volume]: Source(there[each.to], format_of(each.to), is_block=bool(on_pool(each.to)))
             for each in self.plan.transfers
             if each.involves_pool and each.volume in here
         }
         replicated = frozenset(each.image.path for each in self.replica.mirrored)
-        return Outgoing(paths, images, shared, chosen.direct, chosen.target, converted, replicated)
+        return Outgoing(paths, images, shared, target, converted, replicated)
 
     def log_warnings(self) -> None:
         for warning in self.plan.warnings:
             (self.task.warn if isinstance(warning, Loss) else self.task.log)(str(warning))
-
-    async def _choose_path(self, disks: int) -> DataPath:
-        if not self.hypervisor.opens_disks:
-            return DataPath()
-        chosen = await self.direct.negotiate(self.plan.target, self.plan.route, disks, self.tunnel.limit)
-        if chosen.direct:
-            self.task.log(f"Sending directly to QEMU on {chosen.direct.address}, with TLS and multifd.")
-        else:
-            self.task.log(f"Using the slower tunnel instead of a direct connection: {chosen.reason}.")
-        return chosen
 
     async def _call(self, request: Call) -> Any:
         return await call(self.open_line, self.plan.target, request)
@@ -152,7 +141,7 @@ class Sending:
             self.task.step("copying the disks", self.tunnel.sent / (self.plan.disk_bytes or 1))
             await asyncio.sleep(LOOK_S)
 
-    async def _send_machine(self, outgoing: Outgoing, mirror: WriteMirror | None, hand_over: HandOver) -> None:
+    async def _send_machine(self, outgoing: Outgoing, live: LiveStreams, hand_over: HandOver) -> None:
         guest_id, migrator = self.found.guest_id, self.hypervisor.migrator
         marking = asyncio.ensure_future(migrator.mark(guest_id))
         try:
@@ -161,18 +150,20 @@ class Sending:
             await marking  # a mark that is set after a canceled task has ended would stay
         wanted_s = wanted_pause_s(self.found.config)
         await migrator.allow_pause(guest_id, wanted_s)
-        images = [each.image for each in self.plan.copied if each.mirrored]
-        disk_bytes = sum(each.size for each in images)
-        steering = Steering(self.task, guest_id, migrator, self.tunnel, outgoing.direct, disk_bytes, wanted_s)
-        async with migrator.listening(guest_id, partial(self._carry, mirror), outgoing.direct):
+        disk_bytes = sum(each.image.size for each in self.plan.copied if each.mirrored)
+        steering = Steering(self.task, guest_id, migrator, disk_bytes, wanted_s)
+        async with migrator.listening(guest_id, live.carry):
             with contextlib.ExitStack() as afterwards:
                 afterwards.callback(self.hypervisor.subscribe(self._on_event))
                 afterwards.callback(self.tunnel.start(steering.run(self._paused.is_set)).cancel)
                 sending = self.tunnel.start(migrator.send(guest_id, outgoing))
                 released = self.tunnel.start(self._released())
                 afterwards.callback(released.cancel)
-                either: list[asyncio.Task[Sent] | asyncio.Task[None]] = [sending, released]
-                await self.tunnel.run(asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED))
+                either: list[asyncio.Task[Any]] = [sending, released]
+                try:
+                    await self.tunnel.run(asyncio.wait(either, return_when=asyncio.FIRST_COMPLETED))
+                except PeerError as error:
+                    raise await live.explain(error, sending) from None
             if sending.done():
                 sending.result()
                 if await migrator.has_stayed(guest_id):  # libvirt reports success also where it could not end QEMU
@@ -181,25 +172,12 @@ class Sending:
                 released.result()
             await hand_over()
             await self.tunnel.run(asyncio.wait([sending]))
-        sent = sending.result()
-        steering.finish(sent, sum(max(each.size - each.used, 0) for each in images))
-        for note in sent.notes:
+        for note in sending.result():
             self.task.log(note)
 
     async def _released(self) -> None:
         await self._paused.wait()
         await self.hypervisor.migrator.released(self.found.guest_id)
-
-    def _carry(self, mirror: WriteMirror | None, channel: Channel, line: Line) -> None:
-        if mirror and channel == "control":
-            line = mirror.guard(line)
-        ticket = self.tunnel.offer(line, counted=channel != "control")
-
-        async def connect() -> None:
-            async with contextlib.nullcontext() if channel == "control" else self.outbound.tunneled(ticket) as pickup:
-                await self._call(Connect(self.found.guest_id, self.task.upid, ticket, channel, pickup))
-
-        self.tunnel.start(connect())
 
     def _on_event(self, happening: RunEvent) -> None:
         if (happening.guest_id, happening.run) == (self.found.guest_id, Run.PAUSED):

@@ -1,4 +1,4 @@
-"""Follows a live migration: reports its progress, divides its bandwidth, and helps it converge."""
+"""Follows a live migration: reports its progress, and helps it converge."""
 
 from __future__ import annotations
 
@@ -9,9 +9,8 @@ from dataclasses import dataclass
 
 from cluster.errors import Busy, NotFound, TaskFailed
 from cluster.guests.forecast import ROUNDS_MAX, allowed_pause_s
-from cluster.hypervisor.migrator import Direct, Migrator, Progress, Sent
+from cluster.hypervisor.migrator import Migrator, Progress
 from cluster.node.guests.tasks import Task
-from cluster.node.migration.tunnel import Tunnel
 from cluster.node.migration.write_mirror import TOO_FAST
 
 POLL_S, POLLS_PER_LINE = 1.0, 10
@@ -25,11 +24,8 @@ class Steering:
     task: Task
     guest_id: int
     migrator: Migrator
-    tunnel: Tunnel
-    direct: Direct | None
     disk_bytes: int
     wanted_s: float
-    _counted: int = 0
 
     async def run(self, is_paused: Callable[[], bool]) -> None:
         """Never returns. Raises TaskFailed if the migration does not converge."""
@@ -44,21 +40,7 @@ class Steering:
             await asyncio.sleep(POLL_S)
             with contextlib.suppress(Busy, NotFound, TaskFailed):  # it is finishing, and `send` reports the outcome
                 progress = await self.migrator.progress(self.guest_id) or progress
-                self._count(progress.done)
                 if allowed_s != (allowed_s := allowed_pause_s(self.wanted_s, progress.rounds)):
                     await self.migrator.allow_pause(self.guest_id, allowed_s)
                     self.task.log(f"The VM changes its memory quickly. Allowed downtime is now {allowed_s:g} s.")
-                if self.direct and self.direct.limit and self.disk_bytes and not is_paused():
-                    await self.migrator.divide_limit(self.guest_id, self.direct, memory=progress.rounds > 0)
         raise TaskFailed("The VM changes its memory faster than it can be sent. Pause it and retry.")
-
-    def finish(self, sent: Sent, holes: int) -> None:
-        """Correct the tunnel's count. A disk mirror counts holes as processed, although it does not send them."""
-        if self.direct and sent.memory:
-            self.tunnel.add(sent.memory + sent.disks - (holes if sent.disks >= self.disk_bytes else 0) - self._counted)
-
-    def _count(self, done: int) -> None:
-        """Report libvirt's total to the tunnel, which detects stalls but does not see a direct transfer."""
-        if self.direct and done > self._counted:
-            self.tunnel.add(done - self._counted)
-            self._counted = done

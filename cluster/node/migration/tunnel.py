@@ -16,7 +16,7 @@ from cluster.deadline import time_limit
 from cluster.errors import TaskFailed
 
 T = TypeVar("T")
-STALLED_S = 120.0
+STALLED_S, STALL_CHECKS = 120.0, 120
 BURST_S = 0.05
 
 
@@ -37,6 +37,10 @@ class Tunnel:
         self._offers[ticket] = self._lines[ticket] = _Offered(line, self if counted else None)
         return ticket
 
+    def disconnect(self, ticket: str) -> None:
+        self._offers.pop(ticket, None)
+        self._lines[ticket].close()
+
     def start(self, work: Coroutine[Any, Any, T]) -> asyncio.Task[T]:
         """The task is canceled when the tunnel closes, and `run` raises its failure."""
         self._tasks.append(task := asyncio.create_task(work))
@@ -52,21 +56,21 @@ class Tunnel:
 
     async def run(self, work: Coroutine[Any, Any, T]) -> T:
         """Raises the first failure of any started task, or TaskFailed if the transfer stalls."""
-        task, sent = self.start(work), -1
+        task, idle = self.start(work), 0
         awaited: list[asyncio.Future[Any]] = [task, self._failure]
-        while sent != self.sent:
+        while idle < STALL_CHECKS:
             sent = self.sent
-            await asyncio.wait(awaited, timeout=STALLED_S, return_when=asyncio.FIRST_COMPLETED)
+            await asyncio.wait(awaited, timeout=STALLED_S / STALL_CHECKS, return_when=asyncio.FIRST_COMPLETED)
             if self._failure.done():
                 raise self._failure.result()
             if task.done():
                 return task.result()
+            idle = idle + 1 if sent == self.sent else 0
         raise TaskFailed(f"No data was transferred for {STALLED_S:g} s.")
 
     async def aclose(self) -> None:
-        for ticket, line in self._lines.items():
-            self._offers.pop(ticket, None)
-            line.close()
+        for ticket in self._lines:
+            self.disconnect(ticket)
         for task in self._tasks:
             task.cancel()
         await asyncio.gather(*self._tasks, return_exceptions=True)

@@ -7,8 +7,7 @@ from cryptography import x509
 from cryptography.x509.oid import ExtendedKeyUsageOID
 from msgspec.structs import replace
 
-from cluster.node.certificates import certificate_authority as pki
-from cluster.node.certificates.migration_authority import create, is_ours, issue, read
+from cluster.node.certificates.migration_authority import create, issue, read
 
 NOW = datetime(2027, 1, 1, tzinfo=UTC)
 FIRST = create((1, 2), "a", NOW)
@@ -41,4 +40,3 @@ def test_a_certificate_serves_both_ends_with_any_clock_and_is_no_ca():
     assert set(values[x509.ExtendedKeyUsage]) == {ExtendedKeyUsageOID.SERVER_AUTH, ExtendedKeyUsageOID.CLIENT_AUTH}
     assert not values[x509.BasicConstraints].ca and x509.KeyUsage not in values
     assert certificate.not_valid_before_utc.year <= 1970 and certificate.not_valid_after_utc.year > 2100
-    assert [is_ours(each) for each in (pem, pki.new_authority(NOW)[0], b"damaged")] == [True, False, False]

@@ -8,7 +8,7 @@ from unittest.mock import AsyncMock, patch
 
 import pytest
 
-from cluster.errors import Conflict, Forbidden, NoQuorum, QuireError
+from cluster.errors import Conflict, Forbidden, NoQuorum, QuireError, TaskFailed
 from cluster.hypervisor.base import Run
 from cluster.hypervisor.migrator import Progress
 from cluster.node.guests.tasks import Account
@@ -114,6 +114,19 @@ async def test_a_target_that_hangs_is_given_up(hall: Hall, monkeypatch: pytest.M
     assert what in told and told.endswith("VM 100 still runs on alpha.")
     await hall.recover()
     assert is_settled(hall) == "alpha"
+
+
+async def test_a_stall_is_counted_from_the_last_data() -> None:
+    waited_s = []
+
+    async def wait(*_: object, timeout: float, **__: object) -> None:
+        stalling.add(not waited_s)
+        waited_s.append(timeout)
+
+    async with contextlib.aclosing(stalling := tunnel.Tunnel({}, 0)):
+        with patch("asyncio.wait", wait), pytest.raises(TaskFailed, match="No data was transferred for 120 s"):
+            await stalling.run(asyncio.Event().wait())
+    assert sum(waited_s) == pytest.approx(120, abs=2)
 
 
 async def test_an_image_of_the_same_name_on_the_target_is_left_alone(hall: Hall) -> None:

@@ -14,7 +14,7 @@ import time_machine
 from msgspec.structs import replace
 
 from cluster.control import relay
-from cluster.errors import PeerError, Unavailable
+from cluster.errors import PeerError
 from cluster.guests.routes import Route
 from cluster.membership.keys import KEY_ACTIVE
 from cluster.node.certificates import migration_authority
@@ -105,11 +105,12 @@ async def test_other_clients_are_refused_and_cannot_end_the_transfer(pair, hall,
     async with pair.outbound.stream() as stream:
         authority, place = stream.pickup.authority, (ROUTE.source, getattr(stream.pickup, port))
         beta = await pair.target.certificates.credentials(authority)
+        stored = migration_authority.read(hall.store.tree.read(migration_authority.PATH))
         foreign = migration_authority.issue(migration_authority.create((), "", datetime.now(UTC)), "beta")
         for credentials, ticket, address in (
             (replace(foreign, authority=beta.authority), stream.ticket, ROUTE.target),
             (await hall.gamma.migration.certificates.credentials(authority), stream.ticket, ROUTE.target),
-            (await pair.target.certificates.credentials(authority, for_qemu=True), stream.ticket, ROUTE.target),
+            (migration_authority.issue(stored, "qemu.beta"), stream.ticket, ROUTE.target),
             (beta, "0" * 32, ROUTE.target),
             (beta, stream.ticket, "127.0.0.4"),
         ):
@@ -146,7 +147,7 @@ async def test_a_stream_arrives_although_a_parallel_transfer_has_replaced_the_ca
 
 
 @pytest.mark.parametrize("port", ["relay_port", "tunnel_port"])
-async def test_a_replaced_ca_is_refused_for_new_streams_and_for_qemu(pair, hall, port):
+async def test_a_replaced_ca_is_refused_for_new_streams(pair, hall, port):
     certificates = pair.target.certificates
     replaced = await certificates.authority()
     await rotate_key(hall)
@@ -157,8 +158,6 @@ async def test_a_replaced_ca_is_refused_for_new_streams_and_for_qemu(pair, hall,
         with pytest.raises(PeerError):
             await tunnel_ports.connect(pickup, "alpha", stream.ticket, outdated.client_context())
         await pair.transfer(stream)
-    with pytest.raises(Unavailable, match="replaced"):
-        await certificates.credentials(replaced, for_qemu=True)
 
 
 async def test_only_the_latest_replaced_cas_are_stored(hall):
