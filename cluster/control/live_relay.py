@@ -15,12 +15,13 @@ import ssl
 import struct
 import threading
 import time
+from collections.abc import Mapping
 from typing import NoReturn
 
 from cluster.control.relay import ACCEPTED, BURST_S, REPORT_S, Gate, Job, connect, read_job, reason_of, report
 
 SILENT_S = 5.0
-BLOCK_BYTES = 256 << 10
+BLOCK_BYTES, RECORD_BYTES = 256 << 10, 16 << 10
 OPENED = b">"
 _SEGMENTS_IN = slice(140, 144)  # of struct tcp_info
 _WOULD_BLOCK = (ssl.SSLWantReadError, ssl.SSLWantWriteError, BlockingIOError)
@@ -67,33 +68,34 @@ class _Stream:
         if not self._is_target:
             self._outgoing = memoryview(OPENED)  # with NBD, the target's QEMU sends first
 
-    def register(self, poll: select.poll, *, may_read: bool) -> bool:
-        """Returns whether there is decrypted data, for which the kernel reports no event."""
-        if self._has_ended:  # only the last bytes remain to be delivered
-            may_read, self._outgoing = False, memoryview(b"")
-        remote = (0 if self._incoming else select.POLLIN) | (select.POLLOUT if self._outgoing else 0)
-        local = (select.POLLIN if may_read and not self._outgoing else 0) | (select.POLLOUT if self._incoming else 0)
+    def register(self, poll: select.poll, *, may_read: bool) -> None:
+        is_sending, is_delivering = bool(self._outgoing) and not self._has_ended, bool(self._incoming)
+        may_read = may_read and not is_sending and not self._has_ended
+        remote = (0 if is_delivering else select.POLLIN) | (select.POLLOUT if is_sending else 0)
+        local = (select.POLLIN if may_read else 0) | (select.POLLOUT if is_delivering else 0)
         for each, events in ((self._remote, remote), (self._local, local)):
             if each is not None and events:
                 poll.register(each, events)
-        return not self._incoming and not self._is_draining and self._remote.pending() > 0
 
-    def advance(self, *, may_read: bool) -> None:
+    def advance(self, events: Mapping[int, int], *, may_read: bool) -> None:
         """Moves at most one block in each direction. Raises OSError if the connection has failed."""
+        remote = events.get(self._remote.fileno(), 0)
+        local = events.get(self._local.fileno(), 0) if self._local else 0
         if self._is_draining:
-            self._drain()
+            if remote:
+                self._drain()
             return
-        if not self._incoming:
+        if remote & ~select.POLLOUT and not self._incoming:
             self._receive()
-        if self._incoming and self._local is not None:
+        if self._incoming and self._local and (remote or local):
             self._deliver(self._local)
         if self._has_ended:
             if not self._incoming:
                 self._close()
             return
-        if may_read and not self._outgoing and self._local is not None:
+        if local & ~select.POLLOUT and may_read and not self._outgoing and self._local:
             self._read(self._local)
-        if self._outgoing:
+        if self._outgoing and (remote or local):
             self._send()
 
     def check_link(self) -> None:
@@ -110,10 +112,11 @@ class _Stream:
         self._remote.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
     def _receive(self) -> None:
-        block, size = self._in_block, 0
+        """Reads only whole records, because the kernel reports no event for a remainder that OpenSSL has buffered."""
+        block, size, receive = self._in_block, 0, self._remote.recv_into
         with contextlib.suppress(*_WOULD_BLOCK):
-            while size < len(block) and not self._has_ended:
-                received = self._remote.recv_into(block[size:])
+            while size <= BLOCK_BYTES - RECORD_BYTES and not self._has_ended:
+                received = receive(block[size:], RECORD_BYTES)
                 size, self._has_ended = size + received, not received
         self._incoming = block[:size]
         if size and self._awaits_opening:
@@ -144,7 +147,7 @@ class _Stream:
                 socket.socket.shutdown(self._remote, socket.SHUT_WR)
 
     def _send(self) -> None:
-        """OpenSSL writes each record of 16 KiB separately, so the cork merges them into large segments."""
+        """OpenSSL writes each record separately, so the cork merges them into large segments."""
         self._remote.setsockopt(socket.IPPROTO_TCP, socket.TCP_CORK, 1)
         with contextlib.suppress(*_WOULD_BLOCK):
             while self._outgoing:
@@ -209,12 +212,13 @@ class _Relay:
         while True:
             poll, wait_s = select.poll(), self._budget.wait_s()
             poll.register(self._daemon, select.POLLIN)
-            has_data = [each.register(poll, may_read=not wait_s) for each in self._open()]
-            events = dict(poll.poll(0 if any(has_data) else 1000 * min(wait_s or REPORT_S, REPORT_S)))
+            for each in self._open():
+                each.register(poll, may_read=not wait_s)
+            events = dict(poll.poll(1000 * min(wait_s or REPORT_S, REPORT_S)))
             if self._daemon.fileno() in events:
                 self._attach()
             for each in self._open():
-                each.advance(may_read=not wait_s)
+                each.advance(events, may_read=not wait_s)
             if time.monotonic() > check_s:
                 check_s = time.monotonic() + REPORT_S
                 for each in self._open():

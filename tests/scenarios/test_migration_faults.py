@@ -86,8 +86,8 @@ def test_the_vm_runs_on_and_the_target_is_ended(hosts: Visit, vm: Machine, fault
     assert outcome != "OK" and DIRECT in log and "No data was transferred" not in log
     if fault != "alpha daemon":
         assert outcome.endswith("still runs on alpha.")
-    if fault.startswith(("reset", "silent data")) and moment != "disks":
-        assert re.search(r"Unable to (write to|read from) socket|Channel error", outcome)
+    if fault.startswith(("reset", "silent data")) and moment == "memory":  # QEMU 7.2 has no error in the final pause
+        assert re.search(r"Unable to (write to|read from) socket", outcome)
     assert settled(hosts, vm.vmid) == vm and qemus(hosts, vm.vmid) == {"alpha": source}
     eventually("beta is back", lambda: "beta" in vm.node.get(f"{vm.path}/migrate")["allowed_nodes"], SOON_S, 0.5)
     moved = vm.migrate(hosts["beta"])
