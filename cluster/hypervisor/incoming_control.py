@@ -29,9 +29,7 @@ class IncomingControl:
     """Calls `on_abandoned` with the VM's name if it is closed before the source has requested to complete the
     migration. The source then still has the VM, and the incoming one can never run."""
 
-    def __init__(
-        self, libvirt: Line, flags: TopologyFlags, on_abandoned: Callable[[str], None] = lambda name: None
-    ) -> None:
+    def __init__(self, libvirt: Line, flags: TopologyFlags, on_abandoned: Callable[[str], None]) -> None:
         self._libvirt, self._flags, self._on_abandoned, self._pending = libvirt, flags, on_abandoned, bytearray()
         self._incoming = ""
 

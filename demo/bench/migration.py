@@ -61,11 +61,14 @@ class Timing:
 def run_migration(first_address: str, *, only_speed: bool = False) -> list[Line]:
     lines: list[Line] = []
     before = _baseline(first_address)
-    parts = [partial(shared_disk, before=before["shared"]), partial(local_disks, before=before["local"])]
-    others = [] if only_speed else [broken, replicated, in_a_row, restarted, emptied]
+    parts: list[Callable[[Visit], Readings]] = [
+        partial(shared_disk, before=before["shared"]),
+        partial(local_disks, before=before["local"]),
+        *([] if only_speed else [broken, replicated, in_a_row, restarted, emptied]),
+    ]
     with _cluster(first_address, DEMO) as here:
         _install_qemu_certificates(here)
-        for part in (*parts, *others):
+        for part in parts:
             with noise(f"QUIRE_DEMO={here.state}") as during:
                 read = list(part(here))
             lines += [Line(*each[:4], during.foreign_share, each[4]) for each in read]

@@ -58,7 +58,7 @@ def preparation(domain, cookie):
 async def test_only_the_preparation_of_a_migration_is_changed(step):
     others = message(preparation(KVM, cpu()), bytes(16)) + message(b"damaged!")
     sent, libvirt = others + message(preparation(KVM, cpu())) + others, AsyncMock()
-    line = IncomingControl(libvirt, AMD)
+    line = IncomingControl(libvirt, AMD, lambda name: None)
     for start in range(0, len(sent), step):
         await line.write(sent[start : start + step])
     received = b"".join(each.args[0] for each in libvirt.write.call_args_list)
