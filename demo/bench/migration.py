@@ -6,6 +6,7 @@ The guest answers pings, and half of its memory holds random bytes. Downtime is 
 
 from __future__ import annotations
 
+import compileall
 import contextlib
 import itertools
 import json
@@ -93,6 +94,7 @@ def _baseline(first_address: str) -> dict[str, Timing]:
     timings = {}
     with tempfile.TemporaryDirectory(prefix="quire-b") as folder:
         shutil.unpack_archive(ROOT / f"tests/releases/{BASELINE}.tar.xz", folder)
+        compileall.compile_dir(f"{folder}/cluster", quiet=1)  # as in an installed package
         Path(folder, ".venv").symlink_to(ROOT / ".venv")
         with _cluster(first_address, (f"{folder}/.venv/bin/python", f"{folder}/script/demo")) as here:
             for storage, vmid in VMS.items():
