@@ -45,7 +45,7 @@ def test_names_survive_an_added_and_a_replaced_card_after_an_upgrade(lab):
     node.run("systemctl", "restart", "quire-node")
     wait_for(
         "the daemon has rebuilt the initramfs",
-        lambda: "Rebuilt the initramfs" in node.shell("journalctl -bu quire-node"),
+        lambda: "Rebuilt the initramfs" in node.shell("journalctl -b -u quire-node"),
     )
 
     assert boot(node, {16: ADDED, 17: FIRST, 18: SECOND, 20: REPLACEMENT}) == {
