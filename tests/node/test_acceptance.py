@@ -90,6 +90,14 @@ async def test_a_stopped_test_deletes_its_vm_which_no_job_selects(node):
     assert not daemon.guests.files.ids() and not await volumes(node)
 
 
+async def test_a_stop_during_the_cleanup_lets_it_finish(node):
+    tasks = node.daemon.tasks
+    upid = (await node.ask(StartAcceptanceTest()))["upid"]
+    tasks.subscribe(lambda event: getattr(event, "type", "") == "qmstop" and not event.status and tasks.stop(upid))
+    assert (await tasks.wait(upid, 120)).status == "stopped"
+    assert not node.daemon.guests.files.ids() and not (await node.ask(ReadAcceptanceTest()))["leftovers"]
+
+
 async def test_the_cleanup_deletes_only_a_vm_with_an_entry_and_the_name(node):
     left, unlisted, renamed, extended = range(VMID, VMID + 4)
     for vmid in (left, unlisted, renamed, extended):

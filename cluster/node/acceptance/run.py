@@ -18,6 +18,7 @@ from cluster.node.acceptance.messages import ListBackups
 from cluster.node.acceptance.records import Aborted, Temporary
 from cluster.node.acceptance.vm import Nodes, Vm
 from cluster.node.guests.tasks import Task
+from cluster.shielding import shielded
 
 # Far above the IDs that people use, and random, because several clusters may share a storage.
 FIRST_ID, ID_CHOICES = 900_000_000, 99_000_000
@@ -122,7 +123,7 @@ class Run:
             yield vm
         finally:
             try:
-                await vm.delete()
+                await shielded(vm.delete())
             except QuireError as error:
                 advice = Message("The node keeps trying to delete the VM after the test.")
                 self.note("cleanup", vm.node or node, f"VM {vmid}", "error", error.message, advice)
