@@ -37,7 +37,9 @@ def like_member(request: CreateAnswerFile, member: HostRecord) -> Network:
     is_neighbour = own is not None and own.network == address.network  # another subnet is likely another VLAN
     gateway = _gateway(request.gateway, gateway_of(holder, address) if holder and is_neighbour else "", address)
     stack = topology.beneath(member.layout, holder.name) if holder else []
-    uplink = member_uplink.copied(member, request.nic) if is_neighbour and not request.plain_network else None
+    is_alone = own is not None and own.network.num_addresses <= 2  # some providers give each server its own subnet
+    is_copied = (is_neighbour or is_alone) and not request.plain_network
+    uplink = member_uplink.copied(member, request.nic) if is_copied else None
     bridge = management_bridge(nic_name(uplink.nic) if uplink else ANY_NIC, str(address), gateway)
     links, added = _links(request, member, address, bridge, uplink)
     if uplink:

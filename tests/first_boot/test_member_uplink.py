@@ -96,6 +96,16 @@ def test_a_link_shares_the_bond(link):
     assert (after["vmbr0.10"].ipv4, after["bond0"].ports) == (NEW, ("ens1",))
 
 
+@pytest.mark.parametrize(
+    ("own", "cidr", "gateway"),
+    [("192.0.2.11/32", "192.0.2.14/32", "100.64.0.1"), ("192.0.2.11/31", "192.0.2.15/31", "192.0.2.14")],
+)
+def test_the_bond_is_copied_where_each_server_has_a_subnet_of_its_own(own, cidr, gateway):
+    bridge = replace(BRIDGE, ipv4=replace(OLD, addresses=(own,)))
+    layout = after_first_boot(drafted(bridge, BOND, cidr=cidr, gateway=gateway))
+    assert {name: each.ports for name, each in layout.items()} == {"vmbr0": ("bond0",), "bond0": ("eno1", "eno2")}
+
+
 def test_a_second_port_of_the_bridge_is_not_copied():
     bridge = replace(BRIDGE, ports=("eno3", "bond0"), ipv4=OLD)
     assert after_first_boot(drafted(nic("eno3", 3), bridge, BOND))["vmbr0"].ports == ("bond0",)
