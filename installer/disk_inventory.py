@@ -79,21 +79,25 @@ def _partitions(path: str) -> list[Region]:
         if "does not contain a recognized partition table" not in error.message:
             raise
         # sfdisk also reports an I/O error like this.
-        _read_bytes(path, 0, _TABLE_BYTES)
         _read_bytes(path, max(_size_bytes(path) - _TABLE_BYTES, 0), _TABLE_BYTES)
-        return [Region((DAMAGED_TABLE,))]
+        return _rejected_table(path)
     found, sector_bytes = [], table["sectorsize"]
     for each in table.get("partitions", ()):
         kind, name = each["type"].lower(), each.get("name", "")
         if kind == gpt.PROTECTIVE_TYPE:  # sfdisk has rejected the GPT itself
-            rejected = gpt.partitions(_read_bytes(path, 0, _TABLE_BYTES))
-            found += [Region((DAMAGED_TABLE,)), *(_hidden(path, partition) for partition in rejected)]
+            found += _rejected_table(path)
         elif os.path.exists(each["node"]):
             found.append(replace(_probe(each["node"])[0], partition_type=kind, name=name))
         else:
             start, size = each["start"] * sector_bytes, each["size"] * sector_bytes
             found.append(_hidden(path, gpt.Partition(start, size, kind, name)))
     return found
+
+
+def _rejected_table(path: str) -> list[Region]:
+    """The backup GPT does not count, because zeroing the start is the usual way to clear a disk."""
+    partitions = gpt.partitions(_read_bytes(path, 0, _TABLE_BYTES))
+    return [Region((DAMAGED_TABLE,)), *(_hidden(path, each) for each in partitions)]
 
 
 def _hidden(disk: str, partition: gpt.Partition) -> Region:

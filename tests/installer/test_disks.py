@@ -230,6 +230,14 @@ def test_a_partition_of_a_rejected_gpt_is_still_protected(loop, reason, entry, p
         plan_for(loop, "overwrite = true")
 
 
+def test_a_gpt_without_its_protective_mbr_still_protects_an_osd(loop):
+    run("sfdisk", "--no-tell-kernel", loop, given="label: gpt\nstart=1MiB, size=1GiB\n")
+    write(loop, 1 << 20, BLUESTORE)
+    write(loop, 0, bytes(512))
+    with pytest.raises(InvalidInput, match="holds a Ceph OSD"):
+        plan_for(loop, "overwrite = true")
+
+
 def test_a_disk_in_use_is_refused(loop):
     with open(os.open(loop, os.O_RDONLY | os.O_EXCL)), pytest.raises(InvalidInput, match="in use"):
         plan_for(loop)
