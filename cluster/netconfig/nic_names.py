@@ -30,8 +30,8 @@ PermanentMACAddress={mac}
 Name={name}
 """
 _MARK_INITRAMFS = """\
-# Written by Quire, for 98-quire.link.
-SUBSYSTEM=="net", TEST=="/conf/initramfs.conf", ENV{QUIRE_INITRAMFS}="1"
+# Written by Quire, for 98-quire.link. USB adapters and virtual functions have no pin, and keep their usual names.
+SUBSYSTEM=="net", DEVPATH!="*/usb[0-9]*", TEST!="device/physfn", TEST=="/conf/initramfs.conf", ENV{QUIRE_INITRAMFS}="1"
 """
 _DEFER = """\
 # Written by Quire. A new NIC is not named in the initramfs, where it could take the name of a pinned NIC.
