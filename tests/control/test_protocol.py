@@ -149,5 +149,6 @@ def test_every_field_that_sounds_like_a_secret_is_hidden() -> None:
     names = {name for kind in protocol.REQUESTS.values() for name in kind.__struct_fields__}
     telling = {name for name in names if any(word in name for word in ("password", "ticket", "token", "key", "proof"))}
     names_only = {"token_coefficient", "tokens", "tokenid", "keys", "ssh_keys"}  # names, kinds, and public keys
+    names_only |= {"copy_keyboard", "copy_ssh_keys"}  # switches
     advisory = {"lock_token"}  # identifies the SDN lock, and grants no permission
     assert telling - names_only - advisory <= SECRET_FIELDS

@@ -11,6 +11,7 @@ from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.hypervisor.base import Run
 from cluster.node.replication import run as replication
+from cluster.node.replication.datasets import Datasets
 from cluster.node.replication.snapshots import Snapshots
 from cluster.replication.jobs import Job
 from cluster.storage.definition import storages
@@ -82,7 +83,8 @@ async def test_replication_freezes_for_the_storages_snapshot(office: Office, mon
     disks = AsyncMock(storage=lambda _: tank, on_storage=on_storage)
     monkeypatch.setattr(replication.Run, "_outbound", AsyncMock())
     monkeypatch.setattr(replication, "call", AsyncMock(return_value=[]))
-    monkeypatch.setattr(replication.Datasets, "_send", AsyncMock(side_effect=Unavailable("The target is offline.")))
+    monkeypatch.setattr(Datasets, "_chain", AsyncMock())
+    monkeypatch.setattr(Datasets, "_send", AsyncMock(side_effect=Unavailable("The target is offline.")))
     source = replication.Source(office.files, office.store, disks, snapshots, Mock())
     with pytest.raises(Unavailable, match="offline"):
         await replication.Run(source, Job("100-0", 100, 0, {"target": "beta"}), Mock()).copy(Mock())
