@@ -10,7 +10,7 @@ from dataclasses import dataclass
 
 from cluster.guests import snapshots
 from cluster.guests.config import GuestConfig, Values
-from cluster.guests.config_volumes import volume_settings
+from cluster.guests.config_volumes import volume_settings, volumes_of
 from cluster.guests.drives import owner_of, volume_in
 from cluster.guests.properties import is_true, parse_properties
 from cluster.guests.volume_ids import format_of, is_image, on_pool, storage_of
@@ -77,7 +77,8 @@ def drop_unreplicated(
 ) -> list[str]:
     """Removes the snapshots that a rollback could not use after a failover. Returns a sentence for each loss.
 
-    `held` has the snapshots in each volume of the replica, and `present` are all local volumes of this node."""
+    `held` has the snapshots in each volume of the replica, and `present` are all local volumes of this node.
+    A volume of the replica that only those snapshots refer to becomes an unused disk."""
 
     def is_local(volume: str) -> bool:
         return is_image(volume) and storage_of(volume) not in shared
@@ -86,26 +87,32 @@ def drop_unreplicated(
         unmarked = (each for key, each in disks if not is_true(parse_properties(values[key], "file").get("shared")))
         return list(filter(is_local, unmarked))
 
-    lost, without_ram, known = [], [], times(config)
+    lost, without_ram, remnants, known = [], [], [], times(config)
     for name, values in config.snapshots.items():
-        inside = local(values, snapshots.internal_disks(config, values))
+        inside = local(values, disks := snapshots.internal_disks(config, values))
         copies = [values[key] for key in snapshots.COPY_KEYS.values() if key in values]
         needed = [*local(values, snapshots.kept_volumes(config, values)), *filter(is_local, copies)]
         is_held = name in known and all(held.get(each, {}).get(name) == known[name] for each in inside)
         if not (inside and is_held and all(each in present for each in needed)):
             lost.append(name)
+            if others := [each for _, each in disks if each not in inside]:  # the only copy, so it is not deleted
+                remnants.append(
+                    f"The lost snapshot {name} remains in {', '.join(others)}. Its name stays in use there."
+                )
         elif "vmstate" in values and is_local(values["vmstate"]) and values["vmstate"] not in present:
             without_ram.append(name)
             for key in _OF_RAM:
                 values.pop(key, None)
     for name in lost:
         snapshots.remove(config, name)
+    for volume in sorted(held.keys() - set(volumes_of(config))):
+        config.main[snapshots.free_unused(config.main)] = volume
     losses = []
     if lost:
         losses.append(f"These snapshots were not replicated and are lost: {', '.join(sorted(lost))}.")
     if without_ram:
         losses.append(f"The RAM of these snapshots was not replicated and is lost: {', '.join(sorted(without_ram))}.")
-    return losses
+    return [*losses, *remnants]
 
 
 def expendable(before: GuestConfig, after: GuestConfig, synced_s: int) -> Times:

@@ -193,7 +193,7 @@ POOL_ACTS = (  # of the classes in `pools/`
     "settle_replicas", "activate_replica", "replica_guests", "set_aside", "foreign_data", "properties",
     "defer_properties", "rewind_replica", "replica_snapshots", "replication_base", "matching_replicas",
     "prune_generations", "demote", "restore_former", "replication_history", "replica_histories", "name_received",
-    "guest_snapshots", "prune_states", "activate_states", "demote_states",
+    "guest_snapshots", "prune_states", "activate_states", "demote_states", "prune_snapshots",
 )  # fmt: skip
 
 

@@ -35,17 +35,17 @@ class DatasetReceiver:
         volume, act = request.volume, partial(self._disks.act, request.volume)
         prefix = REPLICA if request.is_incremental and request.into == "replica" else INCOMING
         if request.is_incremental and request.into != "clone":
-            lost, kept = await self._append(request, prefix)
+            lost, kept, warnings = await self._append(request, prefix)
         else:  # the new dataset replaces the replica after the commit
-            lost, kept = await act("replica_snapshots", after=request.base), []
+            lost, kept, warnings = await act("replica_snapshots", after=request.base), [], []
             origin = f"{dataset_of(self._disks, volume, REPLICA)}@{request.base}" if request.is_incremental else ""
             await self._receive(request, prefix, force=False, origin=origin)
         if request.snapshot:
-            warnings = await act(
+            warnings += await act(
                 "name_received", prefix=prefix, snapshot=request.snapshot, properties=request.properties
             )
         else:
-            warnings = await act("defer_properties", prefix=prefix, properties=request.properties)
+            warnings += await act("defer_properties", prefix=prefix, properties=request.properties)
         lines = [f"WARN: {each}" for each in warnings]
         if lost:
             lines.append(f"WARN: {volume}: this run deletes snapshots of the replica: {listed(lost, NAMED_MAX)}")
@@ -56,16 +56,21 @@ class DatasetReceiver:
             )
         return lines
 
-    async def _append(self, request: ReceiveDataset, prefix: str) -> tuple[list[str], list[str]]:
-        """Returns the foreign snapshots that were deleted, and those that remain."""
+    async def _append(self, request: ReceiveDataset, prefix: str) -> tuple[list[str], list[str], list[str]]:
+        """Returns the foreign snapshots that were deleted, those that remain, and warnings."""
         volume, act = request.volume, partial(self._disks.act, request.volume, prefix=prefix)
         before, force = await act("replica_snapshots"), True
-        rewound = []
-        if before and volume not in self._rejected:
+        rewound, warnings = [], []
+        if before:
             base = request.base or snapshot_of(request.counting or request.origin)
-            newer, rewound = await act("rewind_replica", snapshot=base)
+            newer, rewound, warnings = await act(
+                "rewind_replica", snapshot=base, keep_newer=volume not in self._rejected
+            )
             _log_deletion(volume, rewound)
             force = not newer
+        if warnings:  # the newer snapshots were set aside
+            log.warning("%s", " ".join(warnings))
+            before = [*await act("replica_snapshots"), *rewound]
         try:
             await self._receive(request, prefix, force=force)
         except TaskFailed as error:
@@ -76,7 +81,7 @@ class DatasetReceiver:
         lost = [each for each in before if each not in kept]
         if force:
             _log_deletion(volume, [each for each in lost if each not in rewound])
-        return lost, kept
+        return lost, kept, warnings
 
     async def _receive(self, request: ReceiveDataset, prefix: str, *, force: bool, origin: str = "") -> None:
         """A guest's snapshot gets its name only with its mark, or an interruption would make it look foreign."""

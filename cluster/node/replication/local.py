@@ -89,15 +89,19 @@ class LocalReplicas:
         config = self.files.find(guest_id).config if guest_id in self.files.ids() else None
         return snapshots.times(config) if config and config.main else None
 
-    async def settle_datasets(self, storage: str, guest_id: int, generation: str, *, keep_former: bool = False) -> Any:
-        """Without a generation, the guest's replicas are deleted. `keep_former` spares its demoted volumes."""
+    async def settle_datasets(
+        self, storage: str, guest_id: int, generation: str, *, keep_former: bool = False
+    ) -> tuple[list[str], list[str]]:
+        """Without a generation, the guest's replicas are deleted. `keep_former` spares its demoted volumes.
+
+        Returns the volumes that have the generation, and the warnings that were logged."""
         times = self.snapshot_times(guest_id)
         kept, warnings = await self.disks.on_storage(
             storage, "settle_replicas", guest=guest_id, generation=generation, keep_former=keep_former, times=times
         )
         for warning in warnings:
             log.warning("%s", warning)
-        return kept
+        return kept, warnings
 
     async def retire(self, guest_id: int) -> None:
         """Removes the disks that the guest left here when it failed over. The caller holds the guest's lock."""

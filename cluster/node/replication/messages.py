@@ -109,7 +109,7 @@ class ReceiveState(OfCopy, frozen=True, tag="receive-state"):
 
 
 class SettleCopy(OfCopy, frozen=True, tag="settle-copy"):
-    """Returns when the current generation is one file for each disk."""
+    """Returns when the current generation is one file for each disk, with warnings. Release 0.4.0 returns None."""
 
 
 class LendCopy(OfCopy, frozen=True, tag="lend-copy"):

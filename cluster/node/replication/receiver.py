@@ -78,9 +78,11 @@ class Receiver:
                 return await self._datasets.receive(request)
             if isinstance(request, messages.ReceiveState):
                 return await states.receive(self._local, self._transfers, request)
+            warnings: list[str] = []
             for storage in {storage_of(volume) for volume in (copy.disks if copy else ()) if on_pool(volume)}:
-                await self._local.settle_datasets(storage, guest_id, request.counting)
-            return await process.ask("settle", disks=held, generation=request.counting)
+                warnings += (await self._local.settle_datasets(storage, guest_id, request.counting))[1]
+            await process.ask("settle", disks=held, generation=request.counting)
+            return warnings
 
     async def _receive(self, request: messages.ReceiveCopy) -> None:
         disks = self._local.images(request.guest_id, request.sizes, request.bases)
@@ -120,7 +122,7 @@ class Receiver:
         storage, base = request.storage, request.counting or request.origin
         await self._local.retire(request.guest_id)
         self._local.track(storage, request.guest_id)
-        kept = await self._local.settle_datasets(storage, request.guest_id, base, keep_former=not request.counting)
+        kept, _ = await self._local.settle_datasets(storage, request.guest_id, base, keep_former=not request.counting)
         kept = [name for name in kept if not self._datasets.needs_full_stream(f"{storage}:{name}")]
         if request.guids is None:
             return kept

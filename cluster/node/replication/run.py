@@ -126,7 +126,8 @@ class Run:
         copy = Copy(self._generation, int(self._time_s), source.files.node, copied, others.states)
         await propose(source.store, lambda: self._committing(copy, outcome()))
         if not source.is_simulated:
-            await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation))
+            for line in await self._call(messages.SettleCopy(job.guest_id, source.files.node, self._generation)) or ():
+                self._log(f"WARN: {line}")
             if not is_zfs and self._migration and self._migration.is_first:
                 await self._prefetch_digests(disks)
 

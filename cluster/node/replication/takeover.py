@@ -7,6 +7,7 @@ import logging
 from collections.abc import Callable, Collection, Mapping, Sequence
 
 from cluster.errors import Changed, Conflict, QuireError, TaskFailed
+from cluster.guests.config_volumes import volumes_of
 from cluster.guests.volume_ids import on_pool, storage_of, without_base
 from cluster.hypervisor.base import Run
 from cluster.message import Message
@@ -64,9 +65,10 @@ class Takeover:
             rest = sorted((replicated | detached) & surviving)
             if rest and not self._local.is_simulated:  # `release` has not finished
                 await self._local.demote(guest_id, rest, "migration", generation=copy.generation)
-            await self.activate(guest_id, copy, replicated, log_line)
+            await self.activate(guest_id, copy, replicated, log_line, force=True)
             held = await self._held_snapshots(guest_id, copy, replicated, detached, log_line)
             surviving |= await self.activate_states(guest_id, set(copy.states) & set(others.states))
+            await self._discard_lost(guest_id, copy, surviving, held, log_line)
             for volume in sorted(needed - replicated):
                 log_line(f"{volume} is not replicated. It is as it was when the guest left this node.")
             losses: list[str] = []
@@ -86,12 +88,28 @@ class Takeover:
         usable = set(filter(on_pool, active))
         for volume in sorted(detached):
             try:
-                await self.activate(guest_id, copy, {volume}, log_line)
+                await self.activate(guest_id, copy, {volume}, log_line, force=True)
             except TaskFailed as error:
                 log_line(f"WARN: {error.message}")
             else:
                 usable.add(volume)
         return {volume: await self._disks.act(volume, "guest_snapshots") for volume in usable}
+
+    async def _discard_lost(
+        self, guest_id: int, copy: Copy, surviving: set[str], held: dict[str, Times], log_line: Callable[[str], None]
+    ) -> None:
+        """Deletes the replicated parts of the snapshots that the config is about to lose. This precedes the config
+        change, so that an interrupted failover repeats it. The sweeper deletes the demoted state volumes."""
+        if not held:
+            return
+        config = self._files.here(guest_id).config.copy()
+        before = set(volumes_of(config))
+        volumes.recover(config, shared(self._store.tree), surviving, held)
+        for volume in held:
+            for warning in await self._disks.act(volume, "prune_snapshots", times=snapshots.times(config)):
+                log_line(f"WARN: {warning}")
+        released = before - set(volumes_of(config))
+        await self._local.demote_states(guest_id, sorted(released & surviving & set(copy.states)))
 
     async def activate_states(self, guest_id: int, volumes: Collection[str]) -> set[str]:
         """Returns those that exist afterwards."""
@@ -132,11 +150,16 @@ class Takeover:
     async def _surviving(self, guest_id: int) -> set[str]:
         return {volume for volume in self._left_behind(guest_id) if await self._local.has_volume(volume)}
 
-    async def activate(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> None:
-        for moved in await self._place(guest_id, copy, needed, log_line):
+    async def activate(
+        self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None], *, force: bool = False
+    ) -> None:
+        """`force` is for a failover, which would rather lose snapshots than fail."""
+        for moved in await self._place(guest_id, copy, needed, log_line, force):
             log_line(f"An older image of the same name was renamed to {moved}.")
 
-    async def _place(self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None]) -> list[str]:
+    async def _place(
+        self, guest_id: int, copy: Copy, needed: set[str], log_line: Callable[[str], None], force: bool
+    ) -> list[str]:
         sizes = {volume: copy.disks[volume].size for volume in sorted(needed)}
         if self._local.is_simulated:
             for volume, size in sizes.items():
@@ -145,7 +168,7 @@ class Takeover:
             return []
         try:
             if any(map(on_pool, sizes)):
-                return await self._place_datasets(guest_id, sizes, copy.generation, log_line)
+                return await self._place_datasets(guest_id, sizes, copy.generation, log_line, force)
             moved: list[str] = await process.ask(
                 "place", disks=self._local.images(guest_id, sizes), generation=copy.generation
             )
@@ -156,13 +179,13 @@ class Takeover:
         return moved
 
     async def _place_datasets(
-        self, guest_id: int, sizes: Mapping[str, int], generation: str, report: Callable[[str], None]
+        self, guest_id: int, sizes: Mapping[str, int], generation: str, report: Callable[[str], None], force: bool
     ) -> list[str]:
         """Returns the new names of the volumes that were in the way."""
         renamed, times = [], self._local.snapshot_times(guest_id)
         for volume, size in sizes.items():
             moved, warnings = await self._disks.act(
-                volume, "activate_replica", generation=generation, size=size, times=times
+                volume, "activate_replica", generation=generation, size=size, times=times, force=force
             )
             renamed += [moved] if moved else []
             for warning in warnings:

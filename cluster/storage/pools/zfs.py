@@ -99,6 +99,20 @@ class ZfsPool:
     def rename(self, name: str, new: str) -> None:
         _when_idle("zfs", "rename", self.dataset(name), self.dataset(new))
 
+    def force(self, name: str, *command: str) -> None:
+        """Runs a `zfs` command that unmounts the dataset. A process that uses it keeps its open files."""
+        try:
+            _when_idle("zfs", *command)
+        except Conflict:
+            if not is_file_system(name) or self.value(name, "mounted") != "yes":
+                raise
+            run("umount", "--lazy", self.dataset(name))
+            if command[0] != "unmount":
+                _when_idle("zfs", *command)
+
+    def force_rename(self, name: str, new: str) -> None:
+        self.force(name, "rename", self.dataset(name), self.dataset(new))
+
     def protect(self, name: str) -> None:
         if BASE not in self.snapshots(name):
             self.create_snapshot(name, BASE)
@@ -161,6 +175,10 @@ class ZfsPool:
 
     def delete_snapshot(self, name: str, snapshot: str) -> None:
         _when_idle("zfs", "destroy", self.dataset(f"{name}@{snapshot}"))
+
+    def expire_snapshot(self, name: str, snapshot: str) -> None:
+        """ZFS deletes it now, or else with its last hold or clone."""
+        _when_idle("zfs", "destroy", "-d", self.dataset(f"{name}@{snapshot}"))
 
     def roll_back(self, name: str, snapshot: str) -> None:
         _when_idle("zfs", "rollback", "-r", self.dataset(f"{name}@{snapshot}"))

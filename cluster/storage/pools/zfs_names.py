@@ -22,3 +22,8 @@ def snapshot_of(generation: str) -> str:
 
 def bookmark_of(job: str, generation: str) -> str:
     return f"{BOOKMARKS}{job}_{generation}"
+
+
+def volume_of(dataset: str) -> str:
+    """The volume's name, without the prefix of a replica."""
+    return dataset.removeprefix(STATE).removeprefix(REPLICA).removeprefix(INCOMING)

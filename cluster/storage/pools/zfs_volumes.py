@@ -6,6 +6,9 @@ can receive the changes after the job has reversed.
 
 The guest's own snapshots are sent one by one, so that no foreign snapshot is included. Their state volumes have
 replicas without generations.
+
+An administrator's clone, hold or open file can keep ZFS from destroying a dataset or a snapshot. Neither a sync nor a
+failover depends on that: the dataset is set aside, and the snapshot expires.
 """
 
 from __future__ import annotations
@@ -34,9 +37,12 @@ from cluster.storage.pools.zfs_names import (
     Demotion,
     bookmark_of,
     snapshot_of,
+    volume_of,
 )
 from cluster.storage.pools.zfs_properties import DEFERRED, Properties
 from cluster.storage.tools import run
+
+Rewound = tuple[Sequence[str], Sequence[str], Sequence[str]]  # the newer snapshots that remain, deleted ones, warnings
 
 
 class ZfsVolumes(PoolVolumes):
@@ -98,16 +104,36 @@ class ZfsVolumes(PoolVolumes):
         self._zfs.rename(f"{replica}@{RECEIVING}", f"{replica}@{snapshot}")
         return warnings
 
-    def rewind_replica(self, name: str, prefix: str, snapshot: str) -> tuple[Sequence[str], Sequence[str]]:
-        """Discard the changes since this snapshot. Returns the newer snapshots that remain, and the deleted ones."""
-        return self._rewind(prefix + self._own(name), snapshot)
+    def rewind_replica(self, name: str, prefix: str, snapshot: str, keep_newer: bool = True) -> Rewound:
+        """Discard the changes since this snapshot. With `keep_newer`, snapshots without changes remain."""
+        return self._rewind(prefix + self._own(name), snapshot, keep_newer=keep_newer)
 
-    def _rewind(self, replica: str, snapshot: str) -> tuple[Sequence[str], Sequence[str]]:
+    def _rewind(self, replica: str, snapshot: str, *, keep_newer: bool = True, force: bool = False) -> Rewound:
         newer = self._check_has(replica, snapshot)
-        if newer and self._zfs.value(replica, f"written@{snapshot}") == "0":
-            return newer, ()
-        run("zfs", "rollback", "-r", self._zfs.dataset(f"{replica}@{snapshot}"))
-        return (), newer
+        if newer and keep_newer and self._zfs.value(replica, f"written@{snapshot}") == "0":
+            return newer, (), ()
+        try:
+            run("zfs", "rollback", "-r", self._zfs.dataset(f"{replica}@{snapshot}"))
+        except (Conflict, Unavailable):
+            left = self._zfs.snapshots(replica)
+            return (), [each for each in newer if each not in left], self._branch(replica, snapshot, force=force)
+        return (), newer, ()
+
+    def _branch(self, replica: str, snapshot: str, *, force: bool) -> Sequence[str]:
+        """A rollback that destroys nothing: a clone replaces the dataset, which keeps the newer snapshots.
+
+        `settle_replicas` completes or undoes an interrupted one. Returns warnings."""
+        clone, warnings = INCOMING + volume_of(replica), list[str]()
+        if clone != replica and self._zfs.entry(clone):
+            warnings += self._delete_replica(clone)
+        self._zfs.clone(replica, snapshot, clone)
+        warnings += self.defer_properties(volume_of(replica), INCOMING, self._deferred(replica))
+        warnings += self._promote(clone, replica, force=force)
+        if snapshot not in self._zfs.snapshots(clone):  # with its new GUID, the next sync cannot build on it
+            self._zfs.create_snapshot(clone, snapshot)
+        stale = self._set_aside(replica)
+        self._zfs.force_rename(clone, replica)
+        return [*warnings, f"The newer part of {self._id(replica)} cannot be deleted, and is kept as {stale}."]
 
     def replication_base(self, volumes: Sequence[str], job: str, current: str) -> tuple[str, str, Mapping[str, str]]:
         """The generation that the next one can build on, its bookmark, and its GUID for each volume that has it.
@@ -156,60 +182,93 @@ class ZfsVolumes(PoolVolumes):
         for name, snapshot in self._zfs.all_snapshots():
             found = pool_name(name)
             if found and found.guest in guests and snapshot.startswith(SNAPSHOTS) and snapshot not in wanted:
-                self._zfs.delete_snapshot(name, snapshot)
+                self._zfs.expire_snapshot(name, snapshot)
+
+    def prune_snapshots(self, name: str, times: Mapping[str, str]) -> Sequence[str]:
+        """Delete the volume's replicated snapshots, except these. Returns warnings."""
+        return zfs_snapshots.prune(self._zfs, self._own(name), times)
 
     def settle_replicas(
-        self, guest: int, generation: str, keep_former: bool = False, times: Mapping[str, str] | None = None
+        self,
+        guest: int,
+        generation: str,
+        keep_former: bool = False,
+        times: Mapping[str, str] | None = None,
+        force: bool = False,
     ) -> tuple[Sequence[str], Sequence[str]]:
         """Keep exactly this generation of the guest's replicas. Returns the volumes that have it, and warnings.
 
-        `times` are the snapshots in the guest's config. Its other snapshots are deleted."""
-        wanted, kept, outdated, warnings = snapshot_of(generation), {}, [], list[str]()
-        for owner, dataset, name in self._replicas():
-            if owner == guest and generation and wanted in self._zfs.snapshots(dataset):
+        `times` are the snapshots in the guest's config. Its other snapshots are deleted. With `force`, which is for a
+        failover, the replica does without its older snapshots if ZFS cannot move them to it."""
+        wanted, kept, outdated, warnings = snapshot_of(generation), dict[str, str](), [], list[str]()
+        for owner, dataset, name in sorted(self._replicas(), key=lambda each: each[1].startswith(INCOMING)):
+            if owner == guest and generation and name not in kept and wanted in self._zfs.snapshots(dataset):
                 kept[name] = dataset
             elif owner == guest and not (keep_former and self._zfs.snapshots_with(dataset, FORMER)):
                 outdated.append(dataset)
         for name, dataset in kept.items():
-            if dataset != REPLICA + name and self._zfs.value(dataset, "origin") != "-":
-                warnings += self._promote(dataset, REPLICA + name)
+            old = REPLICA + name
+            if dataset != old and self._zfs.value(dataset, "origin").startswith(f"{self._zfs.dataset(old)}@"):
+                warnings += self._promote(dataset, old, force=force)
         for dataset in sorted(outdated, key=lambda each: not self._is_clone_of_replica(each)):
             warnings += self._delete_replica(dataset)
         for name, dataset in kept.items():
             if dataset != REPLICA + name:
-                self._zfs.rename(dataset, REPLICA + name)
-            warnings += self._prune(REPLICA + name, wanted, times)
+                self._zfs.force_rename(dataset, REPLICA + name)
+            warnings += self._prune(REPLICA + name, wanted, times, force=force)
         return sorted(kept), warnings
 
     def _is_clone_of_replica(self, name: str) -> bool:
         return self._zfs.value(name, "origin").startswith((self._zfs.dataset(REPLICA), self._zfs.dataset(INCOMING)))
 
-    def _promote(self, clone: str, replica: str) -> Sequence[str]:
+    def _promote(self, clone: str, replica: str, *, force: bool) -> Sequence[str]:
         """Move the snapshots up to the clone's origin into it, so that the old replica can be deleted."""
         origin, known = self._zfs.value(clone, "origin").partition("@")[2], self._zfs.snapshots(replica)
         taken = set(known[: known.index(origin) + 1]) & set(self._zfs.snapshots(clone))
         warnings = [line for each in sorted(taken) for line in zfs_snapshots.vacate(self._zfs, replica, each)]
-        self._zfs.promote(clone)
+        try:
+            self._zfs.promote(clone)
+        except (Conflict, Unavailable) as error:
+            if not force:
+                raise
+            warnings.append(f"The snapshots up to {origin} stay in the outdated {self._id(replica)}. {error.message}")
         return warnings
 
-    def _prune(self, replica: str, generation: str, times: Mapping[str, str] | None) -> Sequence[str]:
+    def _prune(self, replica: str, generation: str, times: Mapping[str, str] | None, *, force: bool) -> Sequence[str]:
         """The guest's snapshots after the `generation` snapshot are from an interrupted sync or a failed node."""
-        known, marked = self._zfs.snapshots(replica), zfs_snapshots.marked(self._zfs, replica)
-        for each in known:
-            if each != generation and is_internal(each):
-                self._zfs.delete_snapshot(replica, each)
-        newer = [each for each in known[known.index(generation) :] if each in marked and not is_internal(each)]
-        keep = {name: time for name, time in (marked if times is None else times).items() if name not in newer}
-        warnings = zfs_snapshots.prune(self._zfs, replica, keep) if marked else []
-        if newer:
-            warnings.append(f"Snapshots of {self._id(replica)} since its last sync were deleted: {', '.join(newer)}.")
+        known, marked, warnings = self._zfs.snapshots(replica), zfs_snapshots.marked(self._zfs, replica), list[str]()
+        newer = [each for each in known[known.index(generation) + 1 :] if each in marked or is_internal(each)]
+        left = zfs_snapshots.discard(self._zfs, replica, newer)
+        if deleted := [each for each in newer if each not in left and not is_internal(each)]:
+            warnings.append(f"Snapshots of {self._id(replica)} since its last sync were deleted: {', '.join(deleted)}.")
+        if left:  # they would block the next stream
+            warnings += self._branch(replica, generation, force=force)
+            known = self._zfs.snapshots(replica)
+        older = [each for each in known[: known.index(generation)] if is_internal(each)]
+        for each in zfs_snapshots.discard(self._zfs, replica, older):
+            run("zfs", "inherit", FORMER, self._zfs.dataset(f"{replica}@{each}"))
+            warnings.append(zfs_snapshots.still_in_use(self._zfs, replica, each))
+        if marked and times is not None:
+            warnings += zfs_snapshots.prune(self._zfs, replica, times)
         return warnings
 
     def _delete_replica(self, name: str) -> list[str]:
-        """Returns a warning if it had foreign snapshots or child datasets."""
-        own = {f"@{each}" for each in zfs_snapshots.marked(self._zfs, name)}
-        parts = [each for each in self._delete(name) if each not in own]
+        """Or else sets it aside. Returns warnings, which name its foreign snapshots and child datasets."""
+        parts = self._foreign_parts(name)
+        try:
+            self._zfs.delete(name)
+        except (Conflict, Unavailable) as error:
+            left, stale = self._foreign_parts(name), self._set_aside(name)
+            warnings = [f"The outdated {self._id(name)} cannot be deleted, and is kept as {stale}. {error.message}"]
+            if deleted := [each for each in parts if each not in left]:  # ZFS stops at the first obstacle
+                warnings.append(f"Parts of {stale} are deleted: {', '.join(deleted)}")
+            return warnings
         return [f"{self._id(name)} is deleted, including {', '.join(parts)}"] if parts else []
+
+    def _foreign_parts(self, name: str) -> list[str]:
+        children, own = self._zfs.children(name) if is_file_system(name) else (), zfs_snapshots.marked(self._zfs, name)
+        foreign = (each for each in self._zfs.snapshots(name) if not is_internal(each) and each not in own)
+        return [*children, *(f"@{each}" for each in foreign)]
 
     def prune_states(self, guest: int, keep: Sequence[str]) -> tuple[Sequence[str], Sequence[str]]:
         """Delete the replicas of the guest's other state volumes. Returns those that remain, and warnings."""
@@ -237,21 +296,23 @@ class ZfsVolumes(PoolVolumes):
                 self._zfs.rename(name, STATE + name)
 
     def activate_replica(
-        self, name: str, generation: str, size: int, times: Mapping[str, str] | None = None
+        self, name: str, generation: str, size: int, times: Mapping[str, str] | None = None, force: bool = False
     ) -> tuple[str, Sequence[str]]:
         """Make the replica the guest's volume. Idempotent.
 
-        Returns the new name of a volume that was in its way, and warnings."""
+        Returns the new name of a volume that was in its way, and warnings. `force` is as in `settle_replicas`."""
         own, moved = self._own(name), ""
-        kept, deletions = self.settle_replicas(names.parse(own).guest or 0, generation, times=times)
+        kept, deletions = self.settle_replicas(names.parse(own).guest or 0, generation, times=times, force=force)
         warnings = [*deletions]
         if own in kept:
             moved = self.set_aside(own)
-            self._zfs.rename(REPLICA + own, own)
+            self._zfs.force_rename(REPLICA + own, own)
         elif self._zfs.entry(own) is None or snapshot_of(generation) not in self._zfs.snapshots(own):
             raise Conflict(f"The replica of {self._id(own)} is missing.")
         # A volume that already had its name may contain writes of an interrupted migration.
-        if deleted := self._rewind(own, snapshot_of(generation))[1]:
+        _, deleted, obstacles = self._rewind(own, snapshot_of(generation), force=force)
+        warnings += obstacles
+        if deleted:
             warnings.append(f"Snapshots that were newer than the replica were deleted: {', '.join(deleted)}.")
         self._zfs.delete_bookmarks(own, BOOKMARKS)
         self._zfs.create_bookmark(own, snapshot_of(generation), bookmark_of(ORIGIN, generation))
@@ -275,7 +336,10 @@ class ZfsVolumes(PoolVolumes):
         if is_file_system(own):
             limits.append("refquota=none")
             if self._zfs.value(own, "mounted") == "yes":
-                run("zfs", "unmount", dataset)
+                if after == "failover":  # an administrator may be rescuing its data
+                    run("zfs", "unmount", dataset)
+                else:
+                    self._zfs.force(own, "unmount", dataset)
         for each in self.properties(own).get("", ()):
             with contextlib.suppress(Unavailable):  # a few, such as keylocation, cannot be reset
                 run("zfs", "inherit", "-S", each, dataset)
@@ -298,13 +362,15 @@ class ZfsVolumes(PoolVolumes):
 
         `times` is as in `settle_replicas`."""
         report: list[str] = []
-        for owner, dataset, name in self._replicas():
-            if owner == guest and (marked := self._zfs.snapshots_with(dataset, FORMER)):
+        for dataset, name in [(dataset, name) for owner, dataset, name in self._replicas() if owner == guest]:
+            if self._zfs.entry(dataset) and (marked := self._zfs.snapshots_with(dataset, FORMER)):
                 # An interrupted sync may have updated only some of the volumes.
-                if deleted := self._rewind(dataset, marked[-1])[1]:
+                _, deleted, obstacles = self._rewind(dataset, marked[-1], force=True)
+                report += obstacles
+                if deleted:
                     report.append(f"Newer snapshots of {self._id(dataset)} were deleted: {', '.join(deleted)}.")
                 report += [] if times is None else zfs_snapshots.prune(self._zfs, dataset, times)
-                self._zfs.rename(dataset, new := self._stale_name(name) if self._zfs.entry(name) else name)
+                self._zfs.force_rename(dataset, new := self._stale_name(name) if self._zfs.entry(name) else name)
                 report.append(f"A former disk of guest {guest} was restored as {self._id(new)}.")
                 if new == name:
                     report += self.finish_receiving(name, 0, {"": self._deferred(name)})
@@ -324,14 +390,15 @@ class ZfsVolumes(PoolVolumes):
     def set_aside(self, name: str) -> str:
         """Rename an outdated volume, if it exists, and return its new name."""
         own = self._own(name)
-        if self._zfs.entry(own) is None:
-            return ""
-        new = self._stale_name(own)
+        return "" if self._zfs.entry(own) is None else self._set_aside(own)
+
+    def _set_aside(self, name: str) -> str:
+        new, dataset = self._stale_name(volume_of(name)), self._zfs.dataset(name)
         # Its successor needs the space and the mount point.
-        run("zfs", "set", "refreservation=none", "reservation=none", self._zfs.dataset(own))
-        if "mountpoint" in self.properties(own).get("", ()):
-            run("zfs", "inherit", "mountpoint", self._zfs.dataset(own))
-        self._zfs.rename(own, new)
+        run("zfs", "set", "refreservation=none", "reservation=none", dataset)
+        if "mountpoint" in zfs_properties.read(dataset).get("", ()):
+            self._zfs.force(name, "inherit", "mountpoint", dataset)
+        self._zfs.force_rename(name, new)
         return self._id(new)
 
     def _stale_name(self, name: str) -> str:

@@ -82,7 +82,6 @@ async def test_a_former_volume_outlives_the_start_of_a_full_transfer(hall, recei
     pool.entries.return_value = [SimpleNamespace(name=f"{each}_{NAME}") for each in ("replica", "incoming")]
     pool.snapshots_with.side_effect = lambda name, _: ["__replica_a__"] if name.startswith("replica") else []
     monkeypatch.setattr(zfs_volumes, "ZfsPool", lambda storage: pool)
-    monkeypatch.setattr(zfs_volumes.ZfsVolumes, "_delete", delete := Mock(return_value=[]))
     disks.on_storage.side_effect = lambda _, act, **given: getattr(zfs_volumes.ZfsVolumes(STORAGE), act)(**given)
     assert await receiver.answer(PrepareDatasets(100, "alpha", "", "tank")) == []
-    delete.assert_called_once_with(f"incoming_{NAME}")
+    pool.delete.assert_called_once_with(f"incoming_{NAME}")

@@ -57,6 +57,76 @@ async def test_an_interrupted_rebuild_leaves_the_replica_intact(guest, commands)
     await zfs_stories.an_interrupted_rebuild_leaves_the_replica_intact(guest, commands)
 
 
+@pytest.mark.parametrize(("kind", "how"), [(Kind.MACHINE, "clone"), (Kind.MACHINE, "hold"), (Kind.CONTAINER, "open")])
+async def test_an_outdated_replica_that_cannot_be_destroyed_is_set_aside(guest, kind, how):
+    await zfs_stories.an_outdated_replica_that_cannot_be_destroyed_is_set_aside(guest, kind, how)
+
+
+@pytest.mark.parametrize(("kind", "how"), [(Kind.MACHINE, "clone"), (Kind.CONTAINER, "hold")])
+async def test_a_failover_does_without_destroying_a_snapshot(guest, kind, how):
+    await zfs_stories.a_failover_does_without_destroying_a_snapshot(guest, kind, how)
+
+
+@pytest.mark.parametrize("commands", range(0, 75, 1 if os.environ.get("LAB_EVERY_KILL") else 25))
+async def test_an_interrupted_failover_does_without_destroying_a_snapshot(guest, commands):
+    await zfs_stories.a_failover_does_without_destroying_a_snapshot(guest, Kind.CONTAINER, "clone", commands)
+
+
+async def test_a_failover_does_without_promoting_a_clone(guest):
+    await zfs_stories.a_failover_does_without_promoting_a_clone(guest)
+
+
+async def test_a_failover_rewinds_a_replica_whose_newer_snapshots_are_being_sent(guest):
+    await guest.create(Kind.MACHINE)
+    await guest.snapshot("aa")
+    await guest.sync()
+    guest.zfs.write(replica := guest.dataset(guest.disk, "beta", "replica_"), "changed")
+    guest.run("snapshot", f"{replica}@foreign")
+    for name in ("aa", "foreign"):
+        guest.obstruct("open", f"{replica}@{name}")
+    await guest.fail_over(loses=["aa"])
+    assert list(guest.listing(guest.dataset(f"{guest.disk}-stale-0"))) == ["aa", "foreign"]
+
+
+async def test_a_sync_rewinds_a_replica_whose_newer_snapshot_is_held(guest):
+    await guest.create(Kind.MACHINE)
+    await guest.sync()
+    guest.zfs.write(replica := guest.dataset(guest.disk, "beta", "replica_"), "changed")
+    guest.run("snapshot", f"{replica}@foreign")
+    guest.obstruct("hold", f"{replica}@foreign")
+    await guest.write()
+    log = await guest.sync()
+    assert f"is kept as {guest.disk}-stale-0" in log and "deletes" not in log and FULL not in log
+    await guest.fail_over()
+    assert guest.foreign() == {"foreign"}
+
+
+async def test_a_snapshot_with_an_unreplicated_disk_is_deleted_from_all_volumes(guest):
+    await zfs_stories.a_snapshot_with_an_unreplicated_disk_is_deleted_from_all_volumes(guest)
+
+
+async def test_a_replicated_disk_of_a_lost_snapshot_becomes_an_unused_disk(guest):
+    await guest.create(Kind.MACHINE, disks=2)
+    await guest.add_unreplicated_disk()
+    await guest.snapshot("all")
+    await guest.change(lambda config: config.main.pop("scsi1"))
+    await guest.remove_unreplicated_disk()
+    await guest.sync()
+    await guest.fail_over()
+    assert guest.config.main["unused0"] == "tank:vm-100-disk-1"
+    assert not guest.listing(guest.dataset("tank:vm-100-disk-1"))
+
+
+async def test_a_failover_names_the_shared_disks_that_keep_a_lost_snapshot(guest):
+    await guest.create(Kind.MACHINE)
+    await guest.disks.empty(100, "tank:vm-100-disk-9", 1 << 20)
+    await guest.change(lambda config: config.main.update(scsi9="tank:vm-100-disk-9,shared=1"))
+    await guest.sync()
+    await guest.snapshot("late")
+    await guest.change(lambda config: config.main.pop("scsi9"))
+    assert "The lost snapshot late remains in tank:vm-100-disk-9." in await guest.fail_over()
+
+
 async def test_a_failover_does_not_mistake_a_snapshot_for_a_later_one_of_its_name(guest):
     await guest.create(Kind.MACHINE)
     await guest.snapshot("daily")
@@ -166,7 +236,8 @@ async def test_the_states_of_deleted_snapshots_and_of_a_deleted_guest_are_delete
     assert not guest.datasets("beta") and not guest.hall.kept("beta")
 
 
-@pytest.mark.parametrize("seed", range(int(os.environ.get("REPLICA_SEEDS", 2))))
+# A container's busy replica, a replica with a clone, and a snapshot with an unreplicated disk.
+@pytest.mark.parametrize("seed", range(int(os.environ.get("REPLICA_SEEDS", 0))) or (1, 3, 8))
 async def test_random_sequences_keep_every_synced_snapshot(guest, caplog, seed):
     chance = random.Random(seed)
     await guest.create(Kind.CONTAINER if seed % 3 == 1 else Kind.MACHINE, ("beta", "gamma"), disks=2)
@@ -174,4 +245,4 @@ async def test_random_sequences_keep_every_synced_snapshot(guest, caplog, seed):
         before = guest.foreign()
         print(await guest.random_step(chance))
         for name in before - guest.foreign():
-            assert name in caplog.text, "a foreign snapshot was deleted silently"
+            assert name in caplog.text + str(guest.log), "a foreign snapshot was deleted silently"

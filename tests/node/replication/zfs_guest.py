@@ -16,6 +16,7 @@ from cluster import codec
 from cluster.errors import Conflict, QuireError, TaskFailed
 from cluster.guests import snapshots
 from cluster.guests.config import parse
+from cluster.guests.config_volumes import volumes_of as named_in
 from cluster.guests.keys import Kind
 from cluster.guests.migration import Space
 from cluster.node.guests.config.files import written
@@ -29,6 +30,7 @@ from cluster.replication import records
 from cluster.storage import streams
 from cluster.storage.definition import storages
 from cluster.storage.drivers import volumes_of
+from cluster.storage.pools import zfs as zfs_pool
 from cluster.storage.pools.zfs import ZfsPool
 from cluster.storage.replicas import process, worker
 from cluster.storage.volumes import act
@@ -38,7 +40,7 @@ from tests.node.replication.hall import Copier, CopyHall
 MIB = 1 << 20
 STEPS = {
     "write": 2, "snapshot": 3, "delete": 1, "rollback": 1, "sync": 2, "interrupt": 2, "migrate": 1, "failover": 1,
-    "sweep": 1, "foreign": 0.5,
+    "sweep": 1, "foreign": 0.5, "obstruct": 2, "unreplicated": 0.7,
 }  # fmt: skip
 
 
@@ -62,6 +64,7 @@ class ZfsGuest:
         self.node, self.data, self.snapshots = self.hall.alpha, {}, {}
         self.synced: dict[str, tuple[dict[str, str], set[str]]] = {}
         self.log: list[str] = []
+        self.unreplicated: set[str] = set()
 
     def _execute(self, command, stream=b""):
         if self.commands_left == 0:
@@ -91,7 +94,8 @@ class ZfsGuest:
             )
 
         def program(*command, **options):
-            return Result(*self._execute(command)) if command[0] in ("zfs", "zpool") else run(*command, **options)
+            is_for_pool = command[0] in ("zfs", "zpool", "umount")
+            return Result(*self._execute(command)) if is_for_pool else run(*command, **options)
 
         async def stream_through(command, *more, **ends):
             if command[0] != "zfs":
@@ -127,6 +131,7 @@ class ZfsGuest:
             (Copier, "here", here), (Copier, "one", here), (Copier, "room", lambda _, name: self.room[name]),
             (Copier, "all", lambda copier: [copier.here("local"), copier.here("tank")]),
             (blocking, "run", program), (streams, "_run", stream_through), (process, "ask", ask),
+            (zfs_pool, "BUSY_PAUSE_S", zfs_pool.BUSY_PAUSE_S * self.zfs.is_slow),
             (relays, "started", no_relay), (ZfsPool, "_device", lambda pool, name: f"/dev/zvol/{pool.dataset(name)}"),
         ):  # fmt: skip
             monkeypatch.setattr(owner, name, value)
@@ -175,6 +180,48 @@ class ZfsGuest:
         await self.write()
         for number, target in enumerate(targets):
             await self.hall.add(target, f"100-{number}", schedule="2099-01-01")
+
+    async def add_unreplicated_disk(self) -> None:
+        key, stem, more = ("scsi5", "vm", "") if self.kind is Kind.MACHINE else ("mp5", "subvol", ",mp=/b")
+        await self.disks.empty(100, volume := f"tank:{stem}-100-scratch-{next(self._serials)}", MIB)
+        await self.change(lambda config: config.main.update({key: f"{volume}{more},replicate=0"}))
+        self.unreplicated.add(volume)
+        self.data[volume] = self.zfs.read(self.dataset(volume))
+
+    async def remove_unreplicated_disk(self) -> None:
+        await self.change(lambda config: config.main.pop("scsi5" if self.kind is Kind.MACHINE else "mp5", None))
+
+    def obstruct(self, how: str, name: str) -> None:
+        """An administrator keeps ZFS from destroying this snapshot or, by opening it, this dataset."""
+        if how == "clone":
+            self.run("clone", name, f"{self.zfs.root}/inspect{next(self._serials)}_{name.split('/')[-1].split('@')[0]}")
+        elif how == "hold":
+            self.run("hold", "keep", name)
+        else:
+            self.zfs.open(name)
+
+    def _rows(self, kinds: str, column: str, top: str) -> dict[str, str]:
+        words = self.run("list", "-Hp", "-t", kinds, "-d", "3", "-o", f"name,{column}", top)
+        return dict(zip(*[iter(words)] * 2, strict=True))
+
+    def clear_obstacles(self, node: str) -> None:
+        """The administrator releases the holds on this node, and deletes the clones, including the stale ones."""
+        self.zfs.close_all()
+        top, foreign = f"{self.zfs.root}/{node}", self.foreign()
+        for name, holds in self._rows("snapshot", "userrefs", top).items():
+            if holds != "0":
+                self.run("release", "keep", name)
+        origins = self._rows("volume,filesystem", "origin", self.zfs.root)
+
+        def destroy_clones(of: str) -> None:
+            for name, origin in origins.items():
+                if origin.startswith(f"{of}@") and ("/inspect" in name or "-stale-" in name):
+                    destroy_clones(name)
+                    self.zfs.execute(("zfs", "destroy", "-r", name))
+
+        for name in self.datasets(node):
+            destroy_clones(f"{top}/{name}")
+        self.log += foreign - self.foreign()
 
     async def change(self, edit) -> None:
         self.hall.now_s += 10
@@ -237,11 +284,11 @@ class ZfsGuest:
             await self.hall.rest()
         self.was_interrupted, self.commands_left = not self.commands_left, -1
         if records.copy_on(self.hall.store.tree, target, 100) != before:
-            self._note_replica(target)
+            self.note_replica(target)
         self.log += lines.lines
         return "\n".join(lines.lines)
 
-    def _note_replica(self, node: str) -> None:
+    def note_replica(self, node: str) -> None:
         self.synced[node] = dict(self.data), {each.serial for each in self.snapshots.values()}
 
     async def sweep(self) -> None:
@@ -264,7 +311,7 @@ class ZfsGuest:
         self.log += (lines := [line for _, line in source.runner.log(upid, 0, 1000)[1]])
         assert outcome.startswith(status) and self.node.name == target, lines
         self.synced.pop(target, None)
-        self._note_replica(source.name)
+        self.note_replica(source.name)
         self.check()
         return "\n".join(lines)
 
@@ -279,6 +326,7 @@ class ZfsGuest:
     async def fail_over(self, target: str = "beta", *, loses=(), interrupt_after: int = -1) -> str:
         """`loses` are synced snapshots that the replica is expected to lack. Returns the log."""
         await self.move_config(target)
+        before = self.datasets(target)
         lines: list[str] = []
         take_over, self.commands_left = self.hall.copiers[target].takeover.take_over, interrupt_after
         with contextlib.suppress(QuireError) if interrupt_after >= 0 else contextlib.nullcontext():
@@ -287,10 +335,14 @@ class ZfsGuest:
         await take_over(100, lines.append)
         self.data, serials = self.synced.pop(target)
         self.snapshots = {
-            name: each for name, each in self.snapshots.items() if each.serial in serials and name not in loses
+            name: each
+            for name, each in self.snapshots.items()
+            if each.serial in serials and name not in loses and not self.unreplicated & each.guids.keys()
         }
         self.log += lines
         self.check()
+        new = {f"tank:{each}" for each in self.datasets(target) if each not in before and "_" not in each}
+        assert all("-stale-" in each for each in new - {*named_in(self.config)}), "a volume has no reference"
         return "\n".join(lines)
 
     def check(self) -> None:
@@ -302,6 +354,7 @@ class ZfsGuest:
         for volume in {*attached, *(one for each in self.snapshots.values() for one in each.guids)}:
             assert self.zfs.read(self.dataset(volume)) == self.data[volume]
             found = [each for each in self.listing(self.dataset(volume)).items() if not each[0].startswith("foreign")]
+            found = [each for each in found if not self._awaits_deletion(volume, each[0])]
             assert found == [
                 (name, each.guids[volume]) for name, each in self.snapshots.items() if volume in each.guids
             ]
@@ -312,6 +365,10 @@ class ZfsGuest:
                 assert (
                     self._ram(volume).read_text() if is_file else self.zfs.read(self.dataset(volume))
                 ) == each.serial
+
+    def _awaits_deletion(self, volume: str, snapshot: str) -> bool:
+        full = f"{self.dataset(volume)}@{snapshot}"
+        return "-stale-" in snapshot and self.run("get", "-Hpo", "value", "defer_destroy", full) == ["on"]
 
     def foreign(self) -> set[str]:
         names = self.run("list", "-H", "-t", "snapshot", "-d", "3", "-o", "name", self.zfs.root)
@@ -331,12 +388,16 @@ class ZfsGuest:
             await self.write()
         elif step in ("snapshot", "delete"):
             if name in self.snapshots:
+                self.clear_obstacles(self.node.name)
                 await self.delete(name)
             if step == "snapshot":
                 await self.snapshot(name, states=self.kind is Kind.MACHINE and chance.random() < 0.3)
         elif step == "rollback" and self.snapshots:
-            with contextlib.suppress(Conflict):  # a foreign snapshot of the first disk is newer
+            self.clear_obstacles(self.node.name)
+            try:
                 await self.roll_back(name := [*self.snapshots][-1])
+            except Conflict as error:
+                assert "newer snapshot 'foreign" in error.message
         elif step in ("sync", "interrupt"):
             log = await self.sync(target, chance.randrange(150) if step == "interrupt" else -1)
             assert not (holds_oldest and "full transfer (zfs send)" in log), log
@@ -344,11 +405,26 @@ class ZfsGuest:
             self.kind is Kind.MACHINE or not any("foreign" in each for each in self.listing(self.dataset(self.disk)))
         ):
             await self.sweep()
-            if f"{self.disk.partition(':')[2]}" not in self.datasets(target):
+            is_replicated = not self.unreplicated & {*named_in(self.config)}
+            if is_replicated and self.disk.partition(":")[2] not in self.datasets(target):
                 log = await self.migrate(target, status="")
+                self.zfs.close_all()
                 assert "to the replica" in log and not (holds_oldest and "full transfer (zfs send)" in log), log
         elif step == "failover" and target in self.synced:
+            await self.remove_unreplicated_disk()
             await self.fail_over(target, interrupt_after=chance.randrange(100))
+            self.zfs.close_all()
+        elif step == "unreplicated":
+            await self.remove_unreplicated_disk()
+            if chance.random() < 0.7:
+                await self.add_unreplicated_disk()
+        elif step == "obstruct":
+            how = chance.choice(("clone", "hold", "open"))
+            kinds = "volume,filesystem" if how == "open" else "snapshot"
+            names = self._rows(kinds, "type", f"{self.zfs.root}/{target}")
+            if names := [each for each in names if "/replica_" in each or "/incoming_" in each]:
+                self.obstruct(how, name := chance.choice(names))
+                step = how
         elif step == "sweep":
             self.commands_left = chance.randrange(100)
             await self.sweep()

@@ -1,6 +1,6 @@
-"""A model of the `zfs` command, with OpenZFS's rules for streams, clones and rollbacks. A dataset's data is a string.
+"""A model of the `zfs` command, with OpenZFS's rules for streams, clones, holds and rollbacks.
 
-`tests/hosts/test_replica_snapshots.py` runs the same steps on real ZFS.
+A dataset's data is a string. `tests/hosts/test_replica_snapshots.py` runs the same steps on real ZFS.
 """
 
 from __future__ import annotations
@@ -12,7 +12,14 @@ import re
 from dataclasses import dataclass, field
 
 MIB = 1 << 20
-OPTIONS = {"list": "Hpt:d:s:o:", "get": "Hpd:s:o:", "send": "i:I:", "receive": "uFo:", "create": "sV:o:"}
+OPTIONS = {
+    "list": "Hpt:d:s:o:",
+    "get": "Hpd:s:o:",
+    "send": "i:I:",
+    "receive": "uFo:",
+    "create": "sV:o:",
+    "destroy": "rd",
+}
 
 
 class Refused(Exception):
@@ -28,6 +35,10 @@ class Item:
     data: str = ""
     origin: str = ""
     properties: dict[str, str] = field(default_factory=dict)
+    is_held: bool = False
+    is_deferred: bool = False
+    is_open: bool = False
+    is_mounted: bool = False
 
 
 def dataset_of(name: str) -> str:
@@ -47,9 +58,20 @@ class ZfsModel:
     def read(self, dataset: str) -> str:
         return self.items[dataset].data
 
+    def open(self, name: str) -> None:
+        """A process opens the zvol, enters the file system, or sends the snapshot."""
+        self.items[name].is_open, self.items[name].is_mounted = True, self._value(name, "type") == "filesystem"
+
+    def close_all(self) -> None:
+        for item in self.items.values():
+            item.is_open = False
+
     def execute(self, command: tuple[str, ...], stream: bytes = b"") -> tuple[int, bytes, str]:
         if command[0] == "zpool":
             return 0, b"\nerrors: No known data errors\n", ""
+        if command[:2] == ("umount", "--lazy"):
+            self.items[command[2]].is_mounted = False
+            return 0, b"", ""
         verb = command[1]
         options, names = getopt.getopt(command[2:], OPTIONS.get(verb, "rSo:"), ["large-block", "compressed", "raw"])
         self._stream, self._settings = stream, dict(v.split("=", 1) for k, v in options if k == "-o" and "=" in v)
@@ -57,6 +79,10 @@ class ZfsModel:
             return 0, (getattr(self, f"_{verb}")(dict(options), *names) or "").encode(), ""
         except Refused as error:
             return 1, b"", str(error)
+        finally:
+            for name in [name for name, item in self.items.items() if item.is_deferred and not item.is_held]:
+                if not self._value(name, "clones"):
+                    del self.items[name]
 
     def _item(self, name: str) -> Item:
         if name not in self.items:
@@ -84,7 +110,9 @@ class ZfsModel:
         kind = "snapshot" if "@" in name else "bookmark" if "#" in name else "volume" if is_volume else "filesystem"
         known = {
             "name": name, "type": kind, "guid": item.guid, "origin": item.origin or "-", "creation": 1,
-            "referenced": MIB, "usedbysnapshots": 0, "mounted": "no", "mountpoint": f"/{name}",
+            "referenced": MIB, "usedbysnapshots": 0, "mountpoint": f"/{name}",
+            "mounted": "yes" if item.is_mounted else "no", "defer_destroy": "on" if item.is_deferred else "off",
+            "userrefs": int(item.is_held),
             "clones": ",".join(each for each, one in self.items.items() if one.origin == name),
             **({"volsize": MIB} if is_volume else {"refquota": 0}),
         }  # fmt: skip
@@ -113,6 +141,17 @@ class ZfsModel:
     def _mount(self, _, name):
         self._item(name)
 
+    def _unmount(self, _, name):
+        if (item := self._item(name)).is_mounted and item.is_open:
+            raise Refused(f"cannot unmount '/{name}': pool or dataset is busy")
+        item.is_mounted = False
+
+    def _hold(self, _, tag, name):
+        self._item(name).is_held = True
+
+    def _release(self, _, tag, name):
+        self._item(name).is_held = False
+
     def _create(self, _, name):
         self._add(name)
 
@@ -124,16 +163,28 @@ class ZfsModel:
         self.items[name] = Item(self._item(snapshot).txg, self._item(snapshot).guid)
 
     def _clone(self, _, snapshot, name):
-        self._add(name, data=self._item(snapshot).data, origin=snapshot)
+        self._add(name, data=self._item(snapshot).data, origin=snapshot, properties=dict(self._settings))
 
     def _remove(self, names):
         if any(item.origin in names for name, item in self.items.items() if name not in names):
             raise Refused(f"cannot destroy '{names[0]}': it has dependent clones")
-        for name in names:
+        for name in reversed(names):
+            self._check_idle(name)
+            if self.items[name].is_held:
+                raise Refused(f"cannot destroy snapshot {name}: it's being held")
             del self.items[name]
 
-    def _destroy(self, _, name):
-        self._remove(self._below(name))
+    def _check_idle(self, name):
+        if self._item(name).is_open:
+            raise Refused(f"'{name}': dataset is busy")
+
+    def _destroy(self, options, name):
+        if "-d" in options:
+            self._check_idle(name)
+            self.items[name].is_deferred = True
+        else:
+            self._unmount({}, name)
+            self._remove(self._below(name))
 
     def _move(self, names):
         if taken := set(names.values()) & self.items.keys():
@@ -143,6 +194,7 @@ class ZfsModel:
             item.origin = names.get(item.origin, item.origin)
 
     def _rename(self, _, old, new):
+        self._unmount({}, old)
         self._move({each: new + each.removeprefix(old) for each in self._below(old)})
 
     def _newer(self, snapshot):
@@ -156,7 +208,9 @@ class ZfsModel:
     def _promote(self, _, clone):
         origin = self._item(clone).origin
         parent, newer = dataset_of(origin), self._newer(origin)
-        self._move({each: clone + each.removeprefix(parent) for each in self._snapshots(parent) if each not in newer})
+        for each in (shared := [each for each in self._snapshots(parent) if each not in newer]):
+            self._check_idle(each)
+        self._move({each: clone + each.removeprefix(parent) for each in shared})
         self.items[parent].origin, self.items[clone].origin = self.items[clone].origin, self.items[parent].origin
 
     def _send(self, options, snapshot):
