@@ -5,4 +5,5 @@ directory, and loses its signature, its partitions and the links that are named 
 follows that directory: LVM's filter, the import of ZFS pools, and the initramfs.
 
 `devices.py` reads the block devices, the pure `plan.py` decides which to hide, and `host.py` applies the result.
+A device that the host depends on is never hidden (`host_use.py`).
 """

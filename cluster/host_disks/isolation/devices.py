@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import os
-from collections.abc import Iterable, Iterator, Mapping
+from collections.abc import Iterable, Mapping
 from pathlib import Path
 
 from cluster.host_disks.inventory import udev_properties
-from cluster.host_disks.isolation import controllers
-from cluster.host_disks.isolation.plan import Block, Kind
+from cluster.host_disks.isolation import references
+from cluster.host_disks.isolation.blocks import Block, Kind
 from cluster.host_disks.isolation.rules import is_guest_volume
 from cluster.storage import fstab, mount_table
 
@@ -22,16 +23,16 @@ class Devices:
         places: dict[str, list[str]] = {}
         for each in mount_table.mounts(text_of(self._root / "proc/self/mountinfo")):
             # Btrfs reports a device number of its own, and the root file system may have no source.
-            for key in {each.device, self._name_of(each.source)}:
+            for key in {each.device, self.name_of(each.source)}:
                 places.setdefault(key, []).append(each.place)
-        swaps = {self._name_of(line.partition(" ")[0]) for line in text_of(self._root / "proc/swaps").splitlines()}
+        swaps = {self.name_of(line.partition(" ")[0]) for line in text_of(self._root / "proc/swaps").splitlines()}
         return {name: self._block(name, places, swaps) for name in _names_in(self.sysfs)}
 
-    def claimed(self, blocks: Mapping[str, Block], wanted: Iterable[Block]) -> set[str]:
+    def exclusive(self, blocks: Mapping[str, Block], wanted: Iterable[Block]) -> set[str]:
         """Those that ZFS, Ceph or a mount in another namespace has opened exclusively."""
         found = set()
         for block in wanted:
-            # A claim of the disk extends to its partitions, and the other way round.
+            # An exclusive user of the disk extends to its partitions, and the other way round.
             near = [blocks[each] for each in (block.name, block.disk, *block.partitions) if each in blocks]
             if any(each.holders or self.is_bcache_member(each) for each in near):
                 continue
@@ -47,11 +48,36 @@ class Devices:
         units = self._root / fstab.UNITS.relative_to("/")
         return {each for each in places if each in listed or os.path.exists(units / fstab.unit_file(each).name)}
 
+    def references(self) -> list[references.Reference]:
+        units = [each for kind in ("mount", "swap") for each in self._root.glob(f"etc/systemd/system/*.{kind}")]
+        files = (self._root / "etc/fstab", self._root / "etc/crypttab", *units)
+        return references.parse({f"/{each.relative_to(self._root)}": text_of(each) for each in files})
+
+    def imported_pools(self) -> set[str]:
+        return set(_names_in(self._root / "proc/spl/kstat/zfs"))
+
+    def has_osds(self) -> bool:
+        """An OSD's directory remains while it is stopped. cephadm uses the second pattern."""
+        return any(any(self._root.glob(f"var/lib/ceph/{each}")) for each in ("osd/*", "*/osd.*"))
+
+    def boot(self) -> str:
+        return text_of(self._root / "proc/sys/kernel/random/boot_id")
+
+    def opened_by(self, pid_file: Path) -> set[str]:
+        """QEMU has its own /dev, with the same kernel names."""
+        found = set()
+        if (pid := text_of(pid_file)).isdecimal():
+            for each in _names_in(directory := self._root / "proc" / pid / "fd"):
+                with contextlib.suppress(OSError):  # closed meanwhile
+                    if (target := os.readlink(directory / each)).startswith("/dev/"):
+                        found.add(target.removeprefix("/dev/"))
+        return found
+
     def is_bcache_member(self, block: Block) -> bool:
-        """A member whose partner is missing is claimed, but has no holder."""
+        """A member whose partner is missing is open exclusively, but has no holder."""
         return block.kind != "bcache" and (self.sysfs / block.name / "bcache").is_dir()
 
-    def _name_of(self, path: str) -> str:
+    def name_of(self, path: str) -> str:
         return os.path.basename(os.path.realpath(self._root / path[1:])) if path.startswith("/dev/") else ""
 
     def _block(self, name: str, places: Mapping[str, list[str]], swaps: set[str]) -> Block:
@@ -73,7 +99,10 @@ class Devices:
             is_hidden=udev.get("QUIRE_GUEST_DISK") == "1",
             mount_points=sorted({*places.get(number, ()), *places.get(name, ())}),
             is_swap=name in swaps,
-            controllers=frozenset(() if is_partition else _controllers(directory)),
+            signature=udev.get("ID_FS_TYPE", ""),
+            uuid=udev.get("ID_FS_UUID", ""),
+            label=udev.get("ID_FS_LABEL", ""),
+            sequence=text_of((directory.resolve().parent if is_partition else directory) / "diskseq"),
         )
 
 
@@ -98,16 +127,6 @@ def _volume(directory: Path, udev: Mapping[str, str], links: Iterable[str]) -> s
     if directory.name.startswith("loop") and text_of(directory / "loop/partscan") == "0":
         return os.path.basename(text_of(directory / "loop/backing_file"))
     return next((os.path.basename(each) for each in links if each.startswith("zvol/")), "")
-
-
-def _controllers(directory: Path) -> Iterator[str]:
-    """With native multipathing, an NVMe disk belongs to a subsystem, which links to its controllers."""
-    for place in (each.resolve() for each in (directory, *directory.glob("device/nvme[0-9]*"))):
-        yield from controllers.of_pci_path(str(place))
-        if "/usb" in str(place) and (
-            usb := next((each for each in place.parents if (each / "idVendor").exists()), None)
-        ):
-            yield from controllers.of_usb_device(f"{text_of(usb / 'idVendor')}:{text_of(usb / 'idProduct')}", usb.name)
 
 
 def _names_in(directory: Path) -> list[str]:

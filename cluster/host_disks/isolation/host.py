@@ -6,7 +6,8 @@ Blocking. Every pass starts from the state of udev and the kernel, so it also co
 from __future__ import annotations
 
 import contextlib
-from collections.abc import Callable, Collection, Iterator
+import json
+from collections.abc import Callable, Iterator, Mapping, Set
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -15,14 +16,27 @@ import msgspec
 from cluster import codec
 from cluster.errors import QuireError
 from cluster.formats import lvm_filter
-from cluster.host_disks.isolation import plan, rules
+from cluster.host_disks.isolation import identity, plan, rules
+from cluster.host_disks.isolation.blocks import Block, above
 from cluster.host_disks.isolation.devices import Devices, text_of
-from cluster.host_disks.isolation.plan import Block, Facts, Plan, Record, Wanted
+from cluster.host_disks.isolation.host_use import PHYSICAL_VOLUME, Facts, Group, Pools
+from cluster.host_disks.isolation.plan import Attachment, Plan, Record
 from cluster.message import Message
 from cluster.storage import durable, tools
 
 COMMAND_S = 60.0
 TRIGGER_AT_ONCE = 50
+LIST_GROUPS = ("pvs", "--readonly", "--reportformat=json", "--options=pv_name,vg_uuid,vg_name,lv_tags")
+
+
+@dataclass(frozen=True, slots=True)
+class Wanted:
+    """What the configs say. `remote` are the attachments of VMs that run on another node."""
+
+    attached: frozenset[Attachment] = frozenset()
+    remote: frozenset[Attachment] = frozenset()
+    container_paths: frozenset[str] = frozenset()
+    pools: Pools = Pools()
 
 
 @dataclass(frozen=True, slots=True)
@@ -34,23 +48,24 @@ class Result:
     for_initramfs: list[Path]
 
 
-def _run(*command: str) -> None:
-    tools.run(*command, timeout_s=COMMAND_S)
+def _run(*command: str) -> str:
+    return tools.run(*command, timeout_s=COMMAND_S)
 
 
 class Isolation:
-    def __init__(self, name: str, root: Path, record: Path, run: Callable[..., None] = _run) -> None:
-        self._name, self._root, self._record, self._run = name, root, record, run
+    def __init__(self, name: str, root: Path, record: Path, pid_dir: Path, run: Callable[..., str] = _run) -> None:
+        self._name, self._root, self._record, self._pid_dir, self._run = name, root, record, pid_dir, run
         self._devices = Devices(root)
 
-    def apply(self, wanted: Wanted, opening: Collection[str] = ()) -> Result:
-        """`opening` are the paths that a VM is about to open. Raises OSError and QuireError."""
+    def apply(self, wanted: Wanted, starting: int = 0) -> Result:
+        """`starting` is a VM that is about to open its disks. Raises OSError and QuireError."""
         known = self._read_record()
         blocks = self._devices.blocks()
-        decided = self._decide(blocks, wanted, known, opening)
+        decided = self._decide(blocks, wanted, known, starting)
         _write(self._record, codec.pack_json(decided.record).decode())
-        files = {self._root / "etc/udev/rules.d" / name: text for name, text in decided.files.items()}
-        has_changed = [path for path, text in files.items() if _write(path, text)]
+        passed = [(each.path, one) for each in decided.record.disks for one in each.identities]
+        files = rules.files(decided.record.host_volumes, passed)
+        has_changed = [path for path, text in files.items() if _write(self._root / path, text)]
         self._write_lvm_filter()
         if has_changed:
             self._run("udevadm", "control", "--reload")
@@ -81,7 +96,8 @@ class Isolation:
         is_needed = decided.hidden or decided.record != Record() or self._in_initramfs.exists()
         if is_needed:
             self._in_initramfs.touch()
-        return Result(problems, stopped, list(files) if is_needed else [])
+        lasting = [self._root / each for each in files if each != rules.UNTIL_REBOOT]
+        return Result(problems, stopped, lasting if is_needed else [])
 
     @property
     def _in_initramfs(self) -> Path:
@@ -94,17 +110,63 @@ class Isolation:
         except msgspec.DecodeError:  # also before the first pass
             return Record()
 
-    def _decide(self, blocks: dict[str, Block], wanted: Wanted, known: Record, opening: Collection[str]) -> Plan:
-        links = plan.links_of(blocks, wanted.vm_paths, known, opening)
-        bases = plan.candidates(blocks, links)
-        stack = plan.above(blocks, bases)
+    def _decide(self, blocks: dict[str, Block], wanted: Wanted, known: Record, starting: int) -> Plan:
+        devices, boot = self._devices, self._devices.boot()
+        named = {each: devices.name_of(each[1]) for each in wanted.attached}
+        disks = plan.passed_disks(blocks, boot, known, wanted.attached, self._opened(named, wanted.remote, starting))
+        bases = plan.candidates(blocks, boot, disks)
+        stack = above(blocks, bases)
         # Opening a guest's volume exclusively could make a container's mount or a deletion fail.
-        settled = {name for name in bases if blocks[name].is_hidden or rules.is_guest_volume(blocks[name].volume)}
-        settled -= {holder for each in stack for holder in each.holders}
-        unknown = (each for each in stack if each.name not in settled)
+        volumes = {name for name in bases if rules.is_guest_volume(blocks[name].volume)}
+        volumes -= {holder for each in stack for holder in each.holders}
+        new = above(blocks, (name for name in bases - volumes if not blocks[name].is_hidden))
+        groups, error = self._groups() if any(each.signature == PHYSICAL_VOLUME for each in new) else ({}, "")
         places = [*known.host_volumes.values(), *(place for each in blocks.values() for place in each.mount_points)]
-        facts = Facts(blocks, self._devices.claimed(blocks, unknown), self._devices.boot_mounts(places))
-        return plan.decide(facts, wanted, links, known)
+        facts = Facts(
+            blocks,
+            boot,
+            exclusive=devices.exclusive(blocks, (each for each in stack if each.name not in volumes)),
+            boot_mounts=devices.boot_mounts(places),
+            references=devices.references(),
+            groups=groups,
+            groups_error=error,
+            pools=wanted.pools,
+            imported_pools=devices.imported_pools(),
+            has_osds=devices.has_osds(),
+            of_containers={
+                name
+                for path in wanted.container_paths
+                if (name := devices.name_of(path)) not in volumes or rules.is_content_link(path)
+            },
+            of_vms=set(named.values()),
+        )
+        return plan.decide(facts, disks, known)
+
+    def _opened(self, named: Mapping[Attachment, str], remote: Set[Attachment], starting: int) -> dict[Attachment, str]:
+        """Those that a VM has open here, is about to open, or has open on another node by the disk's own identity."""
+        open_by = {each: self._devices.opened_by(self._pid_dir / f"{each}.pid") for each, _ in named}
+        return {
+            (guest_id, path): name
+            for (guest_id, path), name in named.items()
+            if guest_id == starting
+            or name in open_by[guest_id]
+            or ((guest_id, path) in remote and identity.is_global(path))
+        }
+
+    def _groups(self) -> tuple[dict[str, Group], str]:
+        """By physical volume, or else the reason why they are unknown. A host without LVM has none."""
+        if not (self._root / "etc/lvm").is_dir():
+            return {}, ""
+        try:
+            (report,) = json.loads(self._run(*LIST_GROUPS))["report"]
+        except (QuireError, ValueError) as error:
+            return {}, str(error)
+        rows = [row for table in report.values() for row in table if row["vg_uuid"]]
+        with_osd = {row["vg_uuid"] for row in rows if "ceph.osd_id=" in row["lv_tags"]}
+        return {
+            self._devices.name_of(row["pv_name"]): Group(row["vg_uuid"], row["vg_name"], row["vg_uuid"] in with_osd)
+            for row in rows
+        }, ""
 
     def _write_lvm_filter(self) -> None:
         directory = self._root / "etc/lvm"
@@ -120,7 +182,7 @@ class Isolation:
     def _to_stop(self, blocks: dict[str, Block], decided: Plan) -> Iterator[Block]:
         """Topmost first. bcache is stopped through its members."""
         layers = {each.name for each in decided.layers if each.kind != "bcache"}
-        for block in plan.above(blocks, decided.hidden):
+        for block in above(blocks, decided.hidden):
             if block.name in layers or self._devices.is_bcache_member(block):
                 yield block
 
@@ -137,10 +199,9 @@ class Isolation:
 
     def _trigger(self, decided: Plan, *, renamed: bool) -> None:
         """Only the devices whose state differs, because a host may have thousands."""
-        passed = {link for each in decided.record.links.values() for link in each}
         names = []
         for block in self._devices.blocks().values():
-            is_wanted, is_passed = block.name in decided.hidden, not block.links.isdisjoint(passed)
+            is_wanted, is_passed = block.name in decided.hidden, block.name in decided.passed
             # A partition that was in use could not be deleted. A passed disk may have got another link.
             is_outdated = renamed if is_passed else bool(block.disk)
             if block.is_hidden != is_wanted or (is_wanted and is_outdated):
@@ -168,6 +229,7 @@ def _write(path: Path, text: str) -> bool:
     data = text.encode(errors="surrogateescape")
     if (path.read_bytes() if path.exists() else b"") == data:
         return False
+    path.parent.mkdir(parents=True, exist_ok=True)
     new = path.with_name(f".{path.name}.new")
     new.write_bytes(data)
     new.chmod(path.stat().st_mode if path.exists() else 0o644)

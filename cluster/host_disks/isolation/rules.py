@@ -6,13 +6,17 @@ They are the same for Debian 12 and 13. initramfs-tools copies them from /etc/ud
 from __future__ import annotations
 
 import re
-from collections.abc import Iterable, Mapping
+from collections.abc import Iterable, Sequence
+from fnmatch import fnmatchcase
 
 from cluster.formats.lvm_filter import GUEST_LINKS
 from cluster.host_disks.inventory import GUEST_SIGNATURE
+from cluster.host_disks.isolation.identity import Identity
 
 # The first runs before blkid. The second runs after every rule that names a device, and before those that assemble.
-BEFORE_PROBE, BEFORE_ASSEMBLY = "59-quire-guest-disks.rules", "63-quire-guest-disks.rules"
+BEFORE_PROBE = "etc/udev/rules.d/59-quire-guest-disks.rules"
+BEFORE_ASSEMBLY = "etc/udev/rules.d/63-quire-guest-disks.rules"
+UNTIL_REBOOT = "run/udev/rules.d/62-quire-guest-disks.rules"
 DISABLED = "quire.show_guest_disks"  # a kernel parameter
 CONTENT_LINKS = ("*/by-uuid/*", "*/by-label/*", "*/by-partuuid/*", "*/by-partlabel/*", "*/lvm-pv-uuid-*")
 
@@ -80,39 +84,60 @@ ENV{{.QUIRE_WAS_HIDDEN}}=="1", ENV{{DEVTYPE}}=="disk", KERNEL!="dm-*|loop*", RUN
 LABEL="quire_end"
 """
 
+_UNTIL_REBOOT = """\
+IMPORT{{cmdline}}="{disabled}", GOTO="quire_end"
+{passed}LABEL="quire_end"
+"""
+
+
+def is_content_link(path: str) -> bool:
+    return any(fnmatchcase(path, each) for each in CONTENT_LINKS)
+
 
 def is_guest_volume(name: str) -> bool:
     """As the rules decide for the name of a logical volume, zvol, RBD image or image file."""
     return _VOLUME.fullmatch(name) is not None
 
 
-def files(host_volumes: Iterable[str], passed: Iterable[str], aliases: Mapping[str, str]) -> dict[str, str]:
-    """The text of each file. Links are relative to /dev.
+def files(host_volumes: Iterable[str], passed: Sequence[tuple[str, Identity]]) -> dict[str, str]:
+    """The text of each file, by its path relative to the root.
 
-    `host_volumes` stay visible despite their names. `passed` are links to the disks that VMs have. `aliases` maps each
-    link that is named after a disk's content, and that a config uses, to one of `passed`."""
+    `host_volumes` stay visible despite their names. `passed` are the disks that VMs have, each with its path in the
+    config. A path that is named after the content keeps its link."""
     patterns = ("|".join(f"{start}-{number}-?*" for number in _GUEST_IDS) for start in _STARTS)
     volumes = [
         *(f'ENV{{.QUIRE_VOLUME}}=="{_literal(each)}", GOTO="quire_end"' for each in sorted(host_volumes)),
         *(f'ENV{{.QUIRE_VOLUME}}=="{each}", ENV{{QUIRE_GUEST_DISK}}="1"' for each in patterns),
     ]
+    lasting = [(path, each) for path, each in passed if each.links]
     late = _BEFORE_ASSEMBLY.format(
         disabled=DISABLED,
-        passed=_lines(
-            f'SYMLINK=="{_literal(each)}", ENV{{QUIRE_GUEST_DISK}}="1", ENV{{.QUIRE_PASSED}}="1"'
-            for each in sorted(passed)
-        ),
+        passed=_hiding(each for _, each in lasting),
         content="|".join(CONTENT_LINKS),
         aliases=_lines(
-            f'SYMLINK=="{_literal(link)}", SYMLINK+="{_link_name(alias)}"' for alias, link in sorted(aliases.items())
+            f'{_condition(each)}, SYMLINK+="{_link_name(path.removeprefix("/dev/"))}"'
+            for path, each in lasting
+            if is_content_link(path)
         ),
         directory=GUEST_LINKS.removeprefix("/dev/"),
         signature=GUEST_SIGNATURE,  # not empty, or bcache's rule would probe the device itself
     )
+    temporary = _hiding(each for _, each in passed if not each.links)
     return {
         BEFORE_PROBE: _START + _BEFORE_PROBE.format(disabled=DISABLED, volumes=_lines(volumes)),
         BEFORE_ASSEMBLY: _START + late,
+        UNTIL_REBOOT: temporary and _START + _UNTIL_REBOOT.format(disabled=DISABLED, passed=temporary),
     }
+
+
+def _hiding(identities: Iterable[Identity]) -> str:
+    conditions = sorted(set(map(_condition, identities)))
+    return _lines(f'{each}, ENV{{QUIRE_GUEST_DISK}}="1", ENV{{.QUIRE_PASSED}}="1"' for each in conditions)
+
+
+def _condition(identity: Identity) -> str:
+    links = ", ".join(f'SYMLINK=="{_literal(each)}"' for each in identity.links)
+    return links or f'KERNEL=="{_literal(identity.name)}", ATTRS{{diskseq}}=="{_literal(identity.sequence)}"'
 
 
 def _lines(rules: Iterable[str]) -> str:

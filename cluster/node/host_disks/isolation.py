@@ -5,44 +5,47 @@ from __future__ import annotations
 import asyncio
 import contextlib
 import logging
-from collections.abc import Callable, Collection, Sequence
+from collections.abc import Callable, Sequence, Set
 from pathlib import Path
 from typing import TYPE_CHECKING
 
 from cluster.alerts.condition import Condition
 from cluster.deadline import wait_for_event, within
-from cluster.errors import NotFound, QuireError
-from cluster.guests.host_resources import host_resources
+from cluster.errors import QuireError
 from cluster.message import Message
-from cluster.node.devices.resolver import Resolver
 from cluster.node.guests.config.files import GuestFiles
-from cluster.node.guests.runtime.device_paths import device_paths
+from cluster.node.guests.runtime.device_paths import guest_devices
+from cluster.node.guests.runtime.launcher import opened_volumes
 from cluster.node.lifecycle import NodeService
 from cluster.storage.definition import Storage
 
 if TYPE_CHECKING:
-    from cluster.host_disks.isolation.host import Isolation
-    from cluster.host_disks.isolation.plan import Wanted
+    from cluster.host_disks.isolation.host import Isolation, Wanted
 
 INTERVAL_S, DEBOUNCE_S, START_S, REBUILD_AGAIN_S = 60.0, 1.0, 30.0, 3600.0
 
 log = logging.getLogger(__name__)
 
 
-def of_this_host(name: str, state_dir: Path) -> Isolation | None:
+def of_this_host(name: str, state_dir: Path, pid_dir: Path) -> Isolation | None:
     """Only a node from the package changes udev's rules. One from a checkout may be a developer's machine."""
     if not (Path(__file__).is_relative_to("/usr/lib/quire") and Path("/run/udev/control").exists()):
         return None
     from cluster.host_disks.isolation.host import Isolation
 
-    return Isolation(name, Path("/"), state_dir / "guest-disks.json")
+    return Isolation(name, Path("/"), state_dir / "guest-disks.json", pid_dir)
 
 
 class GuestDiskIsolation(NodeService):
     def __init__(
-        self, files: GuestFiles, resolver: Resolver, storages: Callable[[], Sequence[Storage]], host: Isolation | None
+        self,
+        files: GuestFiles,
+        storages: Callable[[], Sequence[Storage]],
+        running: Callable[[], Set[int]],
+        host: Isolation | None,
     ) -> None:
-        self._files, self._resolver, self._storages, self._host = files, resolver, storages, host
+        """`running` returns the guests that run on any node."""
+        self._files, self._storages, self._running, self._host = files, storages, running, host
         self._paths = files.cached(self._read_paths)
         self._committed, self._rules_applied = asyncio.Event(), asyncio.Event()
         self._lock = asyncio.Lock()
@@ -59,9 +62,9 @@ class GuestDiskIsolation(NodeService):
 
     async def before_start(self, guest_id: int) -> None:
         """A failure is an alert. It does not keep the guest from starting."""
-        if self._host is not None and (paths := [path for path, user in self._paths().items() if user == guest_id]):
+        if self._host is not None and any(user == guest_id for user, _ in self._paths()):
             with contextlib.suppress(TimeoutError):
-                await within(asyncio.shield(self._apply(paths)), START_S)
+                await within(asyncio.shield(self._apply(guest_id)), START_S)
 
     def conditions(self) -> list[Condition]:
         node, problems = self._files.node, self._problems | {"initramfs": self._initramfs_problem}
@@ -72,7 +75,7 @@ class GuestDiskIsolation(NodeService):
         ]
 
     async def _follow_guests(self) -> None:
-        """The periodic pass finds disks that appear late, and arrays that a scan has assembled."""
+        """The periodic pass finds hotplugged disks, and arrays that a scan has assembled."""
         clock = asyncio.get_running_loop()
         while True:
             wanted = self._wanted()
@@ -83,11 +86,11 @@ class GuestDiskIsolation(NodeService):
                 await wait_for_event(self._committed, next_s - clock.time())
                 await asyncio.sleep(DEBOUNCE_S)
 
-    async def _apply(self, opening: Collection[str] = ()) -> None:
+    async def _apply(self, starting: int = 0) -> None:
         assert self._host is not None
         async with self._lock:
             try:
-                result = await asyncio.to_thread(self._host.apply, self._wanted(), opening)
+                result = await asyncio.to_thread(self._host.apply, self._wanted(), starting)
             except (QuireError, OSError) as error:
                 sentence = Message(
                     "Guest disks could not be hidden on {name}: {reason}", name=self._files.node, reason=str(error)
@@ -99,30 +102,28 @@ class GuestDiskIsolation(NodeService):
         self._problems, self._for_initramfs = result.problems, result.for_initramfs
         self._rules_applied.set()
 
-    def _read_paths(self) -> dict[str, int]:
-        """The guest of each path and controller."""
-        from cluster.host_disks.isolation import controllers, plan
-
+    def _read_paths(self) -> frozenset[tuple[int, str]]:
+        """A VM's unused and pending disks are left out, because it does not open them."""
         files = self._files
-        # /dev/sdb of another node's guest is some other disk here.
-        named = device_paths(files, with_snapshots=False).items()
-        paths = {path: user for path, user in named if files.is_here(user) or plan.is_stable(path)}
-        for guest_id in {*files.containing("hostpci"), *files.containing("usb")}:
-            for each in host_resources(files.settings(guest_id)):
-                if each.kind != "dir" and "mdev" not in each.options:
-                    with contextlib.suppress(NotFound):
-                        entries = self._resolver.entries(each)
-                        paths |= {name: guest_id for one in entries for name in controllers.of_entry(each.kind, one)}
-        return paths
+        return frozenset(
+            (guest_id, path)
+            for guest_id, path in guest_devices(files, with_snapshots=False)
+            if files.is_container(guest_id) or path in opened_volumes(files.find(guest_id).config)
+        )
 
     def _wanted(self) -> Wanted:
-        from cluster.host_disks.isolation.plan import Wanted
+        from cluster.host_disks.isolation.host import Wanted
+        from cluster.host_disks.isolation.host_use import Pools
 
         files, paths = self._files, self._paths()
-        of_containers = frozenset(path for path, user in paths.items() if files.is_container(user))
-        pools = (each.properties for each in self._storages() if each.kind == "lvmthin" and each.is_for(files.node))
-        thin_pools = frozenset((each.get("vgname", ""), each.get("thinpool", "")) for each in pools)
-        return Wanted(frozenset(paths) - of_containers, of_containers, thin_pools)
+        attached = frozenset(each for each in paths if not files.is_container(each[0]))
+        remote = frozenset(each for each in attached if not files.is_here(each[0]) and each[0] in self._running())
+        own = [(each.kind, each.properties) for each in self._storages() if each.is_for(files.node)]
+        pools = Pools(
+            frozenset((each.get("vgname", ""), each.get("thinpool", "")) for kind, each in own if kind == "lvmthin"),
+            frozenset(each.get("pool", "").partition("/")[0] for kind, each in own if kind == "zfspool"),
+        )
+        return Wanted(attached, remote, frozenset(path for _, path in paths - attached), pools)
 
     async def _follow_rules(self) -> None:
         """A rebuild takes a minute and waits for apt, so no pass waits for it."""

@@ -126,10 +126,8 @@ class GuestServices(CoreServices):
         store.committed.connect(lambda _changes, _whole: self.guests.migration.arrival.committed())
         store.phase_changed.connect(self.guests.strays.changed.set)
         self.board.member_joined.connect(self.guests.watcher.tell)
-        isolation = of_this_host(options.name, options.state_dir) if is_real else None
-        self.guest_disks = GuestDiskIsolation(
-            self.guests.files, self.guests.power.devices.resolver, self.storages.all, isolation
-        )
+        isolation = of_this_host(options.name, options.state_dir, options.pid_dir) if is_real else None
+        self.guest_disks = GuestDiskIsolation(self.guests.files, self.storages.all, self._running_anywhere, isolation)
         store.committed.connect(lambda _changes, _whole: self.guest_disks.committed())
         self.guest_starting.connect(self.guest_disks.before_start)
         self.storage_cleanup = StorageCleanup(
@@ -140,6 +138,10 @@ class GuestServices(CoreServices):
             is_ready=self.quorum.is_present,
         )
         self.guest_ids = IdReservations(self.guests.ids, self.guests.files, self.board, store.node_id, self.sender.say)
+
+    def _running_anywhere(self) -> set[int]:
+        nodes = state.nodes if (state := self.publisher.current()) else ()
+        return {each.guest_id for node in nodes for each in node.machines}
 
     def _build_host_network(self) -> None:
         options, store, guest_files = self.options, self.local_store, self.guests.files

@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
+
 from cluster.guests.drives import volume_in
 from cluster.guests.keys import series_of
 from cluster.guests.properties import is_true, parse_properties
@@ -9,8 +11,12 @@ from cluster.node.guests.config.files import GuestFiles
 
 
 def device_paths(files: GuestFiles, *, with_snapshots: bool) -> dict[str, int]:
-    """The guest of each path. A guest on another node counts if its disk is marked as shared, like a SAN's LUN."""
-    found = {}
+    """One guest for each path."""
+    return {path: guest_id for guest_id, path in guest_devices(files, with_snapshots=with_snapshots)}
+
+
+def guest_devices(files: GuestFiles, *, with_snapshots: bool) -> Iterator[tuple[int, str]]:
+    """A guest on another node counts if its disk is marked as shared, like a SAN's LUN."""
     for guest_id in files.containing("/dev/", own_only=False):
         config = files.find(guest_id).config
         sections = (config.main, config.pending, *(config.snapshots.values() if with_snapshots else ()))
@@ -18,8 +24,7 @@ def device_paths(files: GuestFiles, *, with_snapshots: bool) -> dict[str, int]:
             options = parse_properties(value, "path")
             path = options.get("path", "") if (series_of(key) or ("",))[0] == "dev" else volume_in(key, value)
             if path.startswith("/dev/") and (files.is_here(guest_id) or is_true(options.get("shared"))):
-                found[path] = guest_id
+                yield guest_id, path
         for key, value in config.raw.get("", ()) if files.is_here(guest_id) else ():
             if key == "lxc.mount.entry" and value.startswith("/dev/"):
-                found[value.split()[0]] = guest_id
-    return found
+                yield guest_id, value.split()[0]
