@@ -178,6 +178,13 @@ def test_a_disk_without_a_unique_identity_is_hidden_until_the_reboot(host, links
     assert host.rules([rules.UNTIL_REBOOT]) == "" and host.triggered() == []
 
 
+def test_disks_with_the_same_wwn_are_told_apart_by_their_serial_numbers(host):
+    host.add("sda", wwn := "disk/by-id/wwn-0x0", OTHER)
+    host.add("sdb", wwn, DISK)
+    host.start("/dev/sdb")
+    assert f'ENV{{.QUIRE_WWN}}=="{wwn}", SYMLINK=="{DISK}",' in host.rules() and host.triggered() == ["sdb"]
+
+
 def test_a_disk_is_released_when_a_second_one_has_its_identity(host):
     host.add("sdb", DISK)
     host.start("/dev/sdb")

@@ -136,8 +136,13 @@ def _hiding(identities: Iterable[Identity]) -> str:
 
 
 def _condition(identity: Identity) -> str:
-    links = ", ".join(f'SYMLINK=="{_literal(each)}"' for each in identity.links)
-    return links or f'KERNEL=="{_literal(identity.name)}", ATTRS{{diskseq}}=="{_literal(identity.sequence)}"'
+    """The start of a rule. udev reports two matches of SYMLINK in one rule as a conflict."""
+    match [_literal(each) for each in identity.links]:
+        case [link]:
+            return f'SYMLINK=="{link}"'
+        case [wwn, link]:
+            return f'SYMLINK=="{wwn}", ENV{{.QUIRE_WWN}}="{wwn}"\nENV{{.QUIRE_WWN}}=="{wwn}", SYMLINK=="{link}"'
+    return f'KERNEL=="{_literal(identity.name)}", ATTRS{{diskseq}}=="{_literal(identity.sequence)}"'
 
 
 def _lines(rules: Iterable[str]) -> str:
