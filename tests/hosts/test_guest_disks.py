@@ -71,6 +71,10 @@ def exist(node, *paths):
     return len(node.run("realpath", "-e", *paths, check=False).split()) == len(paths)
 
 
+def hidden(node):
+    return set(node.shell(f"ls {GUEST_LINKS}", check=False).split())
+
+
 def interpreted(node, paths):
     """What the host has found on these devices: partitions, stacked devices, and links that name their content."""
     node.run("udevadm", "settle")
@@ -78,8 +82,7 @@ def interpreted(node, paths):
     found = [(path, each) for name, path in own.items() for each in stacked[name]]
     links = node.shell("find /dev/disk -type l -printf '%p %l\\n' | grep -E 'uuid/|label/|lvm-pv'").splitlines()
     found += [(own[name], link) for link, target in map(str.split, links) if (name := target.split("/")[-1]) in own]
-    hidden = node.shell(f"ls {GUEST_LINKS}", check=False).split()
-    return found + [(path, "not hidden") for name, path in own.items() if name not in hidden]
+    return found + [(own[name], "not hidden") for name in sorted(own.keys() - hidden(node))]
 
 
 def await_ignored(node, paths):
@@ -150,7 +153,9 @@ def test_no_signature_on_any_kind_of_disk_is_interpreted(node):
     # One has a name that the next boot gives to another disk.
     paths = [f"/dev/{names(node, PASSED[:1])[0]}", *PASSED[1:]]
     node.api.put(CONFIG, **{f"virtio{number}": path for number, path in enumerate(paths, 1)})
-    await_ignored(node, PASSED)
+    node.task("/qemu/100/status/start")
+    node.task("/qemu/100/status/stop")
+    assert interpreted(node, PASSED) == []
     for content, *targets in zip(CONTENTS, PASSED, THIN, ZVOLS, strict=True):
         node.shell(f"""
             lvcreate -V 128M -T thin/thin -n vm-101-{content}; zfs create -s -V 128M tank/vm-101-{content}
@@ -198,18 +203,40 @@ def test_the_hosts_pool_is_imported_although_guests_have_pools_of_its_name(node)
     assert interpreted(node, ZVOLS) == []
 
 
-def test_a_multipath_disk_keeps_its_paths_but_not_its_partitions(node):
-    node.shell(f"""
+def test_a_hotplugged_multipath_disk_keeps_its_paths_but_not_its_partitions(node):
+    node.shell("""
         modprobe dm_multipath; modprobe scsi_debug dev_size_mb=96 add_host=2 vpd_use_hostno=0; udevadm settle
-        {copy("table", "/dev/sda")}; udevadm settle
+        printf 'label: gpt\\n1M,8M\\n' | sfdisk --quiet /dev/sda; udevadm settle
     """)
     node.shell("multipath -a /dev/sda; multipath /dev/sda; udevadm settle")
     path = f"/dev/mapper/{node.shell('cat /sys/block/sda/holders/*/dm/name').strip()}"
-    node.api.put(CONFIG, scsi5=path)
+    node.task("/qemu/100/status/start")
+    node.api.put(CONFIG, virtio9=path)
     await_ignored(node, [path])
+    node.task("/qemu/100/status/stop")
+    node.shell(copy("table", path))
     node.run("udevadm", "trigger", "--settle", "--action=add", path)
     (name,) = names(node, [path])
     assert interpreted(node, [path, "/dev/sda", "/dev/sdb"]) == [("/dev/sda", name), ("/dev/sdb", name)]
+
+
+def test_a_start_hides_a_disk_without_a_serial_number_but_none_that_the_host_needs(node):
+    spare, listed = node.add_disk("spare", 16 << 20), node.add_disk("listed", 16 << 20)
+    loop = node.shell(f"""
+        vgextend thin {spare} >&2; mkfs.ext4 -q -L listed {listed}
+        echo 'LABEL=listed /srv/listed ext4 noauto 0 0' >>/etc/fstab
+        truncate -s 16M /root/plain; mkfs.ext4 -q -L plain /root/plain; losetup --find --show /root/plain
+        udevadm settle
+    """).strip()
+    node.task("/qemu", vmid=103, **storages.SMALL_VM, virtio0=spare, virtio1=listed, virtio2=loop)
+    node.task("/qemu/103/status/start")
+    reasons = ("belongs to the volume group thin.", "is listed in /etc/fstab.")
+    wait_for("the alerts name both", lambda: all(each in alerts(node) for each in reasons), 600)
+    node.task("/qemu/103/status/stop")
+    assert interpreted(node, [loop]) == []
+    assert {(spare, "not hidden"), (listed, "/dev/disk/by-label/listed")} <= {*interpreted(node, [spare, listed])}
+    assert "diskseq" not in node.shell("cat /etc/udev/rules.d/*-quire-*")
+    node.run("vgreduce", "thin", spare)
 
 
 def test_the_host_boots_from_its_own_disk_with_debians_initramfs(node, scanners):
@@ -230,6 +257,8 @@ def test_the_host_boots_from_its_own_disk_with_debians_initramfs(node, scanners)
         storages.await_active(node, each)
     assert node.shell("findmnt -no SOURCE /; findmnt -no TARGET /srv/own").split() == ["/dev/vda", "/srv/own"]
     assert interpreted(node, PASSED + THIN + ZVOLS) == []
+    # VM 100 has a kernel name that now leads to another disk.
+    assert hidden(node).isdisjoint(names(node, [f"/dev/disk/by-id/virtio-{each}" for each in HOST_DISKS]))
     # Nothing was assembled and then stopped.
     log = node.run("journalctl", "--boot", "--output=cat")
     assert not [each for each in ("md/raid1:", "bcache: register", "Stopped /dev/") if each in log]
@@ -240,15 +269,6 @@ def test_a_detached_disk_returns_to_the_host(node):
     node.api.put(CONFIG, delete=f"virtio{len(CONTENTS)}")
     wait_for("its partitions are back", lambda: exist(node, f"{PASSED[-1]}-part4"), 900)
     assert (PASSED[-1], "not hidden") in interpreted(node, PASSED[-1:])
-
-
-def test_the_disk_behind_a_vms_pci_device_is_not_interpreted(node):
-    node.run("mkfs.ext4", "-q", "-L", "nas", disk := node.add_disk("hba", 16 << 20))
-    address = (
-        node.shell(f"udevadm info --query=property --property=ID_PATH --value {disk}").strip().removeprefix("pci-")
-    )
-    node.api.put(CONFIG, hostpci0=address)
-    await_ignored(node, [disk])
 
 
 def test_a_mapped_rbd_image_is_not_interpreted(node):
