@@ -1,5 +1,6 @@
 """A volume on two disks, in a backup that also has an older clone of the second one. Needs root for LVM."""
 
+import contextlib
 import os
 
 import pytest
@@ -39,7 +40,9 @@ def fill(images, tree, byte):
 
 
 async def content(vm, path):
-    return b"".join([(await files.read(vm, path, offset))[1] for offset in range(0, FILE_BYTES, MIB)])
+    reader = files.VmReader(lambda: contextlib.nullcontext(vm), path)
+    key = (await reader.top(as_tar=False)).key
+    return b"".join([await reader.read([(key, offset, MIB)]) for offset in range(0, FILE_BYTES, MIB)])
 
 
 def build(folder, backup):
@@ -66,6 +69,6 @@ async def test_disks_are_not_combined_if_one_of_them_has_a_clone(tmp_path):
         with pytest.raises(TaskFailed):
             assert set(await content(vm, "/scsi0/quireclones-data/file")) == set(b"n")
         for disk in ("/scsi0", "/sata0", "/virtio0", "/virtio2"):
-            assert [row.get("warning") for row in await files.listing(vm, disk)] == ["incomplete"]
+            assert [row.get("warning") for row in await files.volumes(vm, disk)] == ["incomplete"]
     finally:
         await vm.stop()
