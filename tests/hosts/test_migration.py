@@ -1,6 +1,7 @@
 """Live migration under AppArmor, with the libvirt and QEMU of Debian 13."""
 
 from tests.hosts.lab import in_parallel
+from tests.hosts.lockstep import Lockstep
 from tests.hosts.node import Node
 
 VMID, DISK = 100, "/var/lib/libvirt/images/old web.raw"
@@ -37,7 +38,8 @@ def test_an_adopted_vm_migrates_live_and_its_raw_disk_stays_sparse(lab):
     alpha.api.post("/nodes/alpha/foreign-guests", uuid=found["uuid"], vmid=VMID)
 
     in_parallel(Node.set_clock, [alpha, beta])  # a busy host's clock falls behind
-    log = alpha.task(f"/qemu/{VMID}/migrate", target="beta", online=1)
+    with Lockstep([alpha, beta]):  # beta's first check of a CPU starts QEMU, while alpha's deadline runs
+        log = alpha.task(f"/qemu/{VMID}/migrate", target="beta", online=1)
 
     assert beta.api.get(f"/nodes/beta/qemu/{VMID}/status/current")["qmpstatus"] == "running"
     assert "(enforce)" in beta.shell("cat /proc/$(pidof qemu-system-x86_64)/attr/current")
