@@ -226,7 +226,7 @@ def osd(host):
 
 
 def member(host, name="sdb", link=DISK):
-    host.add(name, link, ID_FS_TYPE="zfs_member", ID_FS_UUID="1", ID_FS_LABEL="tank")
+    host.add(name, link, ID_FS_TYPE="zfs_member", ID_FS_UUID="1", ID_FS_UUID_SUB=name, ID_FS_LABEL="tank")
 
 
 @pytest.mark.parametrize(
@@ -247,6 +247,26 @@ def test_an_idle_disk_is_hidden_only_if_the_host_does_not_need_its_content(host,
     assert host.start("/dev/sdb").problems == {} and DISK in host.rules()
     assert reason in host.start("/dev/sdb", **need(host) or {}).problems["/dev/sdb"]
     assert DISK not in host.rules() and host.commands == ["udevadm control --reload"]
+
+
+@pytest.mark.parametrize(
+    ("signature", "own", "given", "is_hidden"),
+    [
+        ("ext4", [""], "", True),
+        ("LVM2_member", [""], "", True),
+        ("btrfs", ["a"], "a", True),
+        ("btrfs", ["a"], "b", False),
+        ("linux_raid_member", ["a", "b"], "a", True),
+        ("linux_raid_member", [""], "", False),  # metadata 0.90 has no UUID for each member
+        ("isw_raid_member", [""], "", False),
+    ],
+)
+def test_a_copy_of_a_host_disk_is_hidden_but_another_member_is_not(host, signature, own, given, is_hidden):
+    for name, each in zip(("sda", "sdc"), own, strict=False):
+        host.add(name, ID_FS_TYPE=signature, ID_FS_UUID="1", ID_FS_UUID_SUB=each)
+    host.mount(("sda", "/"))
+    host.add("sdb", DISK, ID_FS_TYPE=signature, ID_FS_UUID="1", ID_FS_UUID_SUB=given)
+    assert bool(host.start("/dev/sdb").problems) != is_hidden and (DISK in host.rules()) == is_hidden
 
 
 def test_a_guests_group_and_pool_may_have_the_names_of_the_hosts(host):

@@ -18,6 +18,7 @@ from tests.host_disks.block_devices import Host
 SEEDS, STEPS = int(os.environ.get("QUIRE_TEST_DISK_HISTORIES", "4")), 30
 NEEDED = ("root", "fstab", "crypttab", "unit", "pv", "group", "thin", "mirror", "zfs", "osd")
 FREE = ("free1", "free2", "free3", "free4")  # the host's, until a VM opens one
+CLONES = FREE[:2]  # they have the UUID of the root disk
 VMS, NAMES = (100, 101), [f"sd{letter}" for letter in "abcdefghijklmn"]
 FSTAB = "/dev/system/root / ext4\nUUID=fstab /srv ext4\nUUID=inside /var/mail ext4\n"
 POOLS = Pools(frozenset({("thin", "data")}), frozenset({"tank"}))
@@ -120,6 +121,8 @@ class Server:
         for disk in self.present():
             if disk.role in NEEDED:
                 mounts += self.render_content(disk, f"{disk.name}1")
+            elif disk.role in CLONES:
+                host.add(f"{disk.name}1", disk=disk.name, ID_FS_TYPE="ext4", ID_FS_UUID="root")
         host.mount(*mounts)
         for vm in VMS:
             host.run_vm(vm, *(each.name for each in self.running.get(vm, ())))

@@ -14,7 +14,7 @@ Kind = Literal["md", "bcache", "mapped", "multipath", "other"]
 class Block:
     """Links are relative to /dev. `volume` is its name in a pool or directory, and `group` its volume group.
 
-    `signature`, `uuid` and `label` describe the content of a visible device."""
+    `signature`, the UUIDs and `label` describe the content of a visible device."""
 
     name: str
     links: frozenset[str] = frozenset()
@@ -30,6 +30,7 @@ class Block:
     is_swap: bool = False
     signature: str = ""
     uuid: str = ""
+    member_uuid: str = ""  # within an array, a ZFS pool or a Btrfs file system, whose members share `uuid`
     label: str = ""
     sequence: str = ""  # the kernel's `diskseq`, which it does not reuse until the next boot
 

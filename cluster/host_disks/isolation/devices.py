@@ -101,6 +101,7 @@ class Devices:
             is_swap=name in swaps,
             signature=udev.get("ID_FS_TYPE", ""),
             uuid=udev.get("ID_FS_UUID", ""),
+            member_uuid=udev.get("ID_FS_UUID_SUB", ""),
             label=udev.get("ID_FS_LABEL", ""),
             sequence=text_of((directory.resolve().parent if is_partition else directory) / "diskseq"),
         )

@@ -98,6 +98,10 @@ class HostUse:
 
     def _memberships(self, block: Block) -> Iterator[str]:
         facts, device, group = self._facts, f"/dev/{block.name}", self._facts.groups.get(block.name)
+        # A disk may show its last partition's signature.
+        others = [each for each in self._of_host if block.uuid and each.uuid == block.uuid and each.name != block.disk]
+        if any(_is_copy(block, each) for each in others):
+            return
         if block.signature == PHYSICAL_VOLUME and facts.groups_error:
             yield facts.groups_error
         if facts.has_osds and (block.signature == "ceph_bluestore" or (group and group.has_osd)):
@@ -107,10 +111,8 @@ class HostUse:
         relatives = (facts.groups[each.name].uuid for each in self._of_host if each.name in facts.groups)
         if group and (group.name in self._idle_groups or group.uuid in relatives):
             yield Message("{device} belongs to the volume group {group}.", device=device, group=group.name)
-        # The members of an array, a ZFS pool or a Btrfs file system have its UUID.
-        for other in self._of_host if block.uuid else ():
-            if other.uuid == block.uuid and other.name != block.disk:  # a disk may show its last partition's signature
-                yield Message("{device} has the same UUID as {other}.", device=device, other=f"/dev/{other.name}")
+        for other in others:
+            yield Message("{device} has the same UUID as {other}.", device=device, other=f"/dev/{other.name}")
         if block.signature.endswith(_CONTAINERS) and (place := self._missing_mount()):
             yield Message("{device} may hold {place}, which /etc/fstab lists.", device=device, place=place)
 
@@ -120,6 +122,11 @@ class HostUse:
         present = {name for each in blocks for name in (*_names(each), *each.mount_points)}
         required = (each for each in self._facts.references if each.required_at not in ("", "/"))
         return next((each.required_at for each in required if present.isdisjoint((each.device, each.required_at))), "")
+
+
+def _is_copy(block: Block, other: Block) -> bool:
+    """For devices with the same UUID. Firmware RAID and old metadata do not tell their members apart."""
+    return block.member_uuid == other.member_uuid and bool(block.member_uuid or "raid_member" not in block.signature)
 
 
 def _names(block: Block) -> set[str]:
