@@ -19,7 +19,7 @@ def service_on(tmp_path, running=frozenset()):
     host = Host(tmp_path)
     for letter in "abcdefg":
         host.add(f"sd{letter}", f"disk/by-id/ata-{letter}")
-    return host, GuestDiskIsolation(guest_files(CONFIGS), list, lambda: running, host.isolation)
+    return host, GuestDiskIsolation(guest_files(CONFIGS), list, lambda: running, lambda: True, host.isolation)
 
 
 async def test_a_start_hides_only_the_disks_that_the_vm_opens(tmp_path):
@@ -32,6 +32,16 @@ async def test_a_shared_disk_of_a_vm_that_runs_elsewhere_is_hidden_if_its_path_i
     host, service = service_on(tmp_path, running={102})
     await service.before_start(100)
     assert host.triggered() == ["sda", "sde"]
+
+
+async def test_a_disk_is_not_released_before_the_store_is_synchronized(tmp_path):
+    host, service = service_on(tmp_path)
+    await service.before_start(100)
+    other_vm = guest_files({"alpha/qemu-server/103": "scsi0: /dev/sdb"})
+    await GuestDiskIsolation(other_vm, list, set, lambda: False, host.isolation).before_start(103)
+    assert "ata-a" in host.rules() and "ata-b" in host.rules()
+    await GuestDiskIsolation(other_vm, list, set, lambda: True, host.isolation).before_start(103)
+    assert "ata-a" not in host.rules()
 
 
 async def test_a_failure_is_an_alert_until_a_pass_succeeds(tmp_path):

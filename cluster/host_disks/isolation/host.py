@@ -31,12 +31,15 @@ LIST_GROUPS = ("pvs", "--readonly", "--reportformat=json", "--options=pv_name,vg
 
 @dataclass(frozen=True, slots=True)
 class Wanted:
-    """What the configs say. `remote` are the attachments of VMs that run on another node."""
+    """What the configs say. `remote` are the attachments of VMs that run on another node.
+
+    Without `is_current`, the store may be outdated or blank, so a missing attachment releases no disk."""
 
     attached: frozenset[Attachment] = frozenset()
     remote: frozenset[Attachment] = frozenset()
     container_paths: frozenset[str] = frozenset()
     pools: Pools = Pools()
+    is_current: bool = True
 
 
 @dataclass(frozen=True, slots=True)
@@ -113,7 +116,8 @@ class Isolation:
     def _decide(self, blocks: dict[str, Block], wanted: Wanted, known: Record, starting: int) -> Plan:
         devices, boot = self._devices, self._devices.boot()
         named = {each: devices.name_of(each[1]) for each in wanted.attached}
-        disks = plan.passed_disks(blocks, boot, known, wanted.attached, self._opened(named, wanted.remote, starting))
+        kept = wanted.attached | {(each.guest_id, each.path) for each in known.disks if not wanted.is_current}
+        disks = plan.passed_disks(blocks, boot, known, kept, self._opened(named, wanted.remote, starting))
         bases = plan.candidates(blocks, boot, disks)
         stack = above(blocks, bases)
         # Opening a guest's volume exclusively could make a container's mount or a deletion fail.

@@ -42,10 +42,12 @@ class GuestDiskIsolation(NodeService):
         files: GuestFiles,
         storages: Callable[[], Sequence[Storage]],
         running: Callable[[], Set[int]],
+        has_quorum: Callable[[], bool],
         host: Isolation | None,
     ) -> None:
         """`running` returns the guests that run on any node."""
         self._files, self._storages, self._running, self._host = files, storages, running, host
+        self._has_quorum = has_quorum
         self._paths = files.cached(self._read_paths)
         self._committed, self._rules_applied = asyncio.Event(), asyncio.Event()
         self._lock = asyncio.Lock()
@@ -123,7 +125,7 @@ class GuestDiskIsolation(NodeService):
             frozenset((each.get("vgname", ""), each.get("thinpool", "")) for kind, each in own if kind == "lvmthin"),
             frozenset(each.get("pool", "").partition("/")[0] for kind, each in own if kind == "zfspool"),
         )
-        return Wanted(attached, remote, frozenset(path for _, path in paths - attached), pools)
+        return Wanted(attached, remote, frozenset(path for _, path in paths - attached), pools, self._has_quorum())
 
     async def _follow_rules(self) -> None:
         """A rebuild takes a minute and waits for apt, so no pass waits for it."""

@@ -127,7 +127,9 @@ class GuestServices(CoreServices):
         store.phase_changed.connect(self.guests.strays.changed.set)
         self.board.member_joined.connect(self.guests.watcher.tell)
         isolation = of_this_host(options.name, options.state_dir, options.pid_dir) if is_real else None
-        self.guest_disks = GuestDiskIsolation(self.guests.files, self.storages.all, self._running_anywhere, isolation)
+        self.guest_disks = GuestDiskIsolation(
+            self.guests.files, self.storages.all, self._running_anywhere, self.quorum.is_present, isolation
+        )
         store.committed.connect(lambda _changes, _whole: self.guest_disks.committed())
         self.guest_starting.connect(self.guest_disks.before_start)
         self.storage_cleanup = StorageCleanup(
