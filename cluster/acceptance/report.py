@@ -13,7 +13,18 @@ from cluster.storage.definition import Storage
 
 HIDDEN = "[hidden]"
 LABELS: dict[CheckStatus, str] = {"ok": "OK", "skipped": "SKIPPED", "warning": "WARNING", "error": "FAILED"}
-_PRIVATE_SETTINGS = ("server", "portal", "target", "monhost", "export", "share", "username", "domain", "fsid")
+_PRIVATE_SETTINGS = (
+    "server",
+    "portal",
+    "target",
+    "monhost",
+    "export",
+    "share",
+    "username",
+    "domain",
+    "fsid",
+    "restic-repository",
+)
 _FILE_ENDINGS = "cfg|conf|disks|json|log|partial|py|qcow2|raw|service|so|sock|socket|vmdk"
 _PRIVATE = re.compile(
     "|".join(
@@ -22,8 +33,9 @@ _PRIVATE = re.compile(
             r"(?:password|passwd|secret|token|key)=[^\s,'\"]+",
             r"[\w.+-]+@[\w.-]*\w",  # users and email addresses
             r"(?:[0-9a-f]{2}:){5,}[0-9a-f]{2}",  # MAC addresses and fingerprints
+            r"(?:enx|wlx)[0-9a-f]{12}",  # NICs that are named after their MAC addresses
             r"(?<![0-9])(?:[0-9]{1,3}\.){3}[0-9]{1,3}",
-            rf"(?<![\w.-])(?:[a-z0-9-]+\.)+(?!(?:{_FILE_ENDINGS})\b)[a-z]{{2,}}(?![\w-]|\.\w)",  # host names
+            rf"(?<![\w.-])(?:[\w-]+\.)+(?!(?:{_FILE_ENDINGS})\b)[a-z]{{2,}}[0-9]*(?![\w-]|\.\w)",  # host names
         )
     ),
     re.IGNORECASE,

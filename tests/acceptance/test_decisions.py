@@ -87,6 +87,10 @@ def test_a_bridge_is_compared_with_its_settings(ports, linked, problem):
         "password=hunter2",
         "filer7",
         "/volume1/customers",
+        "ntp.dc1",
+        "nas_1.corp.example.com",
+        "enx525400000001",
+        "sftp:backuphost:/srv/acme",
     ],
 )
 @pytest.mark.parametrize(
@@ -94,6 +98,7 @@ def test_a_bridge_is_compared_with_its_settings(ports, linked, problem):
 )
 def test_the_report_hides_addresses_and_secrets(private, text):
     defined = storages(b"nfs: nas\n\tserver filer7\n\texport /volume1/customers\n\tpath /mnt/pve/nas\n")
+    defined = [*defined, *storages(b"dir: far\n\tpath /far\n\trestic-repository sftp:backuphost:/srv/acme\n")]
     result = {"check": "storage", "node": "beta", "subject": "nas", "status": "error", "seconds": 0}
     run = {"status": "failed", "starttime": 0, "node": "alpha", "seconds": 1, "hosts": {}}
     written = report.render(run | {"results": [result | {"message": text.format(private), "advice": ""}]}, [], defined)
