@@ -29,7 +29,8 @@ def without_own_filter(local: str) -> str:
 
 
 def _sets(text: str, key: str) -> bool:
-    return bool(re.search(rf"(?m)^[^#\n]*\b{key}\s*=", text))
+    bare = re.sub(r'"(?:[^"\\]|\\.)*"|#.*', "", text)  # without strings and comments
+    return bool(re.search(rf"\b{key}\s*=", bare))
 
 
 def hides(settings: str, names: Sequence[str]) -> bool:

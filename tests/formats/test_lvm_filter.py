@@ -19,3 +19,8 @@ def test_the_filter_is_added_once_and_removed_without_a_trace():
     for local in ("", "local {\n\t# filter = x\n}\n"):
         added = with_own_filter(local, "")
         assert added != local and with_own_filter(added, "") == added and without_own_filter(added) == local
+
+
+def test_a_hash_in_a_pattern_starts_no_comment():
+    local = 'devices { filter = [ "r#loop#" ] global_filter = [ "r#zd#" ] }\n'
+    assert with_own_filter(local, "") == local
