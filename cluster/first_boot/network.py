@@ -51,7 +51,7 @@ def change_to(host: Layout, wanted: Sequence[Interface]) -> Change:
 def renamed(interfaces: Sequence[Interface], nic_names: Mapping[str, str]) -> tuple[Interface, ...]:
     """A VLAN that is named after its NIC follows it, unless that name would be too long for the kernel."""
     names = dict(nic_names)
-    for vlan in interfaces:
+    for vlan in sorted(interfaces, key=lambda each: len(each.name)):  # a parent before the VLAN that is stacked on it
         if vlan.vlan_parent in names and vlan.name == f"{vlan.vlan_parent}.{vlan.vlan_id}":
             taken = {*names.values(), *(each.name for each in interfaces)}
             spare = (f"vlan{vlan.vlan_id}" + (f"_{number}" if number else "") for number in range(len(taken) + 1))

@@ -88,6 +88,11 @@ def test_vlans_follow_the_given_nic(given):
     assert found == {("ens1", 10, NEW), ("ens1", 50, static("10.1.0.14/24"))}
 
 
+def test_stacked_vlans_follow_the_given_nic():
+    after = after_first_boot(drafted(vlan("eno1.10", 20, ipv4=OLD), vlan("eno1", 10), nic="eno2"))
+    assert {name: each.vlan_parent for name, each in after.items()} == {"eno2.10.20": "eno2.10", "eno2.10": "eno2"}
+
+
 @pytest.mark.parametrize("link", ["10.1.0.14", "10.1.0.14,interface=vmbr0.50"])
 def test_a_link_shares_the_bond(link):
     draft = drafted(*TRUNK, vlan("vmbr0", 50, ipv4=static("10.1.0.11/24")), nic="ens1", links={1: link})
