@@ -93,7 +93,7 @@ def drop_unreplicated(
         copies = [values[key] for key in snapshots.COPY_KEYS.values() if key in values]
         needed = [*local(values, snapshots.kept_volumes(config, values)), *filter(is_local, copies)]
         is_held = name in known and all(held.get(each, {}).get(name) == known[name] for each in inside)
-        if not (inside and is_held and all(each in present for each in needed)):
+        if not (disks and is_held and all(each in present for each in needed)):
             lost.append(name)
             if others := [each for _, each in disks if each not in inside]:  # the only copy, so it is not deleted
                 remnants.append(

@@ -7,6 +7,7 @@ import msgspec
 import pytest
 
 from cluster.errors import Conflict, TaskFailed
+from cluster.guests.config import parse
 from cluster.guests.keys import Kind
 from cluster.node.migration.sending import Sending
 from cluster.node.replication import messages
@@ -14,6 +15,7 @@ from cluster.node.replication.receiver import Receiver
 from cluster.node.replication.replicas import of_snapshots
 from cluster.replica.operations import Remove
 from cluster.replication import moves, records
+from cluster.replication.snapshots import drop_unreplicated
 from tests.node.migration.hall import ROOT
 from tests.node.replication import zfs_stories
 from tests.node.replication.zfs_guest import ZfsGuest
@@ -246,3 +248,10 @@ async def test_random_sequences_keep_every_synced_snapshot(guest, caplog, seed):
         print(await guest.random_step(chance))
         for name in before - guest.foreign():
             assert name in caplog.text + str(guest.log), "a foreign snapshot was deleted silently"
+
+
+def test_a_snapshot_on_shared_disks_survives_a_failover():
+    text = b"parent: old\nscsi0: nas:100/vm-100-disk-0.qcow2\nscsi1: tank:vm-100-disk-0\n\n[old]\n"
+    config = parse(text + b"scsi0: nas:100/vm-100-disk-0.qcow2\nsnaptime: 1\n", Kind.MACHINE)
+    losses = drop_unreplicated(config, {"nas"}, {"tank:vm-100-disk-0": {}}, {"tank:vm-100-disk-0"})
+    assert losses == [] and [*config.snapshots] == ["old"]
