@@ -18,12 +18,11 @@ import time
 from collections.abc import Mapping
 from typing import NoReturn
 
+from cluster.control.link_watch import LinkWatch
 from cluster.control.relay import ACCEPTED, BURST_S, REPORT_S, Gate, Job, connect, read_job, reason_of, report
 
-SILENT_S = 5.0
 BLOCK_BYTES, RECORD_BYTES = 256 << 10, 16 << 10
 OPENED = b">"
-_SEGMENTS_IN = slice(140, 144)  # of struct tcp_info
 _WOULD_BLOCK = (ssl.SSLWantReadError, ssl.SSLWantWriteError, BlockingIOError)
 
 
@@ -53,10 +52,8 @@ class _Stream:
         self._outgoing = self._incoming = memoryview(b"")
         self._awaits_opening = is_target
         self._has_ended = self._is_draining = self.is_closed = False
-        self._segments, self._heard_s = b"", time.monotonic()
+        self._link = LinkWatch(remote, peer_probes=True)
         remote.setblocking(False)
-        for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 60)):
-            remote.setsockopt(socket.IPPROTO_TCP, option, value)
 
     def attach(self, local: socket.socket) -> None:
         if self.is_closed:
@@ -99,12 +96,8 @@ class _Stream:
             self._send()
 
     def check_link(self) -> None:
-        """Raises TimeoutError. Keepalives count, so a peer that only stops reading, such as for a slow disk, is alive.
-        TCP_USER_TIMEOUT would end that connection too."""
-        segments = self._remote.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _SEGMENTS_IN.stop)[_SEGMENTS_IN]
-        if segments != self._segments:
-            self._segments, self._heard_s = segments, time.monotonic()
-        elif time.monotonic() - self._heard_s > SILENT_S and not (self._is_draining or self._has_ended):
+        """Raises TimeoutError."""
+        if self._link.is_silent() and not (self._is_draining or self._has_ended):
             raise TimeoutError
 
     def reset(self) -> None:

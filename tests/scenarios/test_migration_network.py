@@ -22,6 +22,7 @@ from demo.visitor import Refused, eventually
 from lab import libvirt
 from lab.kernel import ip, nft
 from tests.scenarios.conftest import hosts_with_libvirt
+from tests.scenarios.migrations import filtered
 from tests.scenarios.replicas import ended, kept, log
 
 pytestmark = [pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(400)]
@@ -110,6 +111,25 @@ def test_a_live_migration_uses_the_network_directly_and_through_the_tunnel(hosts
     with closed(hosts, "60000-60050"), only_on(hosts, "link1", 2):
         assert TUNNEL in task_log(Machine(hosts["beta"], vm.vmid), "migrate", target="alpha", online=1)
     assert libvirt.memory_digest(libvirt.machines(lab, "alpha")[vm.vmid], RAM_MIB, PAYLOAD_MIB) == memory
+    assert vm.check()[1] == 0 and digest(raw_disk(hosts, "alpha", vm.vmid)) == disk
+    vm.do("status/stop")
+
+
+def test_a_silent_network_ends_a_live_migration_through_the_tunnel_with_its_cause(hosts):
+    vm, disk = with_data(hosts)
+    vm.do("status/start")
+
+    def has_data():
+        copies = lab_of(hosts).path("beta", f"{LOCAL}/images/{vm.vmid}").glob("*.raw")
+        return any(each.stat().st_blocks * 512 >= MIB for each in copies)
+
+    with closed(hosts, "60000-60050"):
+        upid = vm.node.post(f"{vm.path}/migrate", target="beta", online=1, bwlimit=1024)
+        eventually("the disks are being mirrored", has_data, 120, pause_s=0.2)
+        with filtered(hosts, "beta", 'iifname "link1" drop'):
+            outcome = vm.node.task_end(upid, 120)
+    assert "The transfer to beta at 10.77.1.2 was interrupted: Connection timed out." in outcome
+    assert outcome.endswith("still runs on alpha.") and TUNNEL in " ".join(vm.node.task_log(upid))
     assert vm.check()[1] == 0 and digest(raw_disk(hosts, "alpha", vm.vmid)) == disk
     vm.do("status/stop")
 

@@ -123,7 +123,8 @@ class LiveStreams:
             line = self._mirror.guard(line) if self._mirror else line
         ticket = self._tunnel.offer(line, counted=channel != "control")
         self._tunneled[ticket] = channel
-        async with contextlib.nullcontext() if channel == "control" else self._outbound.tunneled(ticket) as pickup:
+        tunneled = contextlib.nullcontext() if channel == "control" else self._outbound.tunneled(ticket, live=True)
+        async with tunneled as pickup:
             await self._call(Connect(self._guest_id, self._task.upid, ticket, channel, pickup))
         # The target has closed its end. The tunnel reports that too, unless its own connection is the broken one.
         await asyncio.sleep(GRACE_S)

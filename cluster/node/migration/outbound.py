@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import asyncio
 import contextlib
+import math
 import socket
 from collections.abc import AsyncIterator, Callable
 from dataclasses import dataclass
@@ -14,7 +15,8 @@ from dataclasses import dataclass
 from msgspec.structs import replace
 
 from cluster.control.line import BULK_BYTES, Line, StreamLine, join
-from cluster.control.relay import PORTS, Job
+from cluster.control.link_watch import LinkWatch
+from cluster.control.relay import PORTS, Job, reason_of
 from cluster.formats.transport import Transport
 from cluster.guests.routes import Route
 from cluster.node.migration import relays
@@ -22,6 +24,7 @@ from cluster.node.migration.messages import Pickup
 from cluster.node.migration.transfers import Transfers
 from cluster.node.migration.tunnel import Tunnel
 from cluster.node.migration.tunnel_ports import Expected
+from cluster.node.polling import poll
 
 
 @dataclass(frozen=True, slots=True)
@@ -58,8 +61,8 @@ class Outbound:
             self._log(f"Bandwidth limit: {self.tunnel.limit / 1024:.0f} KiB/s.")
 
     @contextlib.asynccontextmanager
-    async def tunneled(self, ticket: str) -> AsyncIterator[Pickup | None]:
-        """Lets the target pull a stream of the tunnel along the route."""
+    async def tunneled(self, ticket: str, *, live: bool = False) -> AsyncIterator[Pickup | None]:
+        """Lets the target pull a stream of the tunnel along the route. If it is `live`, a silent link fails it."""
         route, transfers = self._route, self.transfers
         if route is None:
             yield None
@@ -69,15 +72,23 @@ class Outbound:
             yield pickup
             return
 
-        def deliver(connection: Line) -> bool:
+        def deliver(connection: Line, plain: socket.socket) -> bool:
             if (line := transfers.offers.pop(ticket, None)) is not None:
                 self.tunnel.start(join(line, connection))
+                if live:
+                    self.tunnel.start(self._watch_link(LinkWatch(plain, peer_probes=False), route))
             return line is not None
 
         context = (await transfers.certificates.credentials(pickup.authority)).server_context()
         expected = Expected(self.target, route.target, ticket, pickup.authority, context, deliver)
         async with transfers.ports.expecting(route.source, expected):
             yield replace(pickup, tunnel_port=transfers.ports.port)
+
+    async def _watch_link(self, link: LinkWatch, route: Route) -> None:
+        """Until the stream's socket is closed, or the tunnel."""
+        with contextlib.suppress(OSError):
+            await poll(link.is_silent, math.inf)
+            raise relays.interrupted(self.target, route.target, reason_of(TimeoutError()))
 
     @contextlib.asynccontextmanager
     async def stream(self) -> AsyncIterator[Stream]:

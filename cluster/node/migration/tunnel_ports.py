@@ -37,7 +37,7 @@ class Expected:
     ticket: str
     authority: str
     context: ssl.SSLContext
-    deliver: Callable[[Line], bool]
+    deliver: Callable[[Line, socket.socket], bool]
 
 
 class TunnelPorts:
@@ -140,7 +140,7 @@ class _Listener:
                 for each in self.expected:
                     if names == [each.node] and hmac.compare_digest(ticket, each.ticket.encode()):
                         writer = asyncio.StreamWriter(transport, protocol, reader, self._loop)
-                        if each.deliver(StreamLine(reader, writer, BULK_BYTES)):
+                        if each.deliver(StreamLine(reader, writer, BULK_BYTES), plain):
                             on_failure.pop_all()
                             writer.write(ACCEPTED)
                             return

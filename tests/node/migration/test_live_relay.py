@@ -11,7 +11,7 @@ from types import SimpleNamespace
 import pytest
 from msgspec.structs import replace
 
-from cluster.control import live_relay
+from cluster.control import link_watch
 from cluster.control.relay import Job
 from cluster.deadline import time_limit
 from cluster.node.certificates import migration_authority
@@ -75,6 +75,6 @@ async def test_a_target_that_stops_reading_is_not_taken_for_a_dead_link():
         near, far = await pair.open(1)
         near.writer.write(DATA * 16)
         with pytest.raises(TimeoutError):
-            async with time_limit(3 * live_relay.SILENT_S):
+            async with time_limit(3 * link_watch.SILENT_S):
                 await near.writer.drain()
         assert await far.reader.readexactly(16 * len(DATA)) == DATA * 16
