@@ -59,8 +59,13 @@ def copy(content, device):
 
 def devices(node):
     """By kernel name: the partitions, and the devices that are stacked on it."""
-    rows = json.loads(node.run("lsblk", "--json", "--list", "--output", "KNAME,PKNAME"))["blockdevices"]
-    return {row["kname"]: [each["kname"] for each in rows if each["pkname"] == row["kname"]] for row in rows}
+    # As a list, lsblk shows only one parent of a device.
+    rows, found = json.loads(node.run("lsblk", "--json", "--tree", "--output", "KNAME"))["blockdevices"], {}
+    while rows:
+        children = (row := rows.pop()).get("children", [])
+        found[row["kname"]] = [each["kname"] for each in children]
+        rows += children
+    return found
 
 
 def names(node, paths):
