@@ -260,7 +260,8 @@ def test_the_host_boots_from_its_own_disk_with_debians_initramfs(node, scanners)
     node.wait_for_api()
     for each in ("thin", "tank"):
         storages.await_active(node, each)
-    assert node.shell("findmnt -no SOURCE /; findmnt -no TARGET /srv/own").split() == ["/dev/vda", "/srv/own"]
+    mounts = node.shell("realpath $(findmnt -no SOURCE /); findmnt -no TARGET /srv/own")
+    assert mounts.split() == ["/dev/vda", "/srv/own"]
     assert interpreted(node, PASSED + THIN + ZVOLS) == []
     # VM 100 has a kernel name that now leads to another disk.
     assert hidden(node).isdisjoint(names(node, [f"/dev/disk/by-id/virtio-{each}" for each in HOST_DISKS]))
