@@ -9,6 +9,7 @@ import pytest
 
 from lab.debian_hosts import switch
 from tests.hosts.lab import Lab
+from tests.leaks import KEPT
 
 TIMEOUT_S = 3 * 3600  # the first test also builds the images
 JOURNAL_LINES, HOLD_S = 80, 3600
@@ -35,7 +36,9 @@ def lab(release, tmp_path):
 @pytest.fixture(scope="module")
 def shared_lab(tmp_path_factory):
     """Debian 13 hosts for all tests of a module."""
-    with open_lab(13, tmp_path_factory.mktemp("hosts")) as lab:
+    with pytest.MonkeyPatch.context() as patch, open_lab(13, tmp_path_factory.mktemp("hosts")) as lab:
+        for name, value in KEPT.items():  # a host that one test powers on is no leak
+            patch.setenv(name, value)
         yield lab
 
 
