@@ -43,10 +43,8 @@ def test_names_survive_an_added_and_a_replaced_card_after_an_upgrade(lab):
 
     node.write("/etc/systemd/network/98-quire-ens17.link", PIN_OF_0_4_0.format(SECOND))
     node.run("systemctl", "restart", "quire-node")
-    wait_for(
-        "the daemon has rebuilt the initramfs",
-        lambda: "Rebuilt the initramfs" in node.shell("journalctl -b -u quire-node"),
-    )
+    newer = f"find {IMAGE} -newer /etc/systemd/network/98-quire.link"
+    wait_for("the daemon has rebuilt the initramfs", lambda: node.shell(newer, check=False))
 
     assert boot(node, {16: ADDED, 17: FIRST, 18: SECOND, 20: REPLACEMENT}) == {
         FIRST: "ens16",
