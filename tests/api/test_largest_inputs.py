@@ -30,6 +30,7 @@ LACKING = {
     "an operation in progress": "/trials|confirm$|/network-rollouts/|DELETE .*/(maintenance|bridges/)",
     "an earlier event": "/sessions/|/decisions/|/conflicts/|GET .*/vzdump/drill|/missing-disks/",
     "programs": "/firewall/try|/apt/versions|/syslog|/journal|node}/(termproxy|dns)|/fence-devices/.*/status",
+    "a hook script": "POST /cluster/acceptance-test",
     "real storage": "/scan/|/disks/|/repository$",
     "Ceph on other nodes": "/ceph/(deploy|add-|replace-|retire-|operation|mon/)|/out$",
     "a Ceph daemon that is not needed": "DELETE .*/ceph/(mgr|osd)/|/ceph/purge",

@@ -255,3 +255,15 @@ def test_a_size_that_a_hook_script_logs_changes_no_verdict(tmp_path: Path, is_vm
     assert not damage_of(backup, thorough=False)
     os.truncate(file, 1 << 20)
     assert "its size differs" in damage_of(backup, thorough=False)
+
+
+def test_the_logs_of_failed_backups_are_deleted_only_on_request(tmp_path: Path) -> None:
+    archives = DirectoryArchives(Storage("nas", "dir", str(tmp_path), ("backup",), (), False, False, {}), id)
+    folder = Path(archives.prepare(100))
+    logs = {folder / f"vzdump-qemu-{guest}-2026_01_03-21_00_00.log": guest for guest in (100, 1001, 2100)}
+    for log in logs:
+        log.touch()
+    archives.tidy(100)
+    assert set(folder.iterdir()) == logs.keys()
+    archives.tidy(100, logs=True)
+    assert {logs[each] for each in folder.iterdir()} == {1001, 2100}

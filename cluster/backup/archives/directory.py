@@ -91,9 +91,12 @@ class DirectoryArchives:
                 if backup.stat().st_mtime < time.time() - EMPTY_S and not os.path.exists(f"{backup}.protected"):
                     backup.rmdir()
 
-    def tidy(self, guest: int) -> None:
+    def tidy(self, guest: int, logs: bool = False) -> None:
+        """A failed backup leaves its log, which is no volume. With `logs`, the guest's logs are deleted too."""
         for left in self._folder.glob(f".vzdump-*-{guest}-*.partial"):
             _remove(left)
+        for log in self._folder.glob(f"vzdump-*-{guest}-*.log") if logs else ():
+            _remove(log)
 
     def write_machine(
         self, name: str, texts: dict[str, str], disks: Rows, compress: str, limit_kib_s: int, workers: int = 0

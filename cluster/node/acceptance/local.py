@@ -31,8 +31,6 @@ from cluster.node.host.facts import read_facts
 from cluster.node.polling import poll
 from cluster.node.tasks.details import because
 from cluster.node.tasks.task_runner import TaskRunner
-from cluster.process import aio
-from cluster.storage.names import folder_of
 from cluster.version import VERSION
 
 TASK_S, ROLLBACK_S, UNLOCK_S = 300.0, 60.0, 60.0
@@ -177,10 +175,7 @@ class LocalSteps:
             for volume in await self._backups(vmid, storage):
                 await self._finish(VolumeRemove(ROOT, storage, volume.partition(":")[2]))
             with self.backups.archives.open(storage) as archive:
-                await archive.do("tidy", guest=vmid)
-            # A failed backup leaves only its log, which is no volume.
-            logs = (folder_of(archive.storage, "backup"), "-maxdepth", "1", "-name", f"vzdump-qemu-{vmid}-*.log")
-            await aio.run("find", *logs, "-delete", timeout_s=ROLLBACK_S)
+                await archive.do("tidy", guest=vmid, logs=True)
 
 
 def _description(qemu: str) -> str:
