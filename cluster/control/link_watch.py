@@ -11,23 +11,27 @@ import struct
 import time
 
 SILENT_S = 5.0
-_TCP_INFO = struct.Struct("=3xB20xI112xI")  # tcpi_probes, tcpi_unacked and tcpi_segs_in
+_TCP_INFO = struct.Struct("=3xB20xI92xQ12xI84xI")  # tcpi_probes, _unacked, _bytes_acked, _segs_in and _snd_wnd
 
 
 class LinkWatch:
-    """With `peer_probes`, the other end sends a keepalive every second too. Otherwise it may say nothing for minutes
-    while its window is closed, so silence counts only while this end waits for an acknowledgement."""
+    """With `peer_probes`, the other end watches too, and sends a keepalive every second.
+
+    Otherwise silence counts only while this end waits for an acknowledgement, because the peer may send nothing for
+    minutes while its window is closed. While it is open, only acknowledgements count: the link may work one way.
+    """
 
     def __init__(self, connection: socket.socket, *, peer_probes: bool) -> None:
         self._connection, self._peer_probes = connection, peer_probes
-        self._segments, self._heard_s = 0, time.monotonic()
+        self._progress, self._heard_s = 0, time.monotonic()
         for option, value in ((socket.TCP_KEEPIDLE, 1), (socket.TCP_KEEPINTVL, 1), (socket.TCP_KEEPCNT, 60)):
             connection.setsockopt(socket.IPPROTO_TCP, option, value)
 
     def is_silent(self) -> bool:
         """Call it several times a second. Raises OSError once the socket is closed."""
         info = self._connection.getsockopt(socket.IPPROTO_TCP, socket.TCP_INFO, _TCP_INFO.size)
-        probes, unacknowledged, segments = _TCP_INFO.unpack(info)
-        if segments != self._segments or not (self._peer_probes or probes or unacknowledged):
-            self._segments, self._heard_s = segments, time.monotonic()
+        probes, unacknowledged, acknowledged_bytes, segments, window = _TCP_INFO.unpack(info)
+        progress = segments if self._peer_probes or not window else acknowledged_bytes
+        if progress != self._progress or not (self._peer_probes or probes or unacknowledged):
+            self._progress, self._heard_s = progress, time.monotonic()
         return time.monotonic() - self._heard_s > SILENT_S
