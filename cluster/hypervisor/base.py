@@ -13,7 +13,7 @@ from pathlib import Path
 from typing import Any, Protocol
 
 from cluster.control.line import Line
-from cluster.errors import TaskFailed
+from cluster.errors import Busy, NotFound, TaskFailed, Unavailable
 from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.backups import MachineBackups
 from cluster.hypervisor.cpus import Cpus
@@ -184,6 +184,19 @@ class Hypervisor(Protocol):
 async def has_disks_open(hypervisor: Hypervisor, guest_id: int) -> bool:
     """If so, image operations must go through QEMU instead of the storage."""
     return hypervisor.opens_disks and guest_id in await hypervisor.running()
+
+
+async def has_stopped(hypervisor: Hypervisor, guest_id: int) -> bool:
+    """For use after a failed call: libvirt lists a VM for a moment after QEMU has closed its monitor."""
+    if guest_id not in await hypervisor.running():
+        return True
+    try:
+        await hypervisor.monitor(guest_id, "query-status")
+    except (Busy, Unavailable):
+        return False
+    except (NotFound, TaskFailed):
+        return True
+    return False
 
 
 async def nodes_of(hypervisor: Hypervisor, guest_id: int) -> dict[str, str]:

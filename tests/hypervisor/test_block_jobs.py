@@ -10,8 +10,8 @@ from pathlib import Path
 
 import pytest
 
-from cluster.errors import TaskFailed
-from cluster.hypervisor.base import Run
+from cluster.errors import QuireError, TaskFailed
+from cluster.hypervisor.base import Run, has_stopped
 from cluster.hypervisor.libvirt import LibvirtHypervisor
 from tests.hypervisor.own_libvirt import libvirtd, run_beside
 
@@ -150,3 +150,12 @@ async def test_a_vm_with_an_io_thread_survives_its_backup(host, daemon, disks):
         export = f"nbd+unix:///scsi0?socket={(await beginning)['scsi0'].socket}"
         run_beside(daemon[1], "qemu-img", "compare", export, str(disks / "z"))
     assert await host.running() == {100: Run.RUNNING}
+
+
+async def test_a_vm_has_stopped_as_soon_as_a_query_fails_because_qemu_exits(host):
+    assert not await has_stopped(host, 100)
+    with pytest.raises(QuireError):
+        await host.monitor(100, "quit")
+        for _ in range(10_000):
+            await host.monitor(100, "query-block")
+    assert await has_stopped(host, 100)

@@ -17,7 +17,7 @@ from cluster.guests.keys import Kind
 from cluster.guests.properties import parse_properties
 from cluster.guests.volume_ids import on_pool
 from cluster.hypervisor.backups import Export
-from cluster.hypervisor.base import Run
+from cluster.hypervisor.base import Run, has_stopped
 from cluster.message import Message
 from cluster.node.backup.archives import Archive
 from cluster.node.backup.hook_script import HookScript
@@ -65,7 +65,7 @@ class GuestBackup:
             written = await self._write_disks(disks, await self._snapshot(paths))
             is_kept = True
         except QuireError:
-            if self.guest_id not in await self.guests.hypervisor.running():
+            if await has_stopped(self.guests.hypervisor, self.guest_id):
                 raise TaskFailed(Message("The VM stopped during the backup.")) from None
             raise
         finally:

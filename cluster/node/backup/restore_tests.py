@@ -28,6 +28,7 @@ from cluster.guests.keys import Kind, is_mount
 from cluster.guests.machine import Machine, Node, describe
 from cluster.guests.restrictions import Origin
 from cluster.guests.source import Source
+from cluster.hypervisor.base import has_stopped
 from cluster.message import Message
 from cluster.node.backup.archives import Archives
 from cluster.node.backup.records import Records
@@ -153,7 +154,7 @@ class RestoreTests:
                 try:
                     screen = await hypervisor.backups.screen(TEST_ID)
                 except QuireError:
-                    if TEST_ID in await hypervisor.running():
+                    if not await has_stopped(hypervisor, TEST_ID):
                         raise
                     raise TaskFailed(
                         Message("The VM stopped unexpectedly. Check that it has a bootable disk.")

@@ -16,7 +16,7 @@ from cluster.deadline import time_limit
 from cluster.errors import Changed, NotFound, QuireError, TaskFailed, Unavailable
 from cluster.guests.keys import Kind
 from cluster.hypervisor.backups import Export
-from cluster.hypervisor.base import Hypervisor, Run, has_disks_open
+from cluster.hypervisor.base import Hypervisor, Run, has_disks_open, has_stopped
 from cluster.hypervisor.containers.base import ContainerHost
 from cluster.message import Message
 from cluster.node.containers.volumes import images_of
@@ -73,7 +73,7 @@ class Snapshots:
                     exports = await shielded(backups.begin(guest_id, paths, buffer, generation, [base], OWNER))
                 yield exports, buffer
         except QuireError:
-            if guest_id not in await self._hypervisor.running():
+            if await has_stopped(self._hypervisor, guest_id):
                 raise Changed("The VM stopped during the run.") from None
             raise
 
