@@ -91,7 +91,7 @@ class Exchange(WebRequest):
                 return self.basic_error(400, b"Bad Request", f"{name.decode()} is given more than once.")
         if not is_host(self.requestHeaders.getRawHeaders(b"Host", []), self.clientproto):
             return self.basic_error(400, b"Bad Request", "The host's name is none.")
-        # daphne would let this header move the application to another root.
+        # With proxy headers enabled, daphne lets this header move the application to another root.
         self.requestHeaders.removeHeader(b"Daphne-Root-Path")
         if self.upload is not None:
             self._asking = asyncio.ensure_future(self._process_file())

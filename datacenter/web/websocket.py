@@ -83,14 +83,8 @@ class LiveSocket(WebSocketProtocol):
         finally:
             self.maxMessagePayloadSize = limit
 
-    def handle_reply(self, message: dict[str, Any]) -> None:
-        if message["type"] == "websocket.close" and self.state == self.STATE_OPEN:
-            self.say_close(message.get("code") or 1000, message.get("reason") or "")
-        else:
-            super().handle_reply(message)
-
-    def serverClose(self, code: int | None = None) -> None:
-        self.say_close(1000 if code is None else code)
+    def serverClose(self, code: int | None = None, reason: str | None = None) -> None:
+        self.say_close(code or 1000, reason or "")
 
     def say_close(self, code: int, reason: str = "") -> None:
         """As `sendClose`, which lets servers give none of the codes made for servers."""
