@@ -9,7 +9,7 @@ from xml.etree import ElementTree as ET
 from cluster.errors import InvalidInput
 from cluster.guests.disks import Controller, Disk
 from cluster.guests.elements import add, add_address, override
-from cluster.guests.source import Source
+from cluster.guests.source import RbdImage, Source
 
 _SCSI = {"lsi": "lsilogic", "lsi53c810": "lsilogic", "virtio-scsi-pci": "virtio-scsi", "pvscsi": "vmpvscsi",
          "megasas": "lsisas1078"}  # fmt: skip
@@ -60,10 +60,27 @@ def add_source(disk: ET.Element, source: Source) -> None:
         add(disk, "source", **{"dev" if source.is_block else "file": source.path})
         return
     element = add(disk, "source", protocol="rbd", name=f"{image.pool}/{image.image}")
-    for host, port in image.monitors:
-        add(element, "host", name=host, **({"port": str(port)} if port else {}))
+    element.extend(_monitors(image))
     if image.secret:
         add(add(element, "auth", username=image.user), "secret", type="ceph", uuid=image.secret)
+
+
+def update_monitors(domain: ET.Element, images: Iterable[RbdImage]) -> bool:
+    """A VM's definition has the monitors of its first start. Returns whether any differ from those of `images`.
+
+    The secret tells apart the images of two clusters that have the same name."""
+    current = {(f"{each.pool}/{each.image}", each.secret): each for each in images}
+    has_changed = False
+    for source in domain.iterfind("devices/disk/source[@protocol='rbd']"):
+        secret = source.find("auth/secret")
+        image = current.get((source.get("name", ""), "" if secret is None else secret.get("uuid", "")))
+        if image and [each.attrib for each in source.findall("host")] != [each.attrib for each in _monitors(image)]:
+            source[:], has_changed = [*_monitors(image), *(each for each in source if each.tag != "host")], True
+    return has_changed
+
+
+def _monitors(image: RbdImage) -> list[ET.Element]:
+    return [ET.Element("host", {"name": host} | ({"port": str(port)} if port else {})) for host, port in image.monitors]
 
 
 def _set_error_policy(driver: ET.Element, disk: Disk) -> None:

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
 from dataclasses import dataclass, field
 
 
@@ -32,3 +33,7 @@ class Source:
     @property
     def is_file(self) -> bool:
         return not self.is_block and self.rbd is None
+
+
+def rbd_images(sources: Iterable[Source]) -> list[RbdImage]:
+    return [each.rbd for each in sources if each.rbd]

@@ -6,7 +6,7 @@ The store, not the hypervisor, defines a guest: its domain XML is generated at e
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path
@@ -128,8 +128,8 @@ class Hypervisor(Protocol):
     async def save(self, guest_id: int, path: str) -> None:
         """Write the VM's RAM to this file, and stop it."""
 
-    async def restore(self, guest_id: int, path: str) -> None:
-        """Restore a saved VM, paused."""
+    async def restore(self, guest_id: int, path: str, images: Sequence[RbdImage] = ()) -> None:
+        """Restore a saved VM, paused. Its disks on Ceph get the monitors of `images`."""
 
     async def copy_memory(self, guest_id: int, path: str) -> None:
         """Like `save`, but the paused VM stays. Its disks must not be touched until it is resumed."""

@@ -33,6 +33,7 @@ STARTED, SUSPENDED, RESUMED, STOPPED, PMSUSPENDED, CRASHED = 2, 3, 4, 5, 7, 8
 STARTED_MIGRATED, SUSPENDED_IOERROR = 1, 2
 SHUT_OFF_MIGRATED = (5, 4)  # virDomainState, virDomainShutoffReason
 XML_MIGRATABLE = 1 << 0 | 1 << 3  # virDomainXMLFlags: with its secrets, and as another libvirt takes it
+SAVED_WITH_SECRETS = 1 << 0  # virDomainSaveImageXMLFlags
 XML_DEFINED = 1 << 0 | 1 << 1  # with its secrets, and as it starts next
 LIST_ACTIVE = 1  # virConnectListAllDomainsFlags
 BASELINE_EXPANDED, BASELINE_MIGRATABLE = 1, 2  # virConnectBaselineCPUFlags

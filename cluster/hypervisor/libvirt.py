@@ -8,7 +8,7 @@ import json
 import logging
 import threading
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from functools import partial
 from pathlib import Path
@@ -19,7 +19,7 @@ from xml.etree import ElementTree as ET
 from cluster.control.line import Line, StreamLine
 from cluster.deadline import time_limit
 from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
-from cluster.guests.disk_xml import add_source
+from cluster.guests.disk_xml import add_source, update_monitors
 from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor import kvm
 from cluster.hypervisor import library as c
@@ -156,12 +156,13 @@ class LibvirtHypervisor:
             guest_id, lambda lib, domain: lib.main.virDomainSave(domain, path.encode()), LONG_TIMEOUT_S
         )
 
-    async def restore(self, guest_id: int, path: str) -> None:
+    async def restore(self, guest_id: int, path: str, images: Sequence[RbdImage] = ()) -> None:
         def read(lib: c.Libvirt, connection: Any) -> None:
             saved = taken(lib, checked(lib, lib.main.virDomainSaveImageGetXMLDesc(connection, path.encode(), 0)))
             adapt_saved(path, lib, connection)
             regain_ownership(saved, partial(qemu_uid, lib, connection))
-            checked(lib, lib.main.virDomainRestoreFlags(connection, path.encode(), lib.ffi.NULL, c.RESTORE_PAUSED))
+            definition = _with_monitors(lib, connection, path, images) or lib.ffi.NULL
+            checked(lib, lib.main.virDomainRestoreFlags(connection, path.encode(), definition, c.RESTORE_PAUSED))
             self._pid_links.update({guest_id: ET.fromstring(saved).findtext("name", "")})
 
         await self._libvirt.call(read, LONG_TIMEOUT_S)
@@ -409,3 +410,12 @@ def _is_mirrored(lib: c.Libvirt, domain: Any, device: bytes) -> bool:
 
 def _command(name: str, arguments: dict[str, Any] | None) -> bytes:
     return json.dumps({"execute": name, **({"arguments": arguments} if arguments else {})}).encode()
+
+
+def _with_monitors(lib: c.Libvirt, connection: Any, path: str, images: Sequence[RbdImage]) -> bytes:
+    """The saved VM's definition with the current monitors. Empty if they have not changed."""
+    if not images:
+        return b""
+    saved = lib.main.virDomainSaveImageGetXMLDesc(connection, path.encode(), c.SAVED_WITH_SECRETS)
+    domain = ET.fromstring(taken(lib, checked(lib, saved)))
+    return ET.tostring(domain) if update_monitors(domain, images) else b""

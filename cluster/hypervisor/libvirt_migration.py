@@ -22,6 +22,7 @@ from xml.etree import ElementTree as ET
 from cluster.control.line import Line, StreamLine
 from cluster.deadline import within
 from cluster.errors import NotFound, QuireError, TaskFailed, Unavailable
+from cluster.guests.disk_xml import update_monitors
 from cluster.hypervisor import library as c
 from cluster.hypervisor.block_exports import Monitor
 from cluster.hypervisor.incoming_control import IncomingControl
@@ -241,6 +242,7 @@ def _migrate(guest_id: int, outgoing: Outgoing, lib: c.Libvirt, domain: Any) -> 
     exempt_shared(machine, exempt, with_variables=outgoing.target is not None)  # release 0.2.0 reads only plain nvram
     drop_exemptions(machine, mirrored | outgoing.replicated)
     relocate(machine, outgoing.paths, outgoing.converted)
+    update_monitors(machine, outgoing.images)
     wanted.append(("destination_xml", ET.tostring(machine, encoding="unicode")))
     values = [(key.encode(), c.STRING, {"s": lib.ffi.new("char[]", value.encode())}) for key, value in wanted]
     parameters = lib.ffi.new("virTypedParameter[]", values)

@@ -3,13 +3,13 @@
 from __future__ import annotations
 
 import socket
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from contextlib import AbstractAsyncContextManager
 from dataclasses import dataclass, field
 from typing import Literal, Protocol
 
 from cluster.control.line import Line
-from cluster.guests.source import Source
+from cluster.guests.source import RbdImage, Source
 from cluster.hypervisor.migration_target import Software
 
 Channel = Literal["control", "memory", "disks"]
@@ -37,6 +37,7 @@ class Outgoing:
     target: Software | None = None
     converted: Mapping[str, Source] = field(default_factory=dict)
     replicated: frozenset[str] = frozenset()
+    images: Sequence[RbdImage] = ()  # with their current monitors
 
 
 class Migrator(Protocol):

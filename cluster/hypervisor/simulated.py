@@ -5,7 +5,7 @@ A VM starts and shuts down at once. Its load comes from `simulated_load.py`. `re
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, field
 from pathlib import Path
 from typing import Any
@@ -93,7 +93,7 @@ class SimulatedHypervisor:
         await self.copy_memory(guest_id, path)
         self.end(guest_id, "saved")
 
-    async def restore(self, guest_id: int, path: str) -> None:
+    async def restore(self, guest_id: int, path: str, images: Sequence[RbdImage] = ()) -> None:
         if path not in self._saved:
             raise TaskFailed("save image is incomplete")
         await self.start(guest_id, self._saved[path], paused=True)

@@ -2,6 +2,7 @@
 
 import itertools
 import os
+import re
 import signal
 
 import pytest
@@ -130,6 +131,34 @@ def test_a_disk_moves_onto_the_pool_and_back_under_a_running_vm(web, ceph):
     web.do("status/stop")
     web.do("status/start")
     assert web.ask() == ("two", 0) and images_of(ceph, web) == []
+
+
+def test_every_new_qemu_process_gets_the_current_monitors(web, hosts, ceph):
+    def move_monitor(port):
+        """The one monitor has two ports, which stand for an old and a new address."""
+        hosts.first.put("/storage/ceph", monhost=f"{ceph.address}:{port}")
+        await_storage(hosts)
+
+    def port_on(node):
+        (command,) = (each for each in lab_of(hosts).processes(node).values() if '"driver":"rbd"' in each)
+        return int(re.search(r'"port":"(\d+)"', command)[1])
+
+    try:
+        move_monitor(6789)
+        on_ceph(web).ask("then")
+        web.do("snapshot", snapname="then", vmstate=1)
+        move_monitor(3300)
+        web.do("snapshot/then/rollback")
+        assert (port_on("alpha"), web.ask()) == (3300, ("then", 1))
+        web.do("status/suspend", todisk=1)
+        move_monitor(6789)
+        web.do("status/start")
+        assert (port_on("alpha"), web.ask()) == (6789, ("then", 1))
+        move_monitor(3300)
+        moved = web.migrate(hosts["beta"])
+        assert (port_on("beta"), moved.ask()) == (3300, ("then", 1))
+    finally:
+        hosts.first.put("/storage/ceph", monhost=rbd_settings(ceph)["monhost"])
 
 
 def test_a_live_move_that_would_fill_the_pool_is_refused(web, ceph):

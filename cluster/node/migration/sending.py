@@ -13,7 +13,7 @@ from cluster.errors import PeerError, TaskFailed
 from cluster.guests.forecast import wanted_pause_s
 from cluster.guests.foreign_data import Loss
 from cluster.guests.migration import Plan, Transfer
-from cluster.guests.source import Source
+from cluster.guests.source import Source, rbd_images
 from cluster.guests.volume_ids import format_of, is_of_host, on_pool
 from cluster.hypervisor.base import Hypervisor, Run, RunEvent
 from cluster.hypervisor.migrator import Outgoing
@@ -91,7 +91,8 @@ class Sending:
         self, mirrored: list[Transfer], preparing: Awaitable[dict[str, str]], live: LiveStreams
     ) -> Outgoing:
         opening = self.tunnel.start(live.open(self.plan.route, len(mirrored), with_relay=self.hypervisor.opens_disks))
-        here = {volume: (await self.disks.source(volume)).path for volume in opened_volumes(self.found.config)}
+        sources = {volume: await self.disks.source(volume) for volume in opened_volumes(self.found.config)}
+        here = {volume: each.path for volume, each in sources.items()}
         there, names = await preparing, {each.volume: each.to for each in self.plan.transfers}
         paths = {path: there[names.get(volume, volume)] for volume, path in here.items()}
         shared = frozenset(path for volume, path in here.items() if volume not in names)
@@ -102,7 +103,7 @@ class Sending:
             if each.involves_pool and each.volume in here
         }
         replicated = frozenset(each.image.path for each in self.replica.mirrored)
-        return Outgoing(paths, images, shared, target, converted, replicated)
+        return Outgoing(paths, images, shared, target, converted, replicated, rbd_images(sources.values()))
 
     def log_warnings(self) -> None:
         for warning in self.plan.warnings:

@@ -6,12 +6,13 @@ matches the disks as they were, so it is deleted before the VM resumes.
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterable, Mapping
 
 from cluster.errors import Conflict, InvalidInput, NotFound, TaskFailed
 from cluster.guests import snapshots, unfinished
 from cluster.guests.config import GuestConfig
 from cluster.guests.host_resources import check_savable
+from cluster.guests.source import Source
 from cluster.hypervisor.base import Hypervisor
 from cluster.message import Message
 from cluster.node.guests.admission import disk_work
@@ -69,14 +70,15 @@ class Hibernation:
 
         await self._files.change(guest_id, done, task.user)
 
-    async def leave(self, task: Task, guest_id: int) -> None:
+    async def leave(self, task: Task, guest_id: int, sources: Iterable[Source] = ()) -> None:
+        """`sources` are its disks on storage pools."""
         config = self._files.here(guest_id).config
         if guest_id in await self._hypervisor.running():
             await move_to_vlans(self._hypervisor, guest_id, config)
         else:
             task.step("memory", 0.1)
             try:
-                await restore_paused(self._hypervisor, guest_id, config, await self._path(guest_id))
+                await restore_paused(self._hypervisor, guest_id, config, await self._path(guest_id), sources)
             except (NotFound, TaskFailed) as error:
                 raise TaskFailed(f"The saved RAM cannot be read: {error.message}. Stop the VM to discard it.") from None
         await self.discard(task, guest_id)

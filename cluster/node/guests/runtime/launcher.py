@@ -149,9 +149,8 @@ class Launcher:
                 return
             async with self.devices.assigning(task, guest_id, config, memory_only=True):
                 await self.firmware.load(task, guest_id, Firmware())
-                for volume in filter(on_pool, opened_volumes(config)):
-                    await self.disks.for_vm(volume)
-                await self.hibernation.leave(task, guest_id)
+                sources = [await self.disks.for_vm(each) for each in filter(on_pool, opened_volumes(config))]
+                await self.hibernation.leave(task, guest_id, sources)
             start.is_launching = False
 
     async def _launch(
@@ -166,7 +165,8 @@ class Launcher:
             self.room.check_memory(machine.memory_mib)
         machine = replace(machine, firmware=await self.firmware.load(task, guest_id, machine.firmware))
         if memory:
-            await restore_paused(self.hypervisor, guest_id, config, (await self.disks.source(memory)).path)
+            saved = await self.disks.source(memory)
+            await restore_paused(self.hypervisor, guest_id, config, saved.path, sources.values())
             await self.hypervisor.resume(guest_id)
             return
         if adoption.is_adopted(config):

@@ -2,9 +2,12 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterable
+
 from cluster.errors import QuireError
 from cluster.guests import adoption
 from cluster.guests.config import GuestConfig
+from cluster.guests.source import Source, rbd_images
 from cluster.guests.vlans import bridges_by_tap
 from cluster.hypervisor.base import Hypervisor
 
@@ -15,9 +18,11 @@ async def move_to_vlans(hypervisor: Hypervisor, guest_id: int, config: GuestConf
         await hypervisor.move_nics(guest_id, bridges)
 
 
-async def restore_paused(hypervisor: Hypervisor, guest_id: int, config: GuestConfig, path: str) -> None:
+async def restore_paused(
+    hypervisor: Hypervisor, guest_id: int, config: GuestConfig, path: str, sources: Iterable[Source] = ()
+) -> None:
     """Restore a saved VM. If its NICs cannot be corrected, stop it so that it cannot be resumed."""
-    await hypervisor.restore(guest_id, path)
+    await hypervisor.restore(guest_id, path, rbd_images(sources))
     try:
         await move_to_vlans(hypervisor, guest_id, config)
     except QuireError:
