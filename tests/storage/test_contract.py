@@ -54,28 +54,38 @@ class TestRbd(DiskContract):
             yield driver
 
 
-def test_a_full_rbd_pool_is_named_and_space_can_be_freed(ceph, tmp_path):
+@pytest.mark.parametrize(("cause", "message"), [("quota", "raise its quota"), ("osd", "set-full-ratio")])
+def test_a_full_rbd_pool_is_named_and_space_can_be_freed(ceph, tmp_path, cause, message):
     def is_full():
-        return any("full" in each["flags_names"] for each in ceph.command("osd dump")["pools"])
+        return any(
+            "full" in each["flags_names"] for each in ceph.command("osd dump")["pools"] if each["pool_name"] == cause
+        )
 
-    ceph.add_pool("small")
-    storage = storage_of(rbd_settings(ceph, pool="small"), tmp_path)
+    def set_ratios(*ratios):
+        for level, ratio in zip(("nearfull", "backfillfull", "full"), ratios, strict=True):
+            ceph.command(f"osd set-{level}-ratio", ratio=ratio)
+
+    ceph.add_pool(cause)
+    storage = storage_of(rbd_settings(ceph, pool=cause), tmp_path)
     with Driver(storage, tmp_path) as driver:
         name = driver.new_disk("write 0 4M")
         driver("snapshot", name=name, act="create", snapshot="old")
-    ceph.command("osd pool set-quota", pool="small", field="max_bytes", val="1024")
-    eventually("the pool is full", is_full, 120, 0.2)
-    with Driver(storage, tmp_path) as driver:
-        with pytest.raises(Unavailable, match="pool is full"):
-            driver.new_disk()
-        driver("snapshot", name=name, act="delete", snapshot="old")
-        assert driver("snapshot_names", name=name) == [] and driver("usage")["available"] == 0
-        try:
+    if cause == "quota":
+        ceph.command("osd pool set-quota", pool=cause, field="max_bytes", val="1024")
+    else:
+        set_ratios(0.00001, 0.00001, 0.00001)
+    try:
+        eventually("the pool is full", is_full, 120, 0.2)
+        with Driver(storage, tmp_path) as driver:
+            with pytest.raises(Unavailable, match=message):
+                driver.new_disk()
+            driver("snapshot", name=name, act="delete", snapshot="old")
+            assert driver("snapshot_names", name=name) == [] and driver("usage")["available"] == 0
             driver("free", name=name)
-        except Unavailable as error:  # Ceph 16 needs space for that
-            assert "pool is full" in error.message
-        else:
             assert driver("list") == []
+    finally:
+        set_ratios(0.85, 0.9, 0.95)
+    eventually("only the quota remains", lambda: cause == "quota" or not is_full(), 120, 0.2)
 
 
 def test_the_kernel_keeps_msgr1_unless_the_monitors_are_listed_with_msgr2(ceph):

@@ -21,7 +21,11 @@ from cluster.storage.definition import Storage
 from cluster.storage.secrets import KEYRING
 
 DEBIAN_PACKAGES = "/usr/lib/python3/dist-packages"  # the bindings come with ceph-common, and are not on PyPI
-POOL_FULL = Message("The Ceph pool is full. Delete snapshots, raise its quota or add capacity.")
+QUOTA_REACHED = Message("The Ceph pool is full. Delete volumes or snapshots, or raise its quota.")
+OSD_FULL = Message(
+    "An OSD of the Ceph pool is full. Delete volumes or snapshots, or add disks. "
+    "To resume writes meanwhile, run 'ceph osd set-full-ratio 0.96', and restore 0.95 afterwards."
+)
 _NOT_A_NUMBER = re.compile(r'(?<=":)\s*-?(?:inf|nan)\b')  # invalid JSON, such as Ceph 18's read balance scores
 
 _connection: dict[tuple[str | None, ...], Any] = {}  # at most one, by the settings that its credentials depend on
@@ -48,7 +52,7 @@ def translated_errors() -> Iterator[None]:
         if number == errno.ETIMEDOUT:
             raise Unavailable(Message("Ceph is not responding. Check its monitors and OSDs.")) from None
         if number in (errno.EDQUOT, errno.ENOSPC):
-            raise Unavailable(POOL_FULL) from None
+            raise Unavailable(QUOTA_REACHED if number == errno.EDQUOT else OSD_FULL) from None
         if number in (errno.EACCES, errno.EPERM):
             raise Unavailable(
                 Message("Ceph denied access. Check the user name, the key and its capabilities.")

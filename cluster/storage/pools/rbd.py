@@ -15,7 +15,7 @@ from cluster.formats.ceph_monitors import monitors
 from cluster.guests.source import RbdImage, Source
 from cluster.message import Message, listed
 from cluster.storage.ceph import credentials, headers
-from cluster.storage.ceph.connection import POOL_FULL, binding, command, connected, translated_errors
+from cluster.storage.ceph.connection import binding, command, connected, translated_errors
 from cluster.storage.ceph.devices import Device, links_of
 from cluster.storage.definition import Storage
 from cluster.storage.pools.pool import BASE, Entry, rounded_up
@@ -24,6 +24,7 @@ from cluster.storage.usage import Usage
 
 SECTOR = 512
 DEAD_CLIENT_S, POLL_S = 40.0, 0.25  # Ceph drops a silent client after 30 s
+FULL_FORCE = 128  # a flag of librados that the binding lacks
 _SECRETS = uuid.UUID("6d1c3b0e-8f0a-4c7e-9b5d-2a4e71f0c3d9")  # saved and migrating VMs refer to UUIDs made from this
 
 
@@ -96,12 +97,8 @@ class RbdPool:
                     image.unprotect_snap(snapshot)
                 image.remove_snap(snapshot)
         with self.opened_pool() as pool:
-            try:
-                self._rbd.RBD().remove(pool, name)
-            except self._rbd.ImageNotFound:  # also if Ceph 16 has no space for the entry in its trash
-                if self._is_full():
-                    raise Unavailable(POOL_FULL) from None
-                raise
+            _ensure_trash(pool)
+            self._rbd.RBD().remove(pool, name)
 
     def resize(self, name: str, size: int) -> None:
         with self.opened(name, writable=True) as image:
@@ -187,10 +184,6 @@ class RbdPool:
         with self.opened(name) as image:
             return [each["addr"] for each in image.watchers_list()]
 
-    def _is_full(self) -> bool:
-        pools = command(self.storage, "osd dump")["pools"]
-        return any(each["pool_name"] == self._pool and "full" in each["flags_names"].split(",") for each in pools)
-
     def _check_closed(self, name: str) -> None:
         """A QEMU that was killed, or has just migrated its VM away, may still be listed."""
         self.detach(name)
@@ -238,3 +231,14 @@ def _changed_objects(image: Any, start: str | None, end: str | None) -> dict[int
         whole_object=True,
     )
     return found
+
+
+def _ensure_trash(pool: Any) -> None:
+    """A deletion passes through RBD's trash, whose object Ceph 16 cannot create once the pool is full."""
+    rados = binding("rados")
+    try:
+        pool.stat("rbd_trash")
+    except rados.ObjectNotFound:
+        with rados.WriteOpCtx() as creation:
+            creation.new(rados.LIBRADOS_CREATE_IDEMPOTENT)
+            pool.operate_write_op(creation, "rbd_trash", flags=FULL_FORCE)
