@@ -46,11 +46,14 @@ DEFAULTS = {
 
 
 class Deployment(msgspec.Struct, frozen=True):
-    """`founders` has the address of each first monitor. Until they have formed a quorum, Ceph cannot hold data."""
+    """`founders` has the address of each first monitor. Until they have formed a quorum, Ceph cannot hold data.
+
+    `mon_host` is that of the last valid `ceph.conf`."""
 
     fsid: str
     founders: dict[str, str] = {}
     is_established: bool = False
+    mon_host: str = ""
 
 
 def deployment(tree: Tree) -> Deployment | None:

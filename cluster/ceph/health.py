@@ -6,8 +6,9 @@ import re
 from collections.abc import Iterator, Sequence
 from datetime import date
 
-from cluster.ceph import releases
-from cluster.ceph.health_texts import GROUPS, HOST_NOOUT, TEXTS
+from cluster.ceph import crush, releases
+from cluster.ceph.forecast import Forecast
+from cluster.ceph.health_texts import GROUPS, HOST_NOOUT, OSD_UNPLACED, POOL_UNDERPLACED, POOL_UNPLACED, TEXTS
 from cluster.ceph.maps import Check, Maps
 from cluster.ceph.summary_types import LOCKED_OUT, Finding, Severity, State
 from cluster.message import Message, joined
@@ -19,7 +20,8 @@ _NO_STANDBY = (
     Message("Start a manager, or create one on another node."),
 )
 _ORDER: tuple[Severity, ...] = ("error", "warning", "info")
-_BLOCKING = {"PG_AVAILABILITY", "OBJECT_UNFOUND", "POOL_FULL", "FS_WITH_FAILED_MDS"}  # only warnings to Ceph
+# Ceph reports these only as warnings, or not at all.
+_BLOCKING = {"PG_AVAILABILITY", "OBJECT_UNFOUND", "POOL_FULL", "FS_WITH_FAILED_MDS", POOL_UNPLACED}
 _INFORMATIONAL = {HOST_NOOUT, "OBJECT_MISPLACED"}
 _NOOUT = re.compile(r"host \S+ has flags noout")
 
@@ -88,11 +90,22 @@ def _unreported(maps: Maps) -> Iterator[Check]:
     lacks_copies = bool(states & {"down", "incomplete", "peered"})
     # Ceph is healthy again once a failed OSD is out, so its disk would never be replaced.
     down = tuple(f"osd.{each.id} ({each.host})" for each in maps.osds if not (each.is_up or each.is_destroyed))
+    present, is_degraded = Forecast(maps), bool(states & {"degraded", "undersized"})
+    placed = {each: crush.placed(each, maps.osds) for each in maps.pools if maps.rules and maps.osds}
+    stopped = [each for each in maps.data_pools if placed.get(each) == 0 and not each.has_stand_ins]
+    unplaced = tuple(map(present.unplaced, stopped))
+    # Ceph calls a group clean while its copies stay on OSDs that the rule no longer selects.
+    short = (each for each, count in placed.items() if count < each.size and each not in stopped)
+    underplaced = tuple(map(present.unplaced, short))
+    stray = tuple(str(each.daemon) for each in maps.osds if maps.rules and each.is_up and not each.location)
     for code, applies, details in (
+        (OSD_UNPLACED, bool(stray), stray),
+        (POOL_UNPLACED, bool(unplaced), unplaced),
         ("MGR_DOWN", not maps.has_manager, ()),
         ("OSD_DOWN", bool(down), down),
         ("PG_AVAILABILITY", lacks_copies, ()),
-        ("PG_DEGRADED", bool(states & {"degraded", "undersized"}), ()),
+        ("PG_DEGRADED", is_degraded, ()),
+        (POOL_UNDERPLACED, bool(underplaced) and not is_degraded, underplaced),
     ):
         if applies and all(each.code != code for each in maps.checks):
             yield Check(code=code, severity="HEALTH_WARN", summary="", details=details)

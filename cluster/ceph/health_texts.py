@@ -5,6 +5,8 @@ from __future__ import annotations
 from cluster.message import Message
 
 HOST_NOOUT = "HOST_NOOUT"  # not a code of Ceph's: OSD_FLAGS, if its only cause is noout on whole hosts
+# Ceph has no check for these.
+POOL_UNPLACED, POOL_UNDERPLACED, OSD_UNPLACED = "POOL_UNPLACED", "POOL_UNDERPLACED", "OSD_UNPLACED"
 
 _TEXTS: dict[tuple[str, ...], tuple[str, str, str]] = {
     ("MON_DOWN",): (
@@ -70,7 +72,10 @@ _TEXTS: dict[tuple[str, ...], tuple[str, str, str]] = {
     ("OSD_FULL",): (
         Message("OSD full"),
         Message("Writes are blocked in every pool that uses this OSD."),
-        Message("Add disks, or delete unused volumes and snapshots."),
+        Message(
+            "Add disks, or delete unused volumes and snapshots. To resume writes meanwhile, run "
+            "'ceph osd set-full-ratio 0.96', and restore 0.95 afterwards."
+        ),
     ),
     ("POOL_FULL", "POOL_NEAR_FULL"): (
         Message("Pool at its limit"),
@@ -101,6 +106,11 @@ _TEXTS: dict[tuple[str, ...], tuple[str, str, str]] = {
         Message("Deleted OSD in the CRUSH map"),
         Message("The removal of an OSD was not completed."),
         Message("Run 'ceph osd crush rm osd.ID'."),
+    ),
+    (OSD_UNPLACED,): (
+        Message("OSD not in the CRUSH map"),
+        Message("The OSD gets no data, usually because osd_crush_update_on_start is off."),
+        Message("Run 'ceph osd crush add osd.ID WEIGHT host=NODE', with its size in TiB as the weight."),
     ),
     ("OSD_UNREACHABLE",): (
         Message("OSD outside the public network"),
@@ -140,6 +150,16 @@ _TEXTS: dict[tuple[str, ...], tuple[str, str, str]] = {
         Message("Some data is unavailable"),
         Message("Too few of its copies are reachable. Guests that access this data hang."),
         Message("Start the OSDs and nodes that are down. Do not wipe their disks or lower min_size."),
+    ),
+    (POOL_UNPLACED,): (
+        Message("Pool has no OSDs"),
+        Message("The CRUSH rule of a pool selects no running OSD for some data. Guests that use it hang."),
+        Message("Start the OSDs that are down, select the pool's previous CRUSH rule, or add OSDs that it can use."),
+    ),
+    (POOL_UNDERPLACED,): (
+        Message("Pool cannot place all replicas"),
+        Message("The CRUSH rule of a pool selects too few OSDs, so Ceph cannot restore a lost replica."),
+        Message("Add OSDs that the rule can use or mark them in, or edit the pool and select another rule."),
     ),
     ("PG_DEGRADED",): (
         Message("Reduced redundancy"),

@@ -8,6 +8,7 @@ from msgspec import Struct
 
 Kind = Literal["mon", "mgr", "osd", "mds"]
 RESTART_ORDER: tuple[Kind, ...] = ("mon", "mgr", "osd", "mds")
+MANAGER_POOLS = (".mgr", "device_health_metrics")  # Ceph creates these itself
 
 
 class Daemon(Struct, frozen=True, order=True):
@@ -30,6 +31,8 @@ class Service(Struct, frozen=True, kw_only=True, omit_defaults=True):
 
 
 class Osd(Struct, frozen=True, kw_only=True, omit_defaults=True):
+    """`location` has the type and name of each CRUSH bucket above it. Without any, it is where a new OSD would be."""
+
     id: int
     host: str
     uuid: str = ""
@@ -38,16 +41,76 @@ class Osd(Struct, frozen=True, kw_only=True, omit_defaults=True):
     is_destroyed: bool = False
     device_class: str = ""
     crush_weight: float = 0.0
+    reweight: float = 1.0  # the share of its data that it keeps while it is in
     size: int = 0  # from the CRUSH weight while it is down
     used: int = 0
     pgs: int = 0
     device: str = ""
     serial: str = ""
     version: str = ""
+    hostname: str = ""  # on which it last started
+    location: tuple[tuple[str, str], ...] = ()
+
+    @property
+    def daemon(self) -> Daemon:
+        return Daemon("osd", str(self.id))
+
+    @property
+    def accepts_data(self) -> bool:
+        """Also while it is down. An OSD with the CRUSH weight 0 is being drained."""
+        return self.is_in and self.crush_weight > 0
+
+    def bucket(self, kind: str) -> str:
+        """Empty if no bucket of this type is above it."""
+        if kind == "osd":
+            return f"osd.{self.id}"
+        for its_kind, name in self._buckets:
+            if its_kind == kind:
+                return name
+        return ""
+
+    def is_below(self, bucket: str) -> bool:
+        return any(name == bucket for _kind, name in self._buckets)
+
+    @property
+    def _buckets(self) -> tuple[tuple[str, str], ...]:
+        return self.location or (("host", self.host), ("root", "default"))
+
+
+class Take(Struct, frozen=True):
+    """A part of a CRUSH rule. `levels` has the type and number of the buckets that each step chooses.
+
+    A number below 1 is added to the pool's size. An empty `root` or `device_class` stands for any."""
+
+    root: str = ""
+    device_class: str = ""
+    levels: tuple[tuple[str, int], ...] = (("host", 0),)
+
+
+class Rule(Struct, frozen=True):
+    id: int = 0
+    name: str = "replicated_rule"
+    takes: tuple[Take, ...] = (Take(),)
+    is_erasure: bool = False
+
+    @property
+    def failure_domain(self) -> str:
+        """The type of the buckets that get at most one copy."""
+        levels = self.takes[-1].levels
+        return next((kind for kind, count in reversed(levels) if count != 1), levels[0][0])
+
+    @property
+    def device_class(self) -> str:
+        """Empty unless all copies are on one class."""
+        classes = {each.device_class for each in self.takes}
+        return classes.pop() if len(classes) == 1 else ""
 
 
 class Pool(Struct, frozen=True, kw_only=True, omit_defaults=True):
-    """`stored` and `available` count one copy; `used` counts all. `device_class` is empty if the rule takes any."""
+    """`stored`, `available` and `quota` count one copy; `used` counts all. `available` ignores the quota.
+
+    `groups` are the sets of OSDs that serve its placement groups. They are read only while Ceph is not clean.
+    `placed` is the number of copies that crushtool finds for its worst group, if known; 0 if none of them runs."""
 
     id: int
     name: str
@@ -55,14 +118,23 @@ class Pool(Struct, frozen=True, kw_only=True, omit_defaults=True):
     min_size: int = 2
     pg_num: int = 0
     is_erasure: bool = False
-    failure_domain: str = "host"
-    buckets: int | None = None  # the usable ones of a failure domain such as rack; None for host and osd
-    device_class: str = ""
+    data_chunks: int = 0  # of an erasure code
+    rule: Rule = Rule()
+    placed: int | None = None
+    has_stand_ins: bool = False  # the former OSDs of every group still serve it
+    groups: frozenset[frozenset[int]] = frozenset()
     applications: tuple[str, ...] = ()
     stored: int = 0
     used: int = 0
     available: int = 0
+    quota: int = 0
     objects: int = 0
+    is_full: bool = False  # by its quota, or because one of its OSDs is
+
+    @property
+    def copies_needed(self) -> int:
+        """To restore the data."""
+        return (self.data_chunks or self.min_size) if self.is_erasure else 1
 
 
 class FileSystem(Struct, frozen=True, kw_only=True):
@@ -106,6 +178,7 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
     metadata_servers: tuple[Service, ...] = ()
     osds: tuple[Osd, ...] = ()
     pools: tuple[Pool, ...] = ()
+    rules: tuple[Rule, ...] = ()  # empty if the key may not read the CRUSH map
     creating_pools: tuple[int, ...] = ()  # some of their first placement groups have never peered
     file_systems: tuple[FileSystem, ...] = ()
     flags: tuple[str, ...] = ()
@@ -132,9 +205,16 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
         return self._all_pgs_are("active", "clean")
 
     @property
+    def is_moving(self) -> bool:
+        """Whether Ceph is restoring or moving copies, or is about to."""
+        return any(
+            word in state for state in self.pg_states for word in ("backfill", "recover", "peering", "activating")
+        )
+
+    @property
     def data_pools(self) -> list[Pool]:
         """All except the manager's own."""
-        return [each for each in self.pools if each.name not in (".mgr", "device_health_metrics")]
+        return [each for each in self.pools if each.name not in MANAGER_POOLS or "rbd" in each.applications]
 
     def osd(self, osd_id: int) -> Osd | None:
         return next((each for each in self.osds if each.id == osd_id), None)
@@ -143,7 +223,7 @@ class Maps(Struct, frozen=True, kw_only=True, omit_defaults=True):
         return [
             *(Daemon("mon", each.name) for each in self.monitors if each.host == host),
             *(Daemon("mgr", each.name) for each in self.managers if each.host == host),
-            *(Daemon("osd", str(each.id)) for each in self.osds if each.host == host),
+            *(each.daemon for each in self.osds if each.host == host),
             *(Daemon("mds", each.name) for each in self.metadata_servers if each.host == host),
         ]
 

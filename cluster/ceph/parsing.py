@@ -2,10 +2,12 @@
 
 from __future__ import annotations
 
+from collections import Counter, defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from typing import Any
 
-from cluster.ceph.maps import Activity, Check, FileSystem, Maps, Osd, Pool, Service
+from cluster.ceph import crush
+from cluster.ceph.maps import Activity, Check, FileSystem, Maps, Osd, Pool, Rule, Service, Take
 from cluster.ceph.releases import short_version
 
 Answers = Mapping[str, Any]  # by the command's prefix
@@ -31,7 +33,9 @@ def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
     status, osd_map = answers["status"], answers.get("osd dump", {})
     health, pgs = answers.get("health") or status["health"], status.get("pgmap", {})
     osds = tuple(_osds(answers))
-    pools = tuple(_pools(answers, osds))
+    rules = tuple(map(_rule, answers.get("osd crush rule dump", ()))) if "osd tree" in answers else ()
+    pools = tuple(_pools(answers, rules))
+    creating = tuple(each["pool"] for each in osd_map.get("pools", ()) if "creating" in each.get("flags_names", ""))
     # `osd set pause` sets two flags.
     flags = {"pause" if each.startswith("pause") else each for each in osd_map.get("flags", "").split(",") if each}
     return Maps(
@@ -44,12 +48,11 @@ def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
         osds=osds,
         pools=pools,
         file_systems=tuple(_file_systems(answers, {each.id: each.name for each in pools})),
-        creating_pools=tuple(
-            each["pool"] for each in osd_map.get("pools", ()) if "creating" in each.get("flags_names", "")
-        ),
+        rules=rules,
+        creating_pools=creating,
         flags=tuple(sorted(flags - _ALWAYS_SET)),
         noout_hosts=tuple(sorted(name for name, its in osd_map.get("crush_node_flags", {}).items() if "noout" in its)),
-        pg_states={each["state_name"]: each["count"] for each in pgs.get("pgs_by_state", ())},
+        pg_states=_pg_states(pgs, [each for each in pools if rules and each.id not in creating], osds),
         activity=Activity(
             copies=pgs.get("degraded_total") or pgs.get("misplaced_total") or sum(p.objects * p.size for p in pools),
             **{field: max(int(pgs.get(key, 0)), 0) for field, key in _ACTIVITY.items()},
@@ -59,6 +62,15 @@ def parse(answers: Answers, *, manager_responds: bool = True) -> Maps:
         require_osd_release=osd_map.get("require_osd_release", ""),
         has_osd_usage="osd df" in answers,
     )
+
+
+def _pg_states(pg_map: Row, pools: Sequence[Pool], osds: Sequence[Osd]) -> dict[str, int]:
+    """No OSD reports on a placement group that its rule cannot place, so Ceph keeps its last state."""
+    states = Counter({each["state_name"]: each["count"] for each in pg_map.get("pgs_by_state", ())})
+    unplaced = sum(each.pg_num for each in pools if not crush.placed(each, osds) and not each.has_stand_ins)
+    if stale := min(unplaced, states["active+clean"]):
+        states.update({"active+clean": -stale, "stale+active+clean": stale})
+    return dict(+states)
 
 
 def _check(code: str, row: Row) -> Check:
@@ -122,7 +134,10 @@ def _file_systems(answers: Answers, pools: Mapping[int, str]) -> Iterator[FileSy
 
 def _osds(answers: Answers) -> Iterator[Osd]:
     tree, usage = _by_id(answers.get("osd tree", {})), _by_id(answers.get("osd df", {}))
-    hosts = {osd: each["name"] for each in tree.values() if each.get("type") == "host" for osd in _below(each, tree)}
+    locations: dict[int, list[tuple[str, str]]] = defaultdict(list)
+    for bucket in (each for each in tree.values() if each["id"] < 0):
+        for osd in _below(bucket, tree):
+            locations[osd].append((bucket["type"], bucket["name"]))
     described = {each.get("id"): each for each in answers.get("osd metadata", ())}
     for row in answers.get("osd dump", {}).get("osds", ()):
         number = row["osd"]
@@ -130,19 +145,22 @@ def _osds(answers: Answers) -> Iterator[Osd]:
         weight, (device, serial) = leaf.get("crush_weight", 0.0), _disk(metadata)
         yield Osd(
             id=number,
-            host=hosts.get(number) or _host(metadata),
+            host=dict(locations[number]).get("host") or _host(metadata),
             uuid=row.get("uuid", ""),
             is_up=bool(row["up"]),
             is_in=bool(row["in"]),
             is_destroyed="destroyed" in row.get("state", ()),
             device_class=leaf.get("device_class", ""),
             crush_weight=float(weight),
+            reweight=float(row.get("weight") or 1),
             size=used.get("kb", 0) * 1024 or int(weight * 2**40),
             used=used.get("kb_used", 0) * 1024,
             pgs=used.get("pgs", 0),
             device=device,
             serial=serial,
             version=_version(metadata),
+            hostname=_host(metadata),
+            location=tuple(locations[number]),
         )
 
 
@@ -162,33 +180,37 @@ def _disk(metadata: Row) -> tuple[str, str]:
     return (f"/dev/{name}", ids.get(name, "").rpartition("_")[2]) if name else ("", "")
 
 
-def rule_placement(steps: Sequence[Row]) -> tuple[str, str]:
-    """The failure domain and the device class of a CRUSH rule."""
-    classes = {each.get("item_name", "").partition("~")[2] for each in steps if each["op"] == "take"}
-    domains = [each["type"] for each in steps if each["op"].startswith("choose")]
-    return domains[-1] if domains else "host", classes.pop() if len(classes) == 1 else ""
+def _rule(row: Row) -> Rule:
+    """A step that takes a device class names its root like `default~ssd`."""
+    takes = []
+    root = device_class = ""
+    levels: list[tuple[str, int]] = []
+    for step in row.get("steps", ()):
+        if step["op"] == "take":
+            (root, _, device_class), levels = step.get("item_name", "").partition("~"), []
+        elif step["op"].startswith("choose"):
+            levels.append((step["type"], step.get("num", 0)))
+        elif step["op"] == "emit" and levels:
+            takes.append(Take(root, device_class, tuple(levels)))
+    return Rule(row["rule_id"], row.get("rule_name", ""), tuple(takes) or (Take(),), row.get("type") == _ERASURE)
 
 
-def rule_buckets(steps: Sequence[Row], osd_tree: Row, osds: Sequence[Osd]) -> int | None:
-    """`Pool.buckets` for a CRUSH rule. A bucket counts if it is below the rule's root and has a suitable OSD."""
-    domain, device_class = rule_placement(steps)
-    if domain in ("host", "osd") or not (tree := _by_id(osd_tree)):
-        return None
-    usable = {each.id for each in osds if each.is_in and device_class in ("", each.device_class)}
-    roots = {each.get("item_name", "").partition("~")[0] for each in steps if each["op"] == "take"}
-    usable &= {osd for each in tree.values() if each.get("name") in roots for osd in _below(each, tree)}
-    return sum(not usable.isdisjoint(_below(each, tree)) for each in tree.values() if each.get("type") == domain)
+def _groups(answers: Answers) -> dict[int, set[frozenset[int]]]:
+    """By pool ID. A manager that has just started does not know the OSDs of every group."""
+    found = defaultdict(set)
+    for each in answers.get("pg dump", {}).get("pg_stats", ()):
+        if "unknown" not in each["state"]:
+            found[int(each["pgid"].partition(".")[0])].add(frozenset(each["acting"]))
+    return found
 
 
-def _pools(answers: Answers, osds: Sequence[Osd]) -> Iterator[Pool]:
+def _pools(answers: Answers, rules: Sequence[Rule]) -> Iterator[Pool]:
     usage = {each["id"]: each.get("stats", {}) for each in answers.get("df", {}).get("pools", ())}
-    rules = {each["rule_id"]: each.get("steps", ()) for each in answers.get("osd crush rule dump", ())}
-    for row in answers.get("osd dump", {}).get("pools", ()):
-        stats, steps = usage.get(row["pool"], {}), rules.get(row.get("crush_rule"), ())
-        failure_domain, device_class = rule_placement(steps)
-        stored, available = stats.get("stored", 0), stats.get("max_avail", 0)
-        if quota := row.get("quota_max_bytes"):
-            available = min(available, max(quota - stored, 0))
+    groups, osd_map = _groups(answers), answers.get("osd dump", {})
+    stand_ins = Counter(int(each["pgid"].partition(".")[0]) for each in osd_map.get("pg_temp", ()))
+    for row in osd_map.get("pools", ()):
+        stats = usage.get(row["pool"], {})
+        profile = osd_map.get("erasure_code_profiles", {}).get(row.get("erasure_code_profile"), {})
         yield Pool(
             id=row["pool"],
             name=row["pool_name"],
@@ -196,14 +218,18 @@ def _pools(answers: Answers, osds: Sequence[Osd]) -> Iterator[Pool]:
             min_size=row["min_size"],
             pg_num=row.get("pg_num", 0),
             is_erasure=row.get("type") == _ERASURE,
-            failure_domain=failure_domain,
-            buckets=rule_buckets(steps, answers.get("osd tree", {}), osds),
-            device_class=device_class,
+            rule=next((each for each in rules if each.id == row.get("crush_rule")), Rule()),
+            data_chunks=int(profile.get("k", 0)),
+            placed=answers.get("crushtool", {}).get(str(row["pool"])),
+            has_stand_ins=stand_ins[row["pool"]] >= row.get("pg_num", 1),
+            groups=frozenset(groups.get(row["pool"], ())),
             applications=tuple(row.get("application_metadata", ())),
-            stored=stored,
+            stored=stats.get("stored", 0),
             used=stats.get("bytes_used", 0),
-            available=available,
+            available=stats.get("max_avail", 0),
+            quota=row.get("quota_max_bytes", 0),
             objects=stats.get("objects", 0),
+            is_full="full" in row.get("flags_names", "").split(","),
         )
 
 

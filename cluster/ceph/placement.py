@@ -74,8 +74,13 @@ def nodes(tree: Tree) -> list[str]:
     return [name for name in names if any(each.state != "removed" for each in entries_of(tree, name))]
 
 
+def all_entries(tree: Tree) -> dict[str, tuple[Entry, ...]]:
+    """Of every node, also of those without a daemon."""
+    return {each.name: entries_of(tree, each.name) for each in tree.listing("nodes") or () if each.is_dir}
+
+
 def all_daemons(tree: Tree) -> dict[Daemon, str]:
-    """The node of each daemon."""
+    """The node of each daemon. Ceph reuses the IDs of OSDs, so locate those with `locating.py`."""
     return {daemon: node for node in nodes(tree) for daemon in daemons_of(tree, node)}
 
 

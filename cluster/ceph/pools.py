@@ -5,7 +5,9 @@ from __future__ import annotations
 import re
 
 from msgspec import Struct
+from msgspec.structs import replace
 
+from cluster.ceph import crush
 from cluster.ceph.maps import Maps, Pool
 from cluster.errors import wrong_field
 from cluster.message import Message
@@ -79,51 +81,36 @@ def parse_erasure_coding(text: str) -> ErasureCoding:
     return ErasureCoding(k=k, m=m, failure_domain=domain, device_class=device_class, profile=given.get("profile", ""))
 
 
-def places(pool: Pool, maps: Maps) -> int:
-    """The failure domains that can hold a copy: OSDs, hosts, or other CRUSH buckets such as racks."""
-    if pool.buckets is not None:
-        return pool.buckets
-    osds = [each for each in maps.osds if each.is_in and pool.device_class in ("", each.device_class)]
-    return len(osds) if pool.failure_domain == "osd" else len({each.host for each in osds})
-
-
-def warnings(pool: Pool, maps: Maps) -> list[str]:
-    found: list[str] = []
+def risk(pool: Pool) -> str:
+    """In the size and the minimum themselves, whatever the OSDs."""
     if pool.size == 1:
-        found.append(Message("Pool {pool} has size 1. The failure of any disk loses its data.", pool=pool.name))
-    elif pool.min_size == 1:
-        found.append(
-            Message("Pool {pool} has min_size 1. Writes to a single copy are lost if its disk fails.", pool=pool.name)
+        return Message("Pool {pool} has size 1. The failure of any disk loses its data.", pool=pool.name)
+    if pool.min_size == 1:
+        return Message(
+            "Pool {pool} has min_size 1. Writes to a single copy are lost if its disk fails.", pool=pool.name
         )
-    elif pool.min_size == pool.size:
-        found.append(Message("With min_size equal to size, guests freeze whenever a disk or a node is down."))
-    if pool.buckets is not None and pool.buckets < pool.size:
-        found.append(
-            Message(
-                "Pool {pool} can place only {count} of its {size} replicas, because its CRUSH rule needs a separate "
-                "bucket of type {type} for each. Add such buckets with OSDs, or select another rule.",
-                pool=pool.name,
-                count=pool.buckets,
-                size=pool.size,
-                type=pool.failure_domain,
-            )
-        )
-    elif (count := places(pool, maps)) < pool.size:
-        found.append(
-            Message(
-                "Pool {pool} can place only {count} of its {size} replicas. Add OSDs on more hosts.",
-                pool=pool.name,
-                count=count,
-                size=pool.size,
-            )
-        )
-    return found
+    if pool.min_size == pool.size:
+        return Message("With min_size equal to size, guests freeze whenever a disk or a node is down.")
+    return ""
+
+
+def changed(pool: Pool, settings: PoolSettings, maps: Maps) -> Pool:
+    """The pool with these settings. A smaller size also lowers the minimum."""
+    size = settings.size or pool.size
+    rule = next((each for each in maps.rules if each.name == settings.crush_rule), pool.rule)
+    return replace(
+        pool,
+        size=size,
+        min_size=settings.min_size or min(pool.min_size, size),
+        rule=rule,
+        placed=pool.placed if (rule, size) == (pool.rule, pool.size) else None,
+        used=pool.used * size // pool.size,
+    )
 
 
 def is_unplaceable_and_empty(pool: Pool, maps: Maps) -> bool:
     """Such a pool cannot be listed. Its object count is also 0 while the OSDs that have its data are missing."""
-    has_places = pool.failure_domain in ("host", "osd") and places(pool, maps) >= pool.min_size
-    if has_places or maps.is_active or pool.objects or not maps.has_manager:
+    if crush.placed(pool, maps.osds) >= pool.min_size or maps.is_active or pool.objects or not maps.has_manager:
         return False
     states = [set(each.split("+")) for each in maps.pg_states]
     is_counted = bool(states) and all(each & {"active", "peered"} and "stale" not in each for each in states)

@@ -1,15 +1,18 @@
-"""The rules that protect Ceph's data and quorum. Each `..._obstacle` returns the reason to refuse, or ""."""
+"""When daemons may stop or be deleted. Each `..._obstacle` returns the reason to refuse, or "".
+
+`forecast.py` judges the resulting state. The rules here make sure that the present one is known and stable.
+"""
 
 from __future__ import annotations
 
 from collections.abc import Collection, Iterable, Sequence
 
-from cluster.ceph.maps import Daemon, Kind, Maps, Osd, Pool, Service
+from cluster.ceph import changes, crush
+from cluster.ceph.forecast import NAMES_SHOWN, Forecast
+from cluster.ceph.maps import Daemon, Kind, Maps, Osd, Service
 from cluster.errors import Conflict
 from cluster.message import Message, listed
 
-NAMES_SHOWN = 8
-MANAGER_POOLS = (".mgr", "device_health_metrics")  # Ceph creates these itself
 NO_MANAGER = Message("No Ceph manager is active, so the state of the data is unknown. Start a manager first.")
 
 
@@ -20,10 +23,6 @@ def refuse(obstacle: str) -> None:
 
 def names(items: Iterable[object]) -> str:
     return listed([str(each) for each in items], NAMES_SHOWN)
-
-
-def data_pools(maps: Maps) -> list[Pool]:
-    return [each for each in maps.pools if each.name not in MANAGER_POOLS or "rbd" in each.applications]
 
 
 def services(maps: Maps, kind: Kind) -> tuple[Service, ...]:
@@ -51,33 +50,17 @@ def witness_obstacle(data_nodes: int, *, has_witness: bool) -> str:
 
 def stop_obstacle(maps: Maps, daemons: Collection[Daemon]) -> str:
     """For stopping these together. A daemon that is down already is no obstacle, and neither is a manager."""
-
-    def ids(kind: Kind) -> set[str]:
-        return {each.id for each in daemons if each.kind == kind}
-
-    return _monitor_stop(maps, ids("mon")) or _osd_stop(maps, set(map(int, ids("osd")))) or _mds_stop(maps, ids("mds"))
-
-
-def monitor_removal_obstacle(maps: Maps, name: str) -> str:
-    others = [each for each in maps.monitors if each.name != name]
-    if not others:
-        return Message("mon.{name} is the last monitor. Create another one first, or purge Ceph.", name=name)
-    down = [f"mon.{each.name}" for each in others if not each.is_up]
-    if 2 * len(down) < len(others):
-        return ""
-    return Message(
-        "Ceph would lose its quorum without mon.{name}. First start or delete the monitors that are down: {down}.",
-        name=name,
-        down=names(down),
-    )
+    forecast = Forecast(maps, changes.stopped(maps, daemons))
+    if forecast.loses_quorum:
+        return forecast.obstacle
+    return _instability(maps, [each for each in maps.osds if each.daemon in daemons]) or forecast.obstacle
 
 
 def service_removal_obstacle(maps: Maps, daemon: Daemon) -> str:
-    if daemon.kind == "mds":
-        return _mds_stop(maps, {daemon.id})
-    if maps.osds and [each.name for each in maps.managers if each.is_up] == [daemon.id]:
+    """For a monitor, manager or metadata server."""
+    if daemon.kind == "mgr" and maps.osds and [each.name for each in maps.managers if each.is_up] == [daemon.id]:
         return Message("{daemon} is the last running manager. Create another one first.", daemon=daemon)
-    return ""
+    return Forecast(maps, changes.deleted(maps, [daemon])).obstacle
 
 
 def osd_removal_obstacle(maps: Maps, osd_id: int, *, is_drained: bool = False) -> str:
@@ -87,7 +70,7 @@ def osd_removal_obstacle(maps: Maps, osd_id: int, *, is_drained: bool = False) -
         return ""
     if osd.is_up:
         return Message("osd.{id} is still running. Stop it first.", id=osd_id)
-    if not data_pools(maps):
+    if not maps.data_pools:
         return ""
     if not maps.has_manager:
         return NO_MANAGER
@@ -100,35 +83,26 @@ def osd_removal_obstacle(maps: Maps, osd_id: int, *, is_drained: bool = False) -
     )
 
 
-def out_obstacle(maps: Maps, osd_ids: Collection[int]) -> str:
-    """For moving the data off these OSDs."""
-    working = [each for each in maps.osds if each.is_up and each.is_in]
-    for pool in data_pools(maps):
-        usable = [each for each in working if pool.device_class in ("", each.device_class)]
-        leaving = [each for each in usable if each.id in osd_ids]
-        staying = [each for each in usable if each.id not in osd_ids]
-        if not leaving:
-            continue
-        if len(_domains(pool, staying)) < min(pool.min_size, len(_domains(pool, usable))):
+def last_copy_obstacle(maps: Maps, osd_id: int) -> str:
+    """An OSD that is stopped but still `in` may have a working disk, with a copy that Ceph would never restore."""
+    osd = maps.osd(osd_id)
+    if osd is None or osd.is_destroyed or not osd.accepts_data:
+        return ""
+    copies = Forecast(maps, changes.deleted(maps, [osd.daemon])).copies
+    for pool in maps.data_pools:
+        if copies[pool.name] <= pool.copies_needed and crush.candidates(pool.rule, [osd]):
             return Message(
-                "Without {osds}, pool {pool} could not keep its minimum of {count} copies. Add disks first.",
-                osds=_osd_names(leaving),
+                "Pool {pool} would have no redundancy without osd.{id}. Mark the OSD out first. If its disk works, "
+                "also start it, and wait until its data has moved.",
                 pool=pool.name,
-                count=pool.min_size,
-            )
-        if len(_domains(pool, usable)) <= pool.size:  # every other host has a copy already
-            staying = [each for each in staying if _domains(pool, [each]) <= _domains(pool, leaving)]
-        room = maps.backfillfull_ratio * sum(each.size for each in staying)
-        if room and sum(each.used for each in (*staying, *leaving)) > room:
-            return Message(
-                "The data of {osds} does not fit on the remaining OSDs. Add disks first.", osds=_osd_names(leaving)
+                id=osd_id,
             )
     return ""
 
 
 def purge_obstacle(maps: Maps, guests: Sequence[str] = ()) -> str:
     """`guests` are those with disks in the pools."""
-    pools = names(each.name for each in data_pools(maps))
+    pools = names(each.name for each in maps.data_pools)
     if pools and guests:
         return Message(
             "Ceph still stores disks of these guests: {guests}. Move or delete them, then delete the pools: {pools}.",
@@ -147,27 +121,8 @@ def storage_obstacle(storages: Iterable[str]) -> str:
     return used and Message("These storages still use Ceph: {names}. Remove them first.", names=used)
 
 
-def _monitor_stop(maps: Maps, stopping: set[str]) -> str:
-    up = {each.name for each in maps.monitors if each.is_up}
-    if not up & stopping or 2 * len(up - stopping) > len(maps.monitors):
-        return ""
-    daemons = names(f"mon.{each}" for each in sorted(stopping))
-    if down := names(f"mon.{each.name}" for each in maps.monitors if not each.is_up):
-        return Message(
-            "Ceph would lose its quorum without {daemons}. First start the monitors that are down: {down}.",
-            daemons=daemons,
-            down=down,
-        )
-    return Message(
-        "Ceph would lose its quorum without {daemons}. Create monitors on three nodes first; "
-        "a witness or QDevice has no vote in Ceph.",
-        daemons=daemons,
-    )
-
-
-def _osd_stop(maps: Maps, stopping: set[int]) -> str:
-    own = [each for each in maps.osds if each.id in stopping]
-    if not any(each.is_up for each in own) or not data_pools(maps):
+def _instability(maps: Maps, own: Sequence[Osd]) -> str:
+    if not any(each.is_up for each in own) or not maps.data_pools:
         return ""
     if not maps.has_manager:
         return NO_MANAGER
@@ -175,37 +130,11 @@ def _osd_stop(maps: Maps, stopping: set[int]) -> str:
     missing = [each for each in maps.osds if not each.is_up and (each.is_in or not maps.is_clean)]
     if down := _osd_names(each for each in missing if each not in own):
         return Message("Other OSDs are down: {osds}. Start or replace them first.", osds=down)
-    # A host with a failed disk may never become clean, and may have to shut down for the replacement.
-    if not (maps.is_active if missing else maps.is_clean):
+    # With a failed disk or too few OSDs, Ceph never becomes clean, and a host may have to shut down to get a disk.
+    lacks_osds = not maps.is_moving and any(map(Forecast(maps).unplaced, maps.pools))
+    if not (maps.is_active if missing or lacks_osds else maps.is_clean):
         return Message("Not all placement groups are active and clean. Wait until Ceph has recovered.")
-    for pool in data_pools(maps):
-        usable = [each for each in maps.osds if each.is_up and pool.device_class in ("", each.device_class)]
-        lost = _domains(pool, (each for each in usable if each in own and each.is_in))
-        if lost and pool.failure_domain in ("host", "osd") and pool.size - len(lost) < pool.min_size:
-            return Message(
-                "Pool {pool} would block I/O without {osds}, because it needs {min_size} of its {size} copies.",
-                pool=pool.name,
-                osds=_osd_names(own),
-                min_size=pool.min_size,
-                size=pool.size,
-            )
     return ""
-
-
-def _mds_stop(maps: Maps, stopping: set[str]) -> str:
-    up = [each for each in maps.metadata_servers if each.is_up]
-    active = [f"mds.{each.name}" for each in up if each.name in stopping and "standby" not in each.state]
-    standby = [each for each in up if each.name not in stopping and "standby" in each.state]
-    if not maps.file_systems or len(active) <= len(standby):
-        return ""
-    return Message(
-        "CephFS would be unavailable without {daemons}. Create or start a standby metadata server first.",
-        daemons=names(active),
-    )
-
-
-def _domains(pool: Pool, osds: Iterable[Osd]) -> set[str]:
-    return {str(each.id) if pool.failure_domain == "osd" else each.host for each in osds}
 
 
 def _osd_names(osds: Iterable[Osd]) -> str:

@@ -4,13 +4,13 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from datetime import date
-from typing import Any
+from typing import Any, cast
 
 from msgspec import Struct, structs
 
-from cluster.ceph import capacity, health, releases
-from cluster.ceph.maps import Maps, Pool
-from cluster.ceph.summary_types import Capacity, Finding, Rates, Summary
+from cluster.ceph import capacity, crush, failures, health, releases
+from cluster.ceph.maps import Maps, Osd, Pool
+from cluster.ceph.summary_types import Capacity, Finding, OsdRow, PoolRow, Rates, Summary
 from cluster.message import Message
 
 FULL_RATIO = 0.95
@@ -58,11 +58,8 @@ def summarize(maps: Maps, today: date, *, is_external: bool = False) -> Summary:
         "monitors": _rows(maps.monitors),
         "managers": _rows(each for each in maps.managers if each.name),
         "metadata_servers": _rows(maps.metadata_servers),
-        "osds": [
-            _row(each, () if is_current and maps.has_osd_usage and each.is_up else ("used", "pgs"))
-            for each in maps.osds
-        ],
-        "pools": [_row(each, () if is_current else ("stored", "used", "available", "objects")) for each in maps.pools],
+        "osds": [_osd_row(each, has_usage=is_current and maps.has_osd_usage and each.is_up) for each in maps.osds],
+        "pools": [_pool_row(each, maps) for each in maps.pools],
         "file_systems": _rows(maps.file_systems),
         "flags": list(maps.flags),
         "noout_hosts": list(maps.noout_hosts),
@@ -84,9 +81,14 @@ def rates(maps: Maps, now_s: float) -> Rates:
 
 
 def stored_and_available(maps: Maps) -> tuple[int, int]:
-    """Of one copy. Pools share their free space, so the largest pool of each device class stands for the class."""
-    largest = {each.device_class: each for each in sorted(maps.data_pools or maps.pools, key=lambda each: each.stored)}
-    available = sum(_available(maps, each) for each in ([largest[""]] if "" in largest else largest.values()))
+    """Of one copy. Pools on the same OSDs share their free space, so the one that can store the least stands for all.
+
+    A quota limits only its own pool, and does not count."""
+    least: dict[frozenset[int], int] = {}
+    for pool in maps.data_pools or maps.pools:
+        if osds := frozenset(each.id for each in crush.candidates(pool.rule, maps.osds)):
+            least[osds] = min(_available(maps, pool), least.get(osds, pool.available))
+    available = sum(size for osds, size in least.items() if not any(osds < others for others in least))
     return sum(each.stored for each in maps.pools), available
 
 
@@ -112,8 +114,8 @@ def figures(maps: Maps | None) -> dict[str, float]:
 
 def _available(maps: Maps, pool: Pool) -> int:
     """Ceph's estimate assumes that even the largest host can be filled."""
-    fitting = capacity.usable(capacity.host_sizes(maps.osds, pool.device_class).values(), pool.size)
-    if pool.is_erasure or pool.failure_domain == "osd" or not fitting:
+    fitting = capacity.usable(capacity.host_sizes(crush.candidates(pool.rule, maps.osds)).values(), pool.size)
+    if pool.is_erasure or pool.rule.failure_domain == "osd" or not fitting:
         return pool.available
     return min(pool.available, max(int(fitting * FULL_RATIO) - pool.used // pool.size, 0))
 
@@ -126,14 +128,33 @@ def _capacity(maps: Maps) -> Capacity:
         stored=stored,
         available=available,
         full_in_days=None,
-        tolerance=capacity.tolerance(maps),
+        tolerance=failures.tolerance(maps),
     )
+
+
+def _osd_row(osd: Osd, *, has_usage: bool) -> OsdRow:
+    row = _row(osd) | ({} if has_usage else {"used": None, "pgs": None})
+    return cast("OsdRow", {key: row[key] for key in OsdRow.__annotations__})
+
+
+def _pool_row(pool: Pool, maps: Maps) -> PoolRow:
+    domain = pool.rule.failure_domain
+    accepting = crush.candidates(pool.rule, (each for each in maps.osds if each.accepts_data))
+    row = _row(pool) | {
+        "failure_domain": domain,
+        "buckets": None if domain in ("host", "osd") else len(crush.domains(domain, accepting)),
+        "device_class": pool.rule.device_class,
+    }
+    if pool.quota:
+        row["available"] = min(pool.available, max(pool.quota - pool.stored, 0))
+    if not maps.has_manager:
+        row |= dict.fromkeys(("stored", "used", "available", "objects"))
+    return cast("PoolRow", {key: row[key] for key in PoolRow.__annotations__})
 
 
 def _rows(items: Iterable[Struct]) -> list[Any]:
     return [_row(each) for each in items]
 
 
-def _row(item: Struct, unknown: Iterable[str] = ()) -> Any:
-    row = {key: list(value) if isinstance(value, tuple) else value for key, value in structs.asdict(item).items()}
-    return row | dict.fromkeys(unknown)
+def _row(item: Struct) -> dict[str, Any]:
+    return {key: list(value) if isinstance(value, tuple) else value for key, value in structs.asdict(item).items()}

@@ -18,7 +18,7 @@ ServiceType = Literal["mon", "mgr", "osd", "mds", "all"]
 class CandidateDisk(TypedDict):
     """`id` selects this very disk: it no longer matches once the disk is swapped or renamed.
 
-    A disk with an `obstacle` cannot be selected."""
+    A disk with an `obstacle` cannot be selected. `device_class` is the one that its OSD gets."""
 
     id: str
     node: str
@@ -126,11 +126,13 @@ class Deploy(Struct, frozen=True, kw_only=True, tag="deploy"):
     min_size: int = 2
     cephfs: bool = False
     encrypted: bool = False
+    device_class: str = ""
 
 
 class AddDisks(Struct, frozen=True, kw_only=True, tag="add-disks"):
     disks: tuple[str, ...]
     encrypted: bool | None = None
+    device_class: str = ""
 
 
 class AddNode(Struct, frozen=True, kw_only=True, tag="add-node"):
@@ -138,6 +140,7 @@ class AddNode(Struct, frozen=True, kw_only=True, tag="add-node"):
     disks: tuple[str, ...] = ()
     monitor: bool | None = None
     encrypted: bool | None = None
+    device_class: str = ""
 
 
 class ReplaceDisk(Struct, frozen=True, kw_only=True, tag="replace-disk"):

@@ -5,6 +5,7 @@ from __future__ import annotations
 from typing import Literal, NotRequired, TypedDict
 
 from cluster.control.access_requests import Flag
+from cluster.control.preview_requests import Consequence
 from cluster.control.request import Request
 
 Object = dict[str, object]
@@ -23,7 +24,10 @@ class CephFlag(TypedDict):
 
 
 class CephSafety(TypedDict):
+    """Quire may allow the deletion of an OSD that Ceph does not call `safe`. `status` names the remaining copies."""
+
     safe: Flag
+    allowed: Flag
     status: NotRequired[str]
 
 
@@ -166,6 +170,11 @@ class ChangeCephOsd(Request[None], tag="ceph.osd.change"):
     deep: bool = False
 
 
+class PreviewCephOsdOut(Request[list[Consequence]], tag="ceph.osd.preview-out"):
+    user: str
+    osdid: int
+
+
 class ShowCephOsd(Request[CephOsdDetails], tag="ceph.osd.show"):
     user: str
     osdid: int
@@ -200,6 +209,17 @@ class ChangeCephPool(Request[str], tag="ceph.pool.change"):
 class CreateCephPool(ChangeCephPool, tag="ceph.pool.create"):
     add_storages: bool | None = None
     erasure_coding: str = ""
+
+
+class PreviewCephPool(Request[list[Consequence]], tag="ceph.pool.preview"):
+    """For a change, or for a `new` pool."""
+
+    user: str
+    name: str
+    size: int | None = None
+    min_size: int | None = None
+    crush_rule: str | None = None
+    new: bool = False
 
 
 class DestroyCephPool(Request[str], tag="ceph.pool.destroy"):

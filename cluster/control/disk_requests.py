@@ -13,7 +13,9 @@ Osds = TypedDict("Osds", {"osdid": int, "osdid-list": list[int] | None})
 
 
 class HostDisk(Osds):
-    """A disk or partition. `used` is absent for an empty disk, and `in_use` says why a disk cannot be erased."""
+    """A disk or partition. `used` is absent for an empty disk, and `in_use` says why a disk cannot be erased.
+
+    `former_osd` describes OSDs on it that neither run nor belong to this cluster's Ceph."""
 
     devpath: str
     size: int
@@ -31,6 +33,7 @@ class HostDisk(Osds):
     mounted: NotRequired[int]
     by_id_link: NotRequired[str]
     in_use: NotRequired[str]
+    former_osd: NotRequired[str]
 
 
 class UsageEntry(TypedDict):

@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import base64
 import binascii
+import json
 import re
 from collections.abc import Callable, Mapping
 from dataclasses import replace
@@ -18,6 +19,7 @@ from cluster.storage.definition import REPOSITORY, Storage
 
 PASSWORD, KEYRING = "password", "keyring"
 CEPH_CONF = "ceph.conf"  # of a Ceph cluster that Proxmox VE has deployed
+CEPH_DEPLOYMENT = "ceph/deployment.json"  # of one that Quire has deployed
 LENGTH_MAX = 16 << 10
 _RESTIC = {PASSWORD: "priv/storage/{}.pw", "secret-key": "priv/storage/{}.key"}
 _BY_KIND = {
@@ -85,7 +87,8 @@ def with_secrets(storage: Storage, read: Callable[[str], bytes | None], runtime:
             text = data.decode("utf-8-sig", errors="replace").rstrip("\r\n")
         found[key] = text.removeprefix("password=") if storage.kind == "cifs" else text
     if KEYRING in found and not storage.properties.get("monhost"):
-        found["monhost"] = _stored_monitors(read(CEPH_CONF) or b"", ceph_user(storage.properties))
+        files = read(CEPH_CONF) or b"", read(CEPH_DEPLOYMENT) or b"{}"
+        found["monhost"] = _stored_monitors(*files, ceph_user(storage.properties))
     return replace(storage, properties={**storage.properties, **found}, runtime=runtime)
 
 
@@ -95,8 +98,16 @@ def _stored_key(keyring: bytes, user: str) -> str:
 
 
 @lru_cache(maxsize=64)
-def _stored_monitors(conf: bytes, user: str) -> str:
-    return ceph_conf.monitors_of(ceph_conf.parse(read_text(conf).text), user)
+def _stored_monitors(conf: bytes, deployment: bytes, user: str) -> str:
+    """Guests must not lose their storage because ceph.conf was damaged, or replaced with another cluster's."""
+    sections = ceph_conf.parse(read_text(conf).text)
+    monitors = ceph_conf.monitors_of(sections, user)
+    try:
+        deployed = json.loads(deployment)
+        is_valid = monitors and ceph_conf.fsid_of(sections) == deployed["fsid"]
+        return monitors if is_valid else str(deployed["mon_host"] or monitors)
+    except (ValueError, LookupError, TypeError):
+        return monitors
 
 
 def ceph_user(settings: Mapping[str, str]) -> str:

@@ -80,6 +80,12 @@ async def _for_retirement(state: State, _request: Any, _row: Values) -> Values:
     return {"nodes": (("", _("Select a node")), *nodes)}
 
 
+def _with_network(params: Row) -> Row:
+    typed = params.pop("other-network", "")
+    return {**params, "network": typed or params["network"]}
+
+
+OTHER = "other"  # the value of the last radio button in ceph/_deploy.html
 _DISKS = Field("disks", _("Disks"), "custom", required=True)
 _NODE = Field("name", _("Node"), "choice", choices="nodes", required=True)
 _YES_NO = (("1", _("Yes")), ("0", _("No")))
@@ -91,12 +97,28 @@ _ENCRYPTED = Field(
     optional=True,
     layout=ADVANCED,
 )
+_CLASS = Field(
+    "crush-device-class",
+    _("Device class"),
+    hint=_("For CRUSH rules. Ceph assigns hdd or ssd by itself, and ssd also to NVMe disks."),
+    placeholder="auto",
+    optional=True,
+    layout=ADVANCED,
+)
 DEPLOY = Action(
     "deploy",
     _("Deploy Ceph"),
-    ApiCall("POST", api.DEPLOY),
+    ApiCall("POST", api.DEPLOY, convert=_with_network),
     (
         Field("network", _("Public network"), "custom", required=True),
+        Field(
+            "other-network",
+            _("Network"),
+            placeholder="10.0.0.0/24",
+            required=True,
+            when=("network", OTHER),
+            parameter="network",
+        ),
         Field(
             "cluster-network",
             _("Cluster network"),
@@ -116,6 +138,7 @@ DEPLOY = Action(
         ),
         Field("size", _("Replicas"), "number", value="3", required=True, layout=ADVANCED_INLINE),
         Field("min_size", _("Minimum replicas"), "number", value="2", required=True, layout=ADVANCED_INLINE),
+        _CLASS,
     ),
     guard=ROOT_ONLY,
     dialog=Dialog(load=_for_deployment, template="ceph/_deploy.html"),
@@ -124,7 +147,7 @@ ADD_DISKS = Action(
     "add-disks",
     _("Add disks"),
     ApiCall("POST", api.ADD_DISKS),
-    (_DISKS, _ENCRYPTED),
+    (_DISKS, _ENCRYPTED, _CLASS),
     guard=ROOT_ONLY,
     button=Button("plus"),
     dialog=Dialog(
@@ -142,6 +165,7 @@ ADD_NODE = Action(
         replace(_DISKS, required=False),
         replace(_ENCRYPTED, name="monitor", label=_("Create monitor"), choices=(("", _("Automatic")), *_YES_NO)),
         _ENCRYPTED,
+        _CLASS,
     ),
     title=_("Add node to Ceph"),
     guard=ROOT_ONLY,

@@ -83,4 +83,7 @@ async def _check(request: Any, state: State, action: str, kind: str, name: str) 
     if kind == "mgr":  # the API has no check for managers
         return []
     result = await read(request, state, "cmd-safety", action=action, service=kind, id=name)
-    return [] if result["safe"] else [Consequence(level="bad", text=result["status"])]
+    if "status" not in result:
+        return []
+    is_allowed = result.get("allowed", result["safe"])  # a node of release 0.4.0 reports only `safe`
+    return [Consequence(level="warning" if is_allowed else "bad", text=result["status"])]

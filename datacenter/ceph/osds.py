@@ -5,12 +5,14 @@ from __future__ import annotations
 from functools import partial
 from itertools import groupby
 from operator import itemgetter
+from typing import Any
 
 from django.utils.translation import gettext_noop as _
 
 from cluster.ceph.summary_types import OsdRow, Summary
-from datacenter.ceph import changes, daemons, pools
-from datacenter.ceph.state import ON_NODE, ROOT_ONLY, Row, State, loaded
+from cluster.control.preview_requests import Consequence
+from datacenter.ceph import changes, daemons
+from datacenter.ceph.state import ON_NODE, ROOT_ONLY, Row, State, loaded, read
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Dialog
 from datacenter.sheets.fields import Field
 from datacenter.sheets.tables import TableView
@@ -77,7 +79,7 @@ def table(state: State) -> TableView:
             ApiCall("POST", f"{_OSD}/out", state.via),
             applies=lambda row: row["is_in"],
             dialog=Dialog(_("Ceph moves the data of this OSD to other OSDs.")),
-            check=partial(pools.check_out, state),
+            check=partial(_preview_out, state),
         ),
         on_osd(
             "scrub",
@@ -102,3 +104,8 @@ def table(state: State) -> TableView:
         ),
     )
     return TableView("osds", _("OSDs"), (), loaded(rows(state.summary)), row_actions=actions)
+
+
+async def _preview_out(state: State, request: Any, params: Row) -> list[Consequence]:
+    found: list[Consequence] = await read(request, state, "osd/{osdid}/out-preview", osdid=params["osdid"])
+    return found

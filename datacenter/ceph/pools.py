@@ -9,12 +9,9 @@ from typing import Any
 from django.utils.translation import gettext
 from django.utils.translation import gettext_noop as _
 
-from cluster.ceph.maps import Maps, Osd, Pool
-from cluster.ceph.pools import warnings
 from cluster.ceph.summary_types import PoolRow
 from cluster.control.preview_requests import Consequence
 from cluster.errors import wrong_field
-from cluster.message import Message
 from datacenter.cells import status_cell
 from datacenter.ceph.state import ON_NODE, Row, State, loaded, read
 from datacenter.sheets.actions import MODIFY_CLUSTER, Action, ApiCall, Button, Dialog
@@ -25,12 +22,16 @@ _POOL, _FS = f"{ON_NODE}/pool/{{name}}", f"{ON_NODE}/fs/{{name}}"
 _NAME = Field("name", _("Name"), required=True)
 _CONFIRM = Field("confirm", _("Confirm the name"))
 _MODES = (("on", _("On")), ("warn", _("Warn only")), ("off", _("Off")))
+_PGS = Field("pg_num", _("PGs"), "number", value="32", required=True, layout=ADVANCED)
 _SETTINGS = (
     Field("size", _("Replicas"), "number", value="3", required=True, layout=INLINE),
     Field("min_size", _("Minimum replicas"), "number", value="2", required=True, layout=INLINE),
     Field("crush_rule", _("CRUSH rule"), "choice", choices="rules", optional=True, layout=ADVANCED),
     Field("pg_autoscale_mode", _("PG autoscaler"), "choice", choices=_MODES, layout=ADVANCED),
-    Field("pg_num", _("PGs"), "number", value="32", required=True, layout=ADVANCED),
+    _PGS,
+    Field(
+        "pg_num_min", _("Minimum PGs"), "number", _("For the autoscaler; 0 for none."), optional=True, layout=ADVANCED
+    ),
 )
 
 
@@ -43,10 +44,11 @@ def pools(state: State) -> TableView:
         guard=MODIFY_CLUSTER,
         button=Button("plus"),
         dialog=Dialog(load=partial(_settings, state)),
-        check=partial(_risks, state),
+        check=partial(_preview, state, is_new=True),
     )
     call = ApiCall("PUT", _POOL, state.via)
     edit = replace(create, name="edit", label=_("Edit"), title=_("Edit pool"), call=call, fields=_SETTINGS)
+    edit = replace(edit, check=partial(_preview, state, is_new=False))
     delete = _deletion(state, _POOL, _("Delete pool"), Field("remove_storages", _("Remove its storages"), "check"))
     return TableView(
         "pools",
@@ -71,7 +73,7 @@ def file_systems(state: State) -> TableView:
         "create",
         _("Create CephFS"),
         ApiCall("POST", _FS, state.via),
-        (replace(_NAME, value="cephfs"), _add_storage(state, "add-storage"), _SETTINGS[-1]),
+        (replace(_NAME, value="cephfs"), _add_storage(state, "add-storage"), _PGS),
         guard=MODIFY_CLUSTER,
         button=Button("plus"),
         dialog=Dialog(_("CephFS needs a standby metadata server, which you can create under Services.")),
@@ -136,34 +138,9 @@ async def _settings(state: State, request: Any, row: Values) -> Values:
     return {**current, "rules": [(each["name"], each["name"]) for each in await read(request, state, "rules")]}
 
 
-async def _risks(state: State, _request: Any, params: Row) -> list[Consequence]:
-    """The API accepts these settings."""
-    try:
-        size, min_size = int(params["size"]), int(params["min_size"])
-    except ValueError:
-        return []
-    return [Consequence(level="warning", text=each) for each in _warnings(state, params["name"], size, min_size)]
-
-
-async def check_out(state: State, _request: Any, params: Row) -> list[Consequence]:
-    """Warns if the data of an OSD that is marked out has nowhere to go. The largest affected pool stands for all."""
-    for pool in sorted(state.summary["pools"], key=lambda each: -(each["stored"] or 0)):
-        risks = partial(_warnings, state, pool["name"], pool["size"], pool["min_size"])
-        if risks(params["osdid"]) != risks():
-            text = Message(
-                "Without this OSD, pool {pool} cannot place all of its replicas. Add a disk first.", pool=pool["name"]
-            )
-            return [Consequence(level="warning", text=text)]
-    return []
-
-
-def _warnings(state: State, name: str, size: int, min_size: int, without_osd: str = "") -> list[str]:
-    osds = tuple(
-        Osd(id=each["id"], host=each["host"], is_in=each["is_in"], device_class=each["device_class"])
-        for each in state.summary["osds"]
-        if str(each["id"]) != without_osd
+async def _preview(state: State, request: Any, params: Row, *, is_new: bool) -> list[Consequence]:
+    given = {key: params[key] for key in ("size", "min_size", "crush_rule") if key in params}
+    found: list[Consequence] = await read(
+        request, state, "pool/{name}/preview", name=params["name"], new=str(int(is_new)), **given
     )
-    rules = {each["name"]: (each["failure_domain"], each["device_class"]) for each in state.summary["pools"]}
-    domain, device_class = rules.get(name, ("host", ""))
-    pool = Pool(id=0, name=name, size=size, min_size=min_size, failure_domain=domain, device_class=device_class)
-    return warnings(pool, Maps(fsid="", osds=osds))
+    return found

@@ -41,13 +41,14 @@ async def _rows(request: Any) -> list[dict[str, Any]]:
 def _row(disk: dict[str, Any], partitions: list[dict[str, Any]]) -> dict[str, Any]:
     known = {key: "" if disk[key] == "unknown" else disk[key] for key in ("model", "serial")}
     wear = f"{100 - disk['wearout']} %" if isinstance(disk["wearout"], int) else ""
+    note = disk.get("in_use") or disk.get("former_osd")
     return {
         **disk,
         **known,
         "disk": disk["devpath"],
         "kind": TYPES.get(disk["type"], ""),
         "partitions": partitions,
-        "use": {"template": "nodes/_disk_use.html", "used": disk.get("used"), "in_use": disk.get("in_use")},
+        "use": {"template": "nodes/_disk_use.html", "used": disk.get("used"), "note": note},
         "smart": {"template": "nodes/_disk_health.html", "health": disk["health"]},
         "wear": wear,
     }

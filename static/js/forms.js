@@ -36,7 +36,7 @@ document.addEventListener("change", ({ target }) => {
     const [name, ...values] = JSON.parse(field.dataset.shownWhen);
     const source = form.elements[name];
     const value = source.type === "checkbox" ? String(Number(source.checked)) : source.value;
-    field.hidden = Boolean(source.closest("[hidden]")) || !values.includes(value);
+    field.hidden = Boolean(source.closest?.("[hidden]")) || !values.includes(value);
   }
 });
 

@@ -2,11 +2,14 @@
 
 from datetime import date
 
+from msgspec.structs import replace
+
 from cluster.ceph import health, releases, summary
 from cluster.ceph.locating import located
-from cluster.ceph.maps import Activity, Check, Daemon, Pool
+from cluster.ceph.maps import Activity, Check, Pool
+from cluster.ceph.placement import Entry
 from cluster.ceph.recovery import RecoveryTracker
-from tests.ceph_logic.clusters import ceph, services, with_osd
+from tests.ceph_logic.clusters import ceph, rule, services, with_osd
 
 
 def warned(code, *details, is_muted=False, **changes):
@@ -53,8 +56,19 @@ def test_the_figures_and_rates_are_not_mixed_up():
 def test_free_space_counts_once_for_each_device_class_and_ends_with_the_small_hosts():
     assert summary.stored_and_available(ceph("aaaabc", pool={"stored": 9, "used": 300, "available": 1800})) == (9, 850)
     rows = [("ssd", 2, 10), ("ssd", 1, 20), ("hdd", 4, 300), ("", 8, 500)]
-    pools = tuple(Pool(id=n, name=str(n), device_class=kind, stored=n, available=free) for kind, n, free in rows)
-    assert [summary.stored_and_available(ceph(pools=each)) for each in (pools[:3], pools)] == [(7, 310), (15, 500)]
+    pools = tuple(Pool(id=n, name=str(n), rule=rule("osd", kind), stored=n, available=free) for kind, n, free in rows)
+    maps = with_osd(with_osd(ceph(), 0, device_class="ssd"), 1, device_class="hdd")
+    found = [summary.stored_and_available(replace(maps, pools=each)) for each in (pools[:3], pools)]
+    assert found == [(7, 310), (15, 500)]
+
+
+def test_free_space_does_not_follow_the_largest_pool_or_its_quota():
+    for stored in (1, 3):
+        two = Pool(id=1, name="two", size=2, stored=stored, available=600, quota=100)
+        maps = ceph(pools=(two, Pool(id=2, name="three", stored=2, available=400)))
+        assert summary.stored_and_available(maps)[1] == 400
+    assert summary.stored_and_available(ceph(pools=(two,)))[1] == 600
+    assert summary.summarize(maps, date(2026, 1, 1))["pools"][0]["available"] == 97
 
 
 def test_releases_have_their_names_and_an_end():
@@ -67,8 +81,8 @@ def test_releases_have_their_names_and_an_end():
 
 
 def test_the_record_overrides_the_host_of_a_service_but_not_of_an_osd():
-    recorded = dict.fromkeys([Daemon("mon", "a"), Daemon("mon", "x"), Daemon("osd", "0"), Daemon("osd", "1")], "new")
-    maps = located(with_osd(ceph(), 0, host=""), recorded, with_stopped=True)
+    entries = [Entry("mon", "a"), Entry("mon", "x"), Entry("osd", "0", uuid="u"), Entry("osd", "1", uuid="old")]
+    maps = located(with_osd(ceph(), 0, host="", uuid="u"), {"new": entries}, with_stopped=True)
     assert [each.host for each in maps.monitors] == [each.host for each in maps.osds] == ["new", "b", "c"]
 
 

@@ -93,7 +93,12 @@ def test_a_restart_skips_current_daemons_and_reduces_cephfs():
     for code in unstable.split():
         maps = ceph(checks=(Check(code=code, severity="HEALTH_WARN", summary=""),))
         assert restart.health_obstacle(maps, force=False) and not restart.health_obstacle(maps, force=True)
-    for code, is_muted in {"MGR_MODULE_ERROR": False, "DAEMON_OLD_VERSION": False, "OSD_FULL": True}.items():
+    for code, is_muted in {
+        "MGR_MODULE_ERROR": False,
+        "DAEMON_OLD_VERSION": False,
+        "OSD_UNREACHABLE": False,
+        "OSD_FULL": True,
+    }.items():
         maps = ceph(checks=(Check(code=code, severity="HEALTH_ERR", summary="", is_muted=is_muted),))
         assert not restart.health_obstacle(maps, force=False)
 

@@ -2,7 +2,7 @@
 
 from msgspec.structs import astuple
 
-from cluster.ceph import api_reports, file_systems, parsing
+from cluster.ceph import api_reports, file_systems
 from cluster.ceph.maps import FileSystem, Osd, Pool
 from tests.node.ceph.answers import TIB, Answers
 
@@ -14,7 +14,7 @@ POOL = {
 }
 DF = {"pools": [{"id": 7, "stats": {"stored": 100, "bytes_used": 170, "max_avail": 900, "objects": 6}}]}
 STEPS = [{"op": "take", "item_name": "default~ssd"}, {"op": "choose", "type": "host"}, {"op": "choose", "type": "osd"}]
-RULES = [{"rule_id": 1, "rule_name": "fast", "steps": STEPS}]
+RULES = [{"rule_id": 1, "rule_name": "fast", "steps": [*STEPS, {"op": "emit"}]}]
 MONITORS = {"quorum": [1], "mons": [
     {"name": "a", "rank": 0, "addr": "192.0.2.1:6789/0"},
     {"name": "b", "rank": 1, "public_addrs": {"addrvec": [{"addr": "[fd00::2]:3300"}]}},
@@ -44,12 +44,14 @@ def test_every_figure_and_state_reaches_the_maps():
     # fmt: off
     assert astuple(maps.activity) == tuple(range(1, 11))
     assert maps.pools == (Pool(
-        id=7, name="vms", size=5, min_size=4, pg_num=64, is_erasure=True, failure_domain="osd", device_class="ssd",
-        applications=("mgr", "rbd"), stored=100, used=170, available=50, objects=6,
+        id=7, name="vms", size=5, min_size=4, pg_num=64, is_erasure=True, rule=maps.rules[-1],
+        applications=("mgr", "rbd"), stored=100, used=170,
+        available=DF["pools"][0]["stats"]["max_avail"], quota=150, objects=6,
     ),)
+    assert (maps.rules[-1].failure_domain, maps.rules[-1].device_class) == ("osd", "ssd")
     assert maps.osds[0].size == TIB and maps.osds[1] == Osd(
         id=1, host="node1", uuid="u", is_up=False, is_destroyed=True, device_class="ssd", crush_weight=1, size=8192,
-        used=2048, pgs=5, version="18.2.7",
+        used=2048, pgs=5, version="18.2.7", location=(("root", "default"), ("host", "node1")),
     )
     assert [*map(astuple, maps.monitors)] == [
         ("a", "alpha", False, "", "192.0.2.1", "18.2.7"), ("b", "b", True, "", "fd00::2", "")
@@ -61,7 +63,6 @@ def test_every_figure_and_state_reaches_the_maps():
     assert [each.state for each in maps.managers] == ["starting", "standby"]
     assert [each.is_up for each in maps.metadata_servers] == [True, True, False, True]
     assert maps.file_systems == (FileSystem(name="files", metadata_pool="vms", data_pools=("vms",), is_active=False),)
-    assert parsing.rule_placement([STEPS[0], {"op": "take", "item_name": "default~hdd"}]) == ("host", "")
 
 
 def test_pools_and_services_have_the_fields_of_proxmox_ve():

@@ -2,7 +2,7 @@
 
 import pytest
 
-from cluster.ceph import addresses, config, flags, keys, networks, placement, pools, redaction
+from cluster.ceph import addresses, config, crush, flags, keys, networks, placement, pools, redaction
 from cluster.ceph.maps import Daemon, Pool
 from cluster.ceph.placement import Entry
 from cluster.ceph.pools import ErasureCoding, PoolSettings, PoolSpec
@@ -34,8 +34,8 @@ def test_the_limits_of_pool_settings():
         for value in values:
             with pytest.raises(InvalidInput):
                 check(value)
-    assert "min_size 1" in pools.warnings((maps := ceph(pool={"min_size": 1})).pools[0], maps)[0]
-    assert "only 2 of its 3" in pools.warnings((maps := ceph("aab")).pools[0], maps)[0]
+    assert "min_size 1" in pools.risk(ceph(pool={"min_size": 1}).pools[0])
+    assert crush.placed((maps := ceph("aab")).pools[0], maps.osds) == 2
 
 
 def test_a_pool_counts_as_empty_only_with_certainty():

@@ -57,12 +57,6 @@ def test_calls_go_to_an_online_node_with_a_running_monitor():
         assert state(monitors=monitors).via == {"node": node}
 
 
-async def test_marking_out_warns_only_about_the_last_osd_of_a_needed_host():
-    pool = {"name": "vm", "size": 3, "min_size": 2, "stored": 1, "failure_domain": "host", "device_class": ""}
-    found = state(osds=[osd(n, host) for n, host in enumerate(("alpha", "alpha", "beta", "gamma"))], pools=[pool])
-    assert [len(await pools.check_out(found, None, {"osdid": id_})) for id_ in "012"] == [0, 0, 1]
-
-
 def test_a_pool_is_deleted_only_after_its_name_is_typed():
     (delete,) = (each for each in pools.pools(state()).row_actions if each.name == "delete")
     assert delete.call.convert({"name": "vm", "confirm": "vm"}) == {"name": "vm"}

@@ -51,7 +51,7 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
 
     assert dialogs_in(await rig.root.page(f"{PAGE}/osds")) == [f"{PAGE}/cluster/deploy"]
     assert dialogs_in(await rig.auditor.page(PAGE)) == []
-    chosen = {"network": NETWORK, "disks": ",".join(await rig.disks("/dev/sdc"))}
+    chosen = {"network": "other", "other-network": NETWORK, "disks": ",".join(await rig.disks("/dev/sdc"))}
     assert errors(await submit(rig.auditor, f"{PAGE}/cluster/deploy", **chosen))
     with monkeypatch.context() as patched:
         patched.setattr(rig["beta"].ceph.host, "install", fail)
@@ -70,8 +70,11 @@ async def test_a_failed_deployment_is_retried_and_then_operated_from_the_tables(
     await shown(rig, "", "Ceph is healthy")
     assert "min_size 1" in await rig.root.page(f"{PAGE}/pools/create", check="1", name="fast", size="3", min_size="1")
     assert "freeze" in await rig.root.page(f"{PAGE}/pools/create", check="1", name="fast", size="2", min_size="2")
-    assert "Add a disk first" in await rig.root.page(f"{PAGE}/osds/out", check="1", osdid="0")
+    assert "only 2 of its 3 replicas" in await rig.root.page(f"{PAGE}/osds/out", check="1", osdid="0")
     assert "min_size" in errors(await submit(rig.root, f"{PAGE}/pools/edit?name=ceph", size="5", min_size="4"))
+    assert "pg_num_min" in errors(await submit(rig.root, f"{PAGE}/pools/edit?name=ceph", pg_num="16"))
+    await run(rig, "pools/edit?name=ceph", pg_num="16", pg_num_min="8")
+    assert (await rig["alpha"].ceph.pools.settings("ceph"))["pg_num"] == 16
     await run(rig, "pools/create", name="fast")
     await shown(rig, "/pools", "edit?name=fast")
     assert await finished(rig, await submit(rig.root, f"{PAGE}/pools/edit?name=fast", size="2")) == "WARNINGS: 1"

@@ -211,7 +211,12 @@ def shared_disks_are_released_by_their_last_osd(node, call):
     call("start", daemon=OSD | {"id": "1"})
     wait_until_up(node, 1)
 
-    call("remove_osd", uuid=second["uuid"], wipe=True)
+    call("stop", daemon=OSD | {"id": "1"})
+    call("deactivate_osd", uuid=second["uuid"])
+    assert call("osds") == [second] and "osd.1" not in call("daemons")
+    for disk in (each for each in call.disks().values() if each["ceph_devices"]):
+        call("wipe_osds", disk=disk)
+    assert call("osds") == []
     call("remove", daemon=MON)
     call("purge", logs=True, crashes=True)
     assert (leftovers(node), call("daemons"), call("fsid"), call.disks()["fast"]["obstacle"]) == ([], {}, "", "")

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 
 from cluster.ceph import networks, safety
-from cluster.ceph.maps import Daemon
+from cluster.ceph.maps import MANAGER_POOLS, Daemon
 from cluster.ceph.operations.preflight import Preflight, Selection, obstacle
 from cluster.ceph.operations.record import Plan, Setup, Step
 from cluster.ceph.operations.survey import Survey
@@ -26,6 +26,7 @@ def deploy(
     min_size: int,
     cephfs: bool,
     encrypted: bool,
+    device_class: str = "",
 ) -> Plan:
     """Raises InvalidInput for a malformed network."""
     networks.parse(network)
@@ -34,15 +35,13 @@ def deploy(
     hosts = list(selected)
     _check_redundancy(check, len({each.partition(":")[0] for each in disks}), size, min_size)
     check.check_hosts(hosts, network, cluster_network)
-    check.check_classes(selected)
-    if pool in safety.MANAGER_POOLS or (
-        cephfs and pool in (FILE_SYSTEM, f"{FILE_SYSTEM}_data", f"{FILE_SYSTEM}_metadata")
-    ):
+    if pool in MANAGER_POOLS or (cephfs and pool in (FILE_SYSTEM, f"{FILE_SYSTEM}_data", f"{FILE_SYSTEM}_metadata")):
         check.refuse(Message("The name {name} is reserved. Choose another name for the pool.", name=pool))
 
     monitors, everywhere = hosts[: 5 if len(hosts) >= 5 else 3], hosts + _clients(check, hosts, network)
     first = next(iter(hosts), check.survey.local)
-    osds = check.osd_steps(3, selected, encrypted)
+    osds = check.osd_steps(3, selected, encrypted, device_class)
+    check.check_classes(osds)
     steps = [
         *(Step(0, node, "install") for node in everywhere),
         Step(1, first, "initialize"),
@@ -69,7 +68,7 @@ def deploy(
     return Plan(kind="deploy", title=Message("Deploy Ceph"), steps=tuple(steps), setup=setup)
 
 
-def add_disks(check: Preflight, *, disks: Sequence[str], encrypted: bool | None) -> Plan:
+def add_disks(check: Preflight, *, disks: Sequence[str], encrypted: bool | None, device_class: str = "") -> Plan:
     selected = check.disks(disks)
     if not disks:
         check.refuse(Message("Select at least one disk."))
@@ -77,13 +76,18 @@ def add_disks(check: Preflight, *, disks: Sequence[str], encrypted: bool | None)
         if check.survey.has(node, "mon"):  # a node with only OSDs may just have lost its disks
             check.refuse(_lost_daemons(check.survey, node))
     new = [node for node in selected if not check.survey.has(node, "osd")]
-    return Plan(
-        kind="add-disks", title=Message("Add disks to Ceph"), steps=_extend(check, selected, new, [], encrypted)
-    )
+    steps = _extend(check, selected, new, [], encrypted, device_class)
+    return Plan(kind="add-disks", title=Message("Add disks to Ceph"), steps=steps)
 
 
 def add_node(
-    check: Preflight, *, name: str, disks: Sequence[str], monitor: bool | None, encrypted: bool | None
+    check: Preflight,
+    *,
+    name: str,
+    disks: Sequence[str],
+    monitor: bool | None,
+    encrypted: bool | None,
+    device_class: str = "",
 ) -> Plan:
     survey, selected = check.survey, check.disks(disks)
     if selected.keys() - {name}:
@@ -100,7 +104,7 @@ def add_node(
     if survey.maps.file_systems and not has_enough and not survey.has(name, "mds"):
         daemons.append(metadata_server(name))
     services = [Step(1, name, "create-daemon", daemon=each) for each in daemons]
-    steps = _extend(check, selected, [name], services, encrypted)
+    steps = _extend(check, selected, [name], services, encrypted, device_class)
     return Plan(kind="add-node", title=Message("Add {node} to Ceph", node=name), subject=name, steps=steps)
 
 
@@ -123,7 +127,12 @@ def _lost_daemons(survey: Survey, name: str) -> str:
 
 
 def _extend(
-    check: Preflight, selected: Selection, new: Sequence[str], services: Sequence[Step], encrypted: bool | None
+    check: Preflight,
+    selected: Selection,
+    new: Sequence[str],
+    services: Sequence[Step],
+    encrypted: bool | None,
+    device_class: str,
 ) -> tuple[Step, ...]:
     survey = check.survey
     if new:
@@ -134,16 +143,16 @@ def _extend(
         )
     if selected:
         check.check_flags("noup", "noin")
-        check.check_classes(selected)
         check.summary.append(Message("Ceph moves data to the new OSDs in the background."))
         if encrypted:
             check.summary.append(Message("The new OSDs are encrypted."))
     steps = (
         *(Step(0, node, "install") for node in new),
         *services,
-        *check.osd_steps(2, selected, encrypted),
+        *check.osd_steps(2, selected, encrypted, device_class),
         *(Step(3, node, "verify", storage) for node, storage in survey.storages if node in new),
     )
+    check.check_classes(steps)
     check.check_memory(steps)
     check.estimate(steps)
     return steps

@@ -5,9 +5,12 @@ from __future__ import annotations
 from collections import Counter
 from collections.abc import Callable, Iterable, Sequence
 from dataclasses import dataclass, field
+from functools import partial
 
-from cluster.ceph import capacity, networks, releases, safety
+from cluster.ceph import capacity, changes, crush, networks, releases, safety
 from cluster.ceph.disks import Disk, OsdSpec
+from cluster.ceph.forecast import Forecast
+from cluster.ceph.maps import Osd
 from cluster.ceph.operations import outlook
 from cluster.ceph.operations.record import Step
 from cluster.ceph.operations.survey import NodeFacts, Survey, disk_id
@@ -68,12 +71,17 @@ class Preflight:
                 selected.setdefault(node.name, []).append(disk)
         return dict(sorted(selected.items()))
 
-    def osd_steps(self, stage: int, selected: Selection, encrypted: bool) -> list[Step]:
+    def osd_steps(self, stage: int, selected: Selection, encrypted: bool, device_class: str = "") -> list[Step]:
+        spec = partial(OsdSpec, encrypted=encrypted, device_class=device_class)
         return [
-            Step(stage, node, "create-osd", spec=OsdSpec(uuid=self.new_uuid(), disk=disk, encrypted=encrypted))
+            Step(stage, node, "create-osd", spec=spec(uuid=self.new_uuid(), disk=disk))
             for node, disks in selected.items()
             for disk in disks
         ]
+
+    def shortage_without(self, osds: Sequence[Osd]) -> str:
+        maps = self.survey.maps
+        return Forecast(maps, changes.marked_out(maps, [each.id for each in osds])).shortage
 
     def check_hosts(self, names: Iterable[str], network: str, cluster_network: str) -> None:
         """For nodes that get their first daemon or a monitor. They are compared with Ceph's other nodes."""
@@ -105,13 +113,23 @@ class Preflight:
         if found := safety.names(each for each in flags if each in self.survey.maps.flags):
             self.refuse(Message("These Ceph flags would block the operation: {flags}. Clear them first.", flags=found))
 
-    def check_classes(self, selected: Selection) -> None:
-        maps = self.survey.maps
+    def check_classes(self, steps: Sequence[Step]) -> None:
+        maps, specs = self.survey.maps, [(step.node, step.spec) for step in steps if step.spec]
         before = {each.device_class == "hdd" for each in maps.osds if each.device_class}
-        added = {disk.device_class == "hdd" for disks in selected.values() for disk in disks}
-        takes_any = not maps.pools or any(not each.device_class for each in safety.data_pools(maps))
+        added = {spec.disk.device_class == "hdd" for _node, spec in specs}
+        takes_any = not maps.pools or any(not each.rule.device_class for each in maps.data_pools)
         if takes_any and len(before) < len(before | added) == 2:
             self.warnings.append(Message("HDDs and SSDs are mixed. A pool that uses both is as slow as its HDDs."))
+        osds = [outlook.new_osd(maps, 0, node, spec) for node, spec in specs if maps.data_pools]
+        unused = [osd for osd in osds if not any(crush.candidates(each.rule, [osd]) for each in maps.data_pools)]
+        if places := safety.names(sorted({f"{each.host} ({each.device_class})" for each in unused})):
+            self.warnings.append(
+                Message(
+                    "No pool's CRUSH rule selects the new OSDs on {places}. Check their device class, and the "
+                    "position of their node in the CRUSH map.",
+                    places=places,
+                )
+            )
 
     def estimate(
         self,

@@ -26,7 +26,7 @@ UNSTABLE = frozenset(
         "SLOW_OPS",
     }
 )
-CURED_BY_RESTART = frozenset({"DAEMON_OLD_VERSION", "MGR_MODULE_ERROR"})
+CURED_BY_RESTART = frozenset({"DAEMON_OLD_VERSION", "MGR_MODULE_ERROR", "OSD_UNREACHABLE"})
 
 
 def restart(

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from cluster.ceph import capacity, networks, safety
+from cluster.ceph import networks, safety
 from cluster.ceph.maps import Daemon, Kind, Osd
 from cluster.ceph.operations.growth import metadata_server
 from cluster.ceph.operations.preflight import Preflight, obstacle
@@ -26,7 +26,7 @@ def retire_node(check: Preflight, *, name: str, dead: bool, degraded: bool) -> P
     arriving = sum(step.daemon is not None and step.daemon.kind == "mon" for step in successors)
     monitors = sum(Daemon("mon", each.name) not in leaving for each in maps.monitors) + arriving
     for each in leaving if dead or not arriving else ():
-        check.refuse(safety.monitor_removal_obstacle(maps, each.id))
+        check.refuse(safety.service_removal_obstacle(maps, each))
     if leaving and monitors < MONITORS_MIN:
         text = Message("Fewer than three monitors would remain, so Ceph would stop if one of them fails. Add a node.")
         (check.warnings.append if dead else check.refuse)(text)
@@ -45,7 +45,7 @@ def _alive(check: Preflight, name: str, osds: list[Osd], successors: list[Step])
     if osds:
         check.check_flags(*RECOVERY_FLAGS)
         check.refuse(draining_obstacle(check, osds))
-        if shortage := capacity.shortage(check.survey.maps, osds=[each.id for each in osds]):
+        if shortage := check.shortage_without(osds):
             check.refuse(joined([shortage, Message("Add a node or disks first.")]))
         check.summary.append(
             Message("The data moves to the other nodes. Then the OSD disks of {node} are wiped.", node=name)
@@ -64,7 +64,7 @@ def _dead(check: Preflight, name: str, osds: list[Osd], successors: list[Step], 
         return []
     for each in osds:
         check.refuse(safety.osd_removal_obstacle(maps, each.id))
-    shortage = capacity.shortage(maps, osds=[each.id for each in osds]) if osds else ""
+    shortage = check.shortage_without(osds) if osds else ""
     if shortage and degraded:
         check.warnings.append(joined([shortage, Message("Replicas are missing until you add a node or disks.")]))
     elif shortage:

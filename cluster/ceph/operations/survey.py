@@ -34,7 +34,7 @@ class NodeFacts(Struct, frozen=True, kw_only=True):
 
 @dataclass(frozen=True, kw_only=True)
 class Survey:
-    """`recorded` has the node of each daemon in the store. Before a deployment, `maps` is empty."""
+    """`recorded` has the node of each daemon; see `locating.nodes_of`. Before a deployment, `maps` is empty."""
 
     local: str
     nodes: dict[str, NodeFacts]

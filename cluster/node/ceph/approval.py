@@ -33,7 +33,7 @@ class StopApproval:
             if reason := safety.stop_obstacle(maps, daemons):
                 return reason
             osds = [each.id for each in daemons if each.kind == "osd" and safety.is_up(maps, each)]
-            if osds and safety.data_pools(maps):
+            if osds and maps.data_pools:
                 await self._client.command("osd ok-to-stop", ids=osds)
         except (CephRefusal, Unavailable) as error:
             return _unconfirmed(daemons, error.message)
@@ -50,11 +50,9 @@ class StopApproval:
         return await self._removal_obstacle(maps, daemon) or self._departure(maps)
 
     async def _removal_obstacle(self, maps: Maps, daemon: Daemon) -> str:
-        if daemon.kind == "mon":
-            return safety.monitor_removal_obstacle(maps, daemon.id)
         if daemon.kind != "osd":
             return safety.service_removal_obstacle(maps, daemon)
-        is_drained = maps.has_manager and not maps.is_active and await self._is_drained(daemon)
+        is_drained = maps.has_manager and not maps.is_active and await self.is_drained(daemon)
         return safety.osd_removal_obstacle(maps, int(daemon.id), is_drained=is_drained)
 
     async def approve_destroy(self, daemon: Daemon, owner: str) -> None:
@@ -71,7 +69,7 @@ class StopApproval:
 
         At first they always do. Then they are inactive while they peer, which the monitors report even later."""
         osds = {int(each.id) for each in stopped if each.kind == "osd"}
-        if not osds or not safety.data_pools(await self._client.maps()):
+        if not osds or not (await self._client.maps()).data_pools:
             return True
         for _ in range(REPORT_POLLS):
             report = await self._client.command("pg dump", dumpcontents=["pgs_brief"])  # ls-by-osd needs it up
@@ -81,6 +79,17 @@ class StopApproval:
                 break
             await asyncio.sleep(self._pause_s / POLLS_PER_PAUSE)
         return not is_listed
+
+    async def is_drained(self, osd: Daemon) -> bool:
+        """Ceph's own verdict that no data depends on the OSD."""
+        try:
+            report = await self._client.command("osd safe-to-destroy", ids=[osd.id])
+        except CephRefusal as error:
+            if error.errno not in (errno.EAGAIN, errno.EBUSY):
+                raise
+            return False
+        # With JSON output, the command succeeds even if the OSD is not safe.
+        return isinstance(report, dict) and int(osd.id) in report.get("safe_to_destroy", ())
 
     async def pause(self) -> None:
         """Until Ceph's reports include what has happened so far."""
@@ -111,16 +120,6 @@ class StopApproval:
         self._lock.check(owner)
         if self._lock.holder() is None:
             safety.refuse(Message("The lock of this Ceph operation has expired. Try again."))
-
-    async def _is_drained(self, osd: Daemon) -> bool:
-        try:
-            report = await self._client.command("osd safe-to-destroy", ids=[osd.id])
-        except CephRefusal as error:
-            if error.errno not in (errno.EAGAIN, errno.EBUSY):
-                raise
-            return False
-        # With JSON output, the command succeeds even if the OSD is not safe.
-        return isinstance(report, dict) and int(osd.id) in report.get("safe_to_destroy", ())
 
 
 def _unconfirmed(daemons: Collection[Daemon], reason: str) -> str:

@@ -19,6 +19,7 @@ from cluster.node.ceph.components.pools import Pools
 from cluster.node.ceph.components.removal import Removal
 from cluster.node.ceph.components.services import Services
 from cluster.node.ceph.components.storages import CephStorages
+from cluster.node.ceph.former_osds import FormerOsds
 from cluster.node.ceph.guarded_client import GuardedClient
 from cluster.node.ceph.host.interface import CephHost
 from cluster.node.ceph.lock import CephLock
@@ -77,6 +78,7 @@ class Ceph:
         self.services = Services(context, self.configuration)
         self.monitors = Monitors(context, self.configuration, self.services)
         self.osds = Osds(context, self.configuration)
+        self.former_osds = FormerOsds(context)
         self.control = DaemonControl(context, options.state_dir / "ceph-restarts")
         self.removal = Removal(context, self.configuration, self.monitors, self.services, self.osds)
         context.changed.connect(self.watch.refresh_soon)
@@ -89,8 +91,9 @@ class Ceph:
             self.control,
             {"mon": self.monitors.recover, "mgr": service, "mds": service, "osd": self.osds.recover},
             has_quorum=self.has_quorum,
-            latest=self.watch.latest,
+            latest=self.watch.peek,
         )
+        self.watch.polled.connect(self.recovery.maps_changed)
         self.context.changed.connect(self.recovery.step_ended)
         store.phase_changed.connect(self.recovery.store_changed)
         store.committed.connect(lambda _changes, _whole: self.recovery.store_changed())

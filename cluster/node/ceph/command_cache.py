@@ -8,7 +8,7 @@ from typing import Any, NamedTuple
 from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.reading import DENIED, Command
 
-_AGE_MAX_S = {"osd df": 10.0, "df": 10.0, "health": 30.0, "osd metadata": 300.0}
+_AGE_MAX_S = {"osd df": 10.0, "df": 10.0, "pg dump": 10.0, "health": 30.0, "osd metadata": 300.0}
 _DEFAULT_AGE_MAX_S = 60.0
 _IDLE_FACTOR = 5
 
@@ -67,6 +67,8 @@ def _version(prefix: str, status: Mapping[str, Any]) -> object:
             return status.get("mgrmap")
         case ["fs" | "mds", _]:
             return status.get("fsmap")
+        case ["pg", _]:
+            return members, [each["state_name"] for each in pgs.get("pgs_by_state", ())]
         case ["osd", "metadata"]:
             return members
         case [*_, "df"]:

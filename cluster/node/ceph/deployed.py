@@ -70,7 +70,7 @@ class DeployedCluster:
         return None
 
     def _located(self, maps: Maps) -> Maps:
-        return located(maps, placement.all_daemons(self._store.tree), with_stopped=True)
+        return located(maps, placement.all_entries(self._store.tree), with_stopped=True)
 
     def _conditions(self, maps: Maps | None) -> tuple[Condition, ...]:
         if maps is None and not placement.daemons_of(self._store.tree, self._node):

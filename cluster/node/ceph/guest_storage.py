@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from collections.abc import Callable, Collection
 
-from cluster.ceph import capacity, config, downtime, placement
+from cluster.ceph import config, downtime, failures, placement
 from cluster.ceph.maps import Maps
 from cluster.guests.config import GuestConfig
 from cluster.guests.requirements import requirements
@@ -32,8 +32,8 @@ class GuestStorage:
 
     def blocked(self, maps: Maps, failed: Collection[str]) -> set[str]:
         """The storages whose I/O would stop without these nodes."""
-        pools = set(capacity.impact(maps, failed).blocked)
-        has_mds = any(each.is_up and each.host not in failed for each in maps.metadata_servers)
+        impact = failures.impact(maps, failed)
+        pools, has_mds = set(impact.blocked), impact.has_metadata_server
         return {
             each.name
             for each in self._ceph.storages.all()

@@ -60,7 +60,7 @@ class RadosClient(RadosCommands):
     async def maps(self) -> Maps:
         from cluster.node.ceph.reading import read_maps
 
-        return located(await read_maps(self.command), placement.all_daemons(self._store.tree))
+        return located(await read_maps(self.command), placement.all_entries(self._store.tree))
 
     async def images(self, pool: str, data_pool: int | None = None) -> list[str]:
         return list(await self._call("images", "rbd ls", pool=pool, data_pool=data_pool))
@@ -78,12 +78,12 @@ class RadosClient(RadosCommands):
         return str(await self._call("crush_text", "osd getcrushmap"))
 
     def _as_administrator(self) -> Storage:
-        if not self._store.is_open or (conf := self._store.tree.read(secrets.CEPH_CONF)) is None:
+        paths = (secrets.CEPH_CONF, secrets.CEPH_DEPLOYMENT)
+        if not self._store.is_open or all(self._store.tree.read(each) is None for each in paths):
             raise Unavailable(config.NOT_INITIALIZED)
-        keyring = self._store.tree.read(config.ADMIN_KEYRING)
         storage = secrets.with_secrets(
             Storage("admin", "rbd", "", (), (), shared=True, disabled=False, properties={}),
-            lambda path: conf if path == secrets.CEPH_CONF else keyring,
+            lambda path: self._store.tree.read(path if path in paths else config.ADMIN_KEYRING),
             str(self._runtime),
         )
         if not storage.properties["monhost"]:

@@ -2,15 +2,17 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 from collections.abc import Awaitable, Callable
 from typing import Any
 
 from cluster.ceph import parsing
 from cluster.ceph.maps import Maps
-from cluster.errors import Unavailable
+from cluster.errors import QuireError, Unavailable
 from cluster.message import Message
 from cluster.node.ceph.client import CephRefusal
+from cluster.storage.ceph.crushtool import MAPPINGS
 
 Command = Callable[..., Awaitable[Any]]  # as `CephClient.command`
 
@@ -39,6 +41,9 @@ async def _read(command: Command) -> Maps:
         except Unavailable:
             responds = False
             answers["status"] = await command("status")  # the monitors may be the cause
+    if "osd df" in answers and not _is_settled(answers["status"]):
+        with contextlib.suppress(CephRefusal, Unavailable):
+            answers["pg dump"] = await command("pg dump", dumpcontents=["pgs_brief"])
     answers["health"] = await command("health", detail="detail")
     for prefix in (*_MAPS, *_METADATA):
         try:
@@ -46,4 +51,21 @@ async def _read(command: Command) -> Maps:
         except CephRefusal as refusal:
             if refusal.errno not in DENIED and prefix not in _METADATA:
                 raise
+    if (osd_map := answers.get("osd dump")) and answers.get("osd crush rule dump"):
+        with contextlib.suppress(QuireError):  # the rules alone give an estimate
+            answers["crushtool"] = await command(MAPPINGS, **_mapped(osd_map))
     return parsing.parse({prefix: each for prefix, each in answers.items() if each}, manager_responds=responds)
+
+
+def _is_settled(status: Any) -> bool:
+    """Then every placement group is where its rule puts it, and the long list of them is not needed."""
+    states = [each["state_name"].split("+") for each in status.get("pgmap", {}).get("pgs_by_state", ())]
+    return all("clean" in each and "remapped" not in each for each in states)
+
+
+def _mapped(osd_map: Any) -> dict[str, object]:
+    return {
+        "pools": [[each["pool"], each["crush_rule"], each["size"], each.get("pg_num", 1)] for each in osd_map["pools"]],
+        "weights": [[each["osd"], each["weight"]] for each in osd_map["osds"] if each.get("weight", 1) != 1],
+        "down": [each["osd"] for each in osd_map["osds"] if not each["up"]],
+    }

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
+from collections.abc import Callable, Mapping, Sequence
 
 from msgspec.structs import replace
 
@@ -11,6 +11,7 @@ from cluster.ceph import config, placement, safety
 from cluster.ceph.config import Deployment
 from cluster.ceph.placement import Entry
 from cluster.conflicts import SHARED_TRIES
+from cluster.formats import ceph_conf
 from cluster.message import Message
 from cluster.node.guests.config.files import Store
 from cluster.node.proposals import propose
@@ -49,6 +50,17 @@ class Records:
             )
         )
 
+    async def correct(self, read: Mapping[str, Sequence[Entry]], wanted: Mapping[str, Sequence[Entry]]) -> None:
+        """Does nothing if one of the records has changed since it was `read`."""
+        nodes = [node for node in read if set(read[node]) != set(wanted[node])]
+
+        def operations(tree: Tree) -> list[AnyOperation]:
+            if any(placement.entries_of(tree, node) != tuple(read[node]) for node in nodes):
+                return []
+            return [change for node in nodes for change in _stored(tree, node, wanted[node])]
+
+        await self._propose(operations)
+
     async def edit_conf(self, edit: Callable[[str], str]) -> None:
         await self.edit(lambda conf, deployed: (edit(conf), deployed))
 
@@ -56,6 +68,8 @@ class Records:
         def operations(tree: Tree) -> list[AnyOperation]:
             before = config.text(tree), config.check_deployed(tree)
             conf, deployed = edit(*before)
+            if deployed.is_established and not config.fault(conf, deployed):
+                deployed = replace(deployed, mon_host=ceph_conf.monitors_of(ceph_conf.parse(conf), "admin"))
             changes = [Write(config.CONF, conf.encode())] if conf != before[0] else []
             if deployed != before[1]:
                 changes.append(Write(config.DEPLOYMENT, codec.to_json(deployed)))

@@ -1,4 +1,4 @@
-"""Keeps this host in line with the store: copies the configuration, and finishes interrupted changes."""
+"""Keeps this host in line with the store: copies the configuration, finishes changes, and corrects the records."""
 
 from __future__ import annotations
 
@@ -8,16 +8,16 @@ from collections.abc import Awaitable, Callable, Mapping
 
 from cluster.alerts.condition import Condition
 from cluster.ceph import config, placement, safety
-from cluster.ceph.maps import Daemon, Kind, Maps
+from cluster.ceph.maps import Kind, Maps
 from cluster.ceph.placement import Entry
 from cluster.deadline import wait_for_event
 from cluster.errors import QuireError
-from cluster.formats.ceph_monitors import host_of
 from cluster.message import Message
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context
 from cluster.node.ceph.components.control import DaemonControl
 from cluster.node.ceph.host.interface import Log
+from cluster.node.ceph.reconciling import Reconciler
 from cluster.node.lifecycle import NodeService
 
 RETRY_S, RECHECK_S = 10.0, 300.0
@@ -41,7 +41,9 @@ class Recovery(NodeService):
         self._ceph, self._configuration, self._control, self._recover = context, configuration, control, recover
         self._has_quorum, self._latest = has_quorum, latest
         self._paths = (config.CONF, *config.KEYRINGS.values())
+        self._reconciler = Reconciler(context)
         self._seen: object = None
+        self._daemons_seen: object = None
         self._sync_due, self._recovery_due = asyncio.Event(), asyncio.Event()
         self._problems: dict[str, str] = {}
 
@@ -54,6 +56,15 @@ class Recovery(NodeService):
             self._sync_due.set()
             self._recovery_due.set()
         elif deployed and any(each.state == "removed" for each in self._entries()):
+            self.step_ended()
+
+    def maps_changed(self) -> None:
+        """Only a change of the daemons can contradict the records."""
+        maps = self._latest()
+        osds = [(each.uuid, each.host, each.is_up, each.is_destroyed) for each in maps.osds] if maps else []
+        services = (*maps.monitors, *maps.managers, *maps.metadata_servers) if maps else ()
+        if (daemons := (osds, services)) != self._daemons_seen:
+            self._daemons_seen = daemons
             self.step_ended()
 
     def step_ended(self) -> None:
@@ -77,7 +88,7 @@ class Recovery(NodeService):
     async def watch(self) -> None:
         await _problem_of(self._control.finish_restarts(log.info))
         async with asyncio.TaskGroup() as group:  # a recovery can take minutes, and must not delay the configuration
-            group.create_task(self._repeat("configuration", self._configuration.sync, self._sync_due))
+            group.create_task(self._repeat("configuration", self._sync, self._sync_due))
             group.create_task(self._repeat("recovery", self.recover, self._recovery_due))
 
     async def recover(self) -> None:
@@ -85,9 +96,8 @@ class Recovery(NodeService):
         if self._ceph.lock.lockout():  # the cluster may have finished or canceled these changes
             return
         problems = [await _problem_of(self._recover_entry(each)) for each in self._entries() if each.state != "ready"]
-        if maps := self._latest():
-            for daemon in set(maps.daemons_on(self._ceph.node)) - {each.daemon for each in self._entries()}:
-                await _problem_of(self._adopt(daemon))
+        if (maps := self._latest()) and self._reconciler.is_due(maps):
+            await _problem_of(self._reconciler.reconcile())
         safety.refuse(next(filter(None, problems), ""))
 
     async def _repeat(self, job: str, work: Callable[[], Awaitable[None]], due: asyncio.Event) -> None:
@@ -117,22 +127,10 @@ class Recovery(NodeService):
             await self._recover[entry.kind](entry, log.info)
         ceph.changed.emit()
 
-    async def _adopt(self, daemon: Daemon) -> None:
-        """Records a daemon that was created with Ceph's own tools, so that the safeguards cover it."""
-        ceph = self._ceph
-        if ceph.mutexes[daemon.kind].locked() or not config.is_deployed(ceph.store.tree):
-            return
-        async with ceph.mutexes[daemon.kind]:
-            if not (await ceph.host.daemons()).get(daemon) or not safety.is_up(
-                maps := await ceph.client.maps(), daemon
-            ):
-                return
-            osd = maps.osd(int(daemon.id)) if daemon.kind == "osd" else None
-            monitor = safety.service(maps, daemon) if daemon.kind == "mon" else None
-            address = host_of(monitor.address) if monitor else ""
-            entry = Entry(daemon.kind, daemon.id, address=address, uuid=osd.uuid if osd else "")
-            if ceph.records.find(ceph.node, entry.key) is None:
-                await ceph.records.put(ceph.node, entry)
+    async def _sync(self) -> None:
+        await self._configuration.sync()
+        if config.is_established(self._ceph.store.tree) and not self._ceph.lock.lockout():
+            await self._ceph.records.edit_conf(lambda conf: conf)  # records a mon_host that was edited by hand
 
 
 async def _problem_of(work: Awaitable[None]) -> str:

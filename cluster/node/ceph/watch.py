@@ -21,6 +21,7 @@ from cluster.node.ceph.client import CephClient
 from cluster.node.ceph.host.interface import CephHost
 from cluster.node.lifecycle import NodeService
 from cluster.node.options import Options
+from cluster.node.signals import Signal
 from cluster.node.status.publisher import Publisher
 from cluster.node.status.schedule import BEAT_S, until_beat_s
 from cluster.node.storage.watch import StorageWatch
@@ -51,6 +52,7 @@ class CephWatch(NodeService):
     ) -> None:
         self._options, self._store, self._host, self._client = options, store, host, client
         self._storages, self._publisher = storages, publisher
+        self.polled: Signal[[]] = Signal()
         self._deployment: config.Deployment | None = None
         self._deployed: DeployedCluster | None = None
         self._external: ExternalClusters | None = None
@@ -93,6 +95,7 @@ class CephWatch(NodeService):
                 await self._deployed.poll()
             except Exception:  # it would stop the daemon on every node at once
                 log.exception("Cannot evaluate Ceph's status.")
+            self.polled.emit()
             if not self._wake.is_set():
                 self._is_fresh.set()
             if self._is_idle():
@@ -148,7 +151,10 @@ class CephWatch(NodeService):
         self._used_s = time.monotonic()
 
     def _follow_store(self) -> None:
-        if not self._store.is_open or (deployment := config.deployment(self._store.tree)) == self._deployment:
+        if not self._store.is_open:
+            return
+        deployment = config.deployment(self._store.tree)
+        if _identity(deployment) == _identity(self._deployment):
             return
         from cluster.node.ceph.deployed import DeployedCluster
 
@@ -160,3 +166,7 @@ class CephWatch(NodeService):
 
     def _announce(self) -> None:
         self._publisher.publish("ceph", {})
+
+
+def _identity(deployment: config.Deployment | None) -> tuple[str, bool] | None:
+    return (deployment.fsid, deployment.is_established) if deployment else None

@@ -3,8 +3,10 @@
 from __future__ import annotations
 
 import asyncio
+import os
 from collections.abc import Callable, Sequence
 
+from cluster.ceph.disks import Disk
 from cluster.control import disk_requests as requests
 from cluster.control.responses import TaskStarted
 from cluster.errors import Conflict, NotFound, wrong_field
@@ -16,6 +18,7 @@ from cluster.model import Node
 from cluster.node.access import require
 from cluster.node.access.directory import Directory
 from cluster.node.access.rights import Rights
+from cluster.node.ceph.loader import CephLoader
 from cluster.node.dispatch import handles
 from cluster.node.guests.config.files import GuestFiles
 from cluster.node.guests.runtime.device_paths import device_paths
@@ -23,7 +26,7 @@ from cluster.node.host_disks import loop_disks, simulated
 from cluster.node.host_disks.pool_removal import PoolRemoval
 from cluster.node.host_disks.provisioning import DiskProvisioning
 from cluster.node.options import Options
-from cluster.node.tasks.task_runner import TaskRunner
+from cluster.node.tasks.task_runner import TaskContext, TaskRunner
 
 
 def _may_create(
@@ -49,7 +52,9 @@ class HostDiskHandlers:
         tasks: TaskRunner,
         rights: Rights,
         nodes: Callable[[], Sequence[Node]],
+        ceph: CephLoader,
     ) -> None:
+        self._ceph, self._tasks = ceph, tasks
         self._options, self._node, self._rights = options, options.name, rights
         self._is_real = options.engine == "corosync" and not (options.simulated_hardware or options.ceph_devices)
         self._guest_files, self._collector = guest_files, Collector()
@@ -67,7 +72,11 @@ class HostDiskHandlers:
             smart = await self._collector.smart_of_all(facts)
         elif not request.skipsmart:
             smart = {each.path: simulated.SMART for each in facts.disks}
-        rows = inventory.rows(facts, smart, with_partitions=request.include_partitions)
+        rows = list(inventory.rows(facts, smart, with_partitions=request.include_partitions))
+        former = await self._former_osds(facts)
+        for row in (each for each in rows if each["devpath"] in former):
+            row.pop("in_use", None)
+            row["former_osd"] = former[row["devpath"]][1]
         return [each for each in rows if request.type != "unused" or "used" not in each]
 
     @handles(requests.DiskSmart, require.audit)
@@ -120,7 +129,25 @@ class HostDiskHandlers:
 
     @handles(requests.WipeDisk, require.root)
     async def wipe(self, request: requests.WipeDisk) -> TaskStarted:
-        return {"upid": await self._changing().wipe(request)}
+        path = await asyncio.to_thread(os.path.realpath, request.disk)
+        if (former := (await self._former_osds(await self._facts())).get(path)) is None:
+            return {"upid": await self._changing().wipe(request)}
+
+        async def work(task: TaskContext) -> None:
+            await (await self._ceph.load()).ceph.former_osds.wipe(former[0], task.log)
+            if self._is_real:  # a partition table may remain
+                await self._provisioning.wipe_unused(task, path)
+
+        return {"upid": self._tasks.start("wipedisk", os.path.basename(path), request.user, work)}
+
+    async def _former_osds(self, facts: Facts) -> dict[str, tuple[Disk, str]]:
+        """By path, each disk that holds only former OSDs, and a description of them."""
+        if not any(each.startswith("ceph") for each in facts.groups.values()):
+            return {}
+        ceph = (await self._ceph.load()).ceph
+        disks = {each.path: each for each in await ceph.host.disks()}
+        former = await ceph.former_osds.among(list(disks.values()))
+        return {path: (disks[path], content) for path, content in former.items()}
 
     async def _lvm_report(self, program: str, fields: str) -> pools.Report:
         if not self._is_real or not is_installed(program):

@@ -101,6 +101,11 @@ class DiskProvisioning:
 
         return self._tasks.start("wipedisk", disk.name, request.user, work)
 
+    async def wipe_unused(self, task: TaskContext, path: str) -> None:
+        async with guard.disk_lock():
+            (disk,) = await self._unused(await self._facts(), [path], "disk")
+            await self._wipe(task, disk)
+
     async def wipe_released(self, task: TaskContext, device: Device) -> None:
         """Wipes a disk or partition of a destroyed pool, unless it has another user, as a shared spare does."""
         await self.run(task, ("udevadm", "settle"))

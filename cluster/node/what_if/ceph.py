@@ -7,7 +7,7 @@ from dataclasses import dataclass
 
 from msgspec.structs import replace
 
-from cluster.ceph import addresses, capacity, failures, safety
+from cluster.ceph import addresses, failures, safety
 from cluster.ceph.maps import Maps
 from cluster.control.what_if_requests import CephOutcome
 from cluster.formats.networks import is_in_network
@@ -47,9 +47,9 @@ class CephSimulator:
         maps, tree = replace(maps, pools=tuple(maps.data_pools)), self.store.tree
         serving = failures.serving(maps, partitions(nodes, scenario, addresses.subnets(tree.read)))
         failed = {each.name for each in nodes} - serving
-        impact, blocked = capacity.impact(maps, failed), self.storage.blocked(maps, failed)
+        impact, blocked = failures.impact(maps, failed), self.storage.blocked(maps, failed)
         level, sentence = failures.verdict(impact, blocked)
-        details, cut_off = list(failures.details(maps, impact, failed)), failed - scenario.off
+        details, cut_off = list(failures.details(impact)), failed - scenario.off
         if cut_off and impact.has_quorum:
             details.append(Message("These nodes could not reach Ceph: {names}.", names=safety.names(sorted(cut_off))))
         return {

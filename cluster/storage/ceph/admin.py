@@ -6,15 +6,15 @@ import base64
 import errno
 import json
 import re
-import tempfile
+import shutil
 import time
 from collections.abc import Callable
 from typing import Any
 
 from cluster.errors import Unavailable
 from cluster.message import Message
-from cluster.process import blocking
-from cluster.process.base import SYSTEM_ENVIRONMENT
+from cluster.process.base import SYSTEM_PATH
+from cluster.storage.ceph import crushtool
 from cluster.storage.ceph.connection import binding, connected, decoded, disconnect, translated_errors
 from cluster.storage.ceph.credentials import OSD_S
 from cluster.storage.ceph.headers import data_pool_of
@@ -62,6 +62,8 @@ def _send(cluster: Any, request: dict[str, Any], data: bytes = b"") -> bytes:
 
 
 def _command(cluster: Any, request: dict[str, Any], data: str) -> Any:
+    if request["prefix"] == crushtool.MAPPINGS:
+        return _fewest_copies(cluster, request["pools"], request["weights"], frozenset(request.get("down", ())))
     if request["prefix"] in _REMOVALS:
         request = {**request, "prefix": f"{request['prefix']}-actual"}
     if request["prefix"] in _OF_MANAGER and not decoded(_send(cluster, {"prefix": "status"}))["mgrmap"]["available"]:
@@ -124,11 +126,17 @@ def _init_rbd_pool(cluster: Any, pool: str) -> None:
 
 
 def _crush_text(cluster: Any) -> str:
-    with tempfile.NamedTemporaryFile() as file:
-        file.write(_send(cluster, {"prefix": "osd getcrushmap"}))
-        file.flush()
-        ran = blocking.run("crushtool", "-d", file.name, timeout_s=COMMAND_S, environment=SYSTEM_ENVIRONMENT)
-    return ran.check("crushtool").text
+    return crushtool.decompiled(_send(cluster, {"prefix": "osd getcrushmap"}))
+
+
+def _fewest_copies(
+    cluster: Any, pools: list[list[int]], weights: list[list[Any]], down: frozenset[int]
+) -> dict[str, int | None]:
+    """By pool ID; see `crushtool.fewest_copies`."""
+    if not shutil.which("crushtool", path=SYSTEM_PATH):  # a node that is only a client lacks it
+        return {}
+    crush_map, pairs = _send(cluster, {"prefix": "osd getcrushmap"}), tuple((osd, weight) for osd, weight in weights)
+    return {str(each[0]): crushtool.fewest_copies(crush_map, crushtool.Pool(*each), pairs, down) for each in pools}
 
 
 _CALLS: dict[str, Callable[..., Any]] = {

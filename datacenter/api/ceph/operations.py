@@ -10,6 +10,7 @@ from msgspec import Meta
 from cluster.control import ceph_operation_requests as requests
 from datacenter import gateway
 from datacenter.api.call import Call
+from datacenter.api.ceph.common import CrushName
 from datacenter.api.endpoint import Endpoint, Parameters
 from datacenter.api.pass_through import asks, listed
 from datacenter.api.permission import AUDIT, ROOT, perm
@@ -47,6 +48,7 @@ class CephDeployParameters(Parameters, kw_only=True):
     min_size: Replicas = 2
     cephfs: bool = False
     encrypted: bool = False
+    device_class: CrushName = msgspec.field(default="", name="crush-device-class")
 
 
 class CephAddDisksParameters(Parameters, kw_only=True):
@@ -54,6 +56,7 @@ class CephAddDisksParameters(Parameters, kw_only=True):
 
     disks: DiskIds
     encrypted: bool | None = None
+    device_class: CrushName = msgspec.field(default="", name="crush-device-class")
 
 
 class CephAddNodeParameters(Parameters, kw_only=True):
@@ -63,6 +66,7 @@ class CephAddNodeParameters(Parameters, kw_only=True):
     disks: DiskIds = ""
     monitor: bool | None = None
     encrypted: bool | None = None
+    device_class: CrushName = msgspec.field(default="", name="crush-device-class")
 
 
 class CephReplaceDiskParameters(Parameters, kw_only=True):

@@ -9,6 +9,7 @@ from msgspec import Meta
 
 from cluster.control import ceph_requests as requests
 from cluster.control.ceph_requests import ChangeCephOsd
+from cluster.control.preview_requests import Consequence
 from datacenter.api.ceph.common import CrushName, OfCephNode, on_node, report
 from datacenter.api.endpoint import Row
 from datacenter.api.permission import AUDIT, ROOT
@@ -71,6 +72,14 @@ ENDPOINTS = (
     ),
     on_node("POST", f"{OSD}/in", "Mark an OSD as in.", ChangeCephOsd, OfCephOsd, None, action="in"),
     on_node("POST", f"{OSD}/out", "Mark an OSD as out.", ChangeCephOsd, OfCephOsd, None, action="out"),
+    on_node(
+        "GET",
+        f"{OSD}/out-preview",
+        "Check what marking an OSD as out would do.",
+        requests.PreviewCephOsdOut,
+        OfCephOsd,
+        list[Consequence],
+    ),
     on_node("POST", f"{OSD}/scrub", "Scrub an OSD.", ChangeCephOsd, CephScrubParameters, None, action="scrub"),
     on_node("GET", f"{OSD}/metadata", "Get an OSD's details.", requests.ShowCephOsd, OfCephOsd, CephOsdMetadata, AUDIT),
     on_node(

@@ -8,6 +8,7 @@ import msgspec
 from msgspec import Meta
 
 from cluster.control import ceph_requests as requests
+from cluster.control.preview_requests import Consequence
 from datacenter.api.call import Call
 from datacenter.api.ceph.common import MAY_AUDIT, NODE, CrushName, OfCephNode, Replicas, on_node, report, view
 from datacenter.api.endpoint import Endpoint, OpenRow, Row
@@ -46,6 +47,15 @@ class CephNewPoolParameters(CephPoolParameters, kw_only=True):
 
     add_storages: bool | None = None
     erasure_coding: Coding = msgspec.field(default="", name="erasure-coding")
+
+
+class CephPoolPreviewParameters(OfCephPool, kw_only=True):
+    """With `new`, it previews the creation of a replicated pool."""
+
+    size: Replicas | None = None
+    min_size: Replicas | None = None
+    crush_rule: CrushName | None = None
+    new: bool = False
 
 
 class CephPoolDestroyParameters(OfCephPool, kw_only=True):
@@ -117,6 +127,14 @@ ENDPOINTS = (
         requests.ShowCephPool,
         CephPoolStatusParameters,
         CephPoolStatus,
+    ),
+    on_node(
+        "GET",
+        f"{POOL}/preview",
+        "Check what a change of a pool's size, minimum or rule would do.",
+        requests.PreviewCephPool,
+        CephPoolPreviewParameters,
+        list[Consequence],
     ),
     on_node("PUT", POOL, "Change a pool's settings.", requests.ChangeCephPool, CephPoolParameters),
     on_node("DELETE", POOL, f"Delete an empty pool.{_STORAGE}", requests.DestroyCephPool, CephPoolDestroyParameters),

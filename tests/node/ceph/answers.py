@@ -28,7 +28,13 @@ class Answers(dict):
         }
         self["mon dump"] = {"mons": [{"name": names[at], "rank": at} for at in range(3)], "quorum": [0, 1, 2]}
         self["mgr dump"] = {"active_name": names[0], "available": True, "standbys": [{"name": names[1]}]}
-        self["osd tree"] = {"nodes": buckets + leaves}
+        self["osd tree"] = {
+            "nodes": [
+                {"id": -1, "name": "default", "type": "root", "children": [each["id"] for each in buckets]},
+                *buckets,
+                *leaves,
+            ]
+        }
         self["osd df"] = {"nodes": [{"id": each, "kb_used": 3 * stored // len(osds) >> 10} for each in osds]}
         self["osd metadata"] = [{"id": each, "ceph_version_short": "18.2.7"} for each in osds]
         self["osd dump"] = {
@@ -74,3 +80,8 @@ def answering(node, command, *answers):
         return answer
 
     node.client.command = replaced
+
+
+def rule_steps(domain, device_class=""):
+    root = f"default~{device_class}" if device_class else "default"
+    return [{"op": "take", "item_name": root}, {"op": "chooseleaf_firstn", "num": 0, "type": domain}, {"op": "emit"}]

@@ -28,7 +28,8 @@ def running(version="18.2.7", down=(), **changes):
         return tuple(Service(name=one, host=one, is_up=one not in down, version=version, state=state) for one in NAMES)
 
     osds = (
-        Osd(id=at, host=one, uuid=one, size=TIB, is_up=one not in down, version=version) for at, one in enumerate(NAMES)
+        Osd(id=at, host=one, uuid=one, size=TIB, crush_weight=1, is_up=one not in down, version=version)
+        for at, one in enumerate(NAMES)
     )
     maps = Maps(
         fsid="f",

@@ -45,7 +45,6 @@ async def bad_input(site):
     ):
         assert reason in await refusal(site, "POST", "pool", **{"name": "new"} | values)
     assert await pools(site) == before
-    assert "stop all I/O" in await refusal(site, "PUT", "pool/item", size=3, min_size=3)
     assert "not supported" in await refusal(site, "POST", "init", disable_cephx=1)
     assert "does not exist" in await refusal(site, "GET", "cmd-safety", service="osd", id="x", action="stop")
 

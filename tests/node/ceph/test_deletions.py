@@ -16,7 +16,7 @@ PEERED = {"undersized+peered": 8}
 HEALTHY = Maps(
     fsid="",
     managers=(Service(name="a", host="a", state="active"),),
-    osds=tuple(Osd(id=number, host=host) for number, host in enumerate("abc")),
+    osds=tuple(Osd(id=number, host=host, crush_weight=1) for number, host in enumerate("abc")),
     pools=(POOL,),
     pg_states={"active+clean": 8},
 )

@@ -118,3 +118,18 @@ def test_removal_erases_only_a_disk_that_holds_nothing_else(lvm, is_erased):
 def test_an_osd_without_its_disk_is_listed_but_a_guests_osd_is_not():
     (osd,) = on_sdc(tagged("block"), path="/dev/zd16").osds({ONE: 7}, "ours")
     assert (osd.id, osd.uuid, osd.fsid, osd.volumes) == (7, ONE, "ours", ())
+
+
+@pytest.mark.parametrize(
+    ("lvm", "facts", "is_only_ceph"),
+    [
+        (on_sdc(tagged("block")), {}, True),
+        (on_sdc(group=f"ceph-{ONE}"), {}, True),
+        (on_sdc(group="ceph-backup"), {}, False),
+        (on_sdc(tagged("block"), ("home", "")), {}, False),
+        (on_sdc(tagged("block"), group="pve"), {}, False),
+        (on_sdc(tagged("block")), {"guests": {"/dev/sdc": 100}}, False),
+    ],
+)
+def test_a_disk_can_be_wiped_with_its_osds_only_if_nothing_else_uses_it(lvm, facts, is_only_ceph):
+    assert disk(replace(SDC, holders=["dm-3"]), lvm, **facts).ceph_devices == ("/dev/sdc",) * is_only_ceph

@@ -3,10 +3,11 @@
 import pytest
 from msgspec.structs import replace
 
-from cluster.ceph import capacity, failures
+from cluster.ceph import failures
 from cluster.ceph.maps import FileSystem, Pool, Service
 from cluster.ceph.operations import growth, replacement, retirement
 from cluster.ceph.operations.survey import disk_id
+from tests.ceph_logic.clusters import rule
 from tests.node.ceph.plans import DISK, NAMES, TIB, preflight, running
 
 FOUR = (*NAMES, "delta")
@@ -33,8 +34,8 @@ def tolerated(check):
         (running(monitors=running(down=("gamma",)).monitors), (0, 2)),
         (with_pool(size=1, min_size=1), (0, 0)),
         (with_pool(is_erasure=True), (1, 1)),
-        (with_pool(device_class="ssd"), (0, 0)),
-        (with_pool(failure_domain="osd"), (0, 1)),
+        (with_pool(rule=rule(device_class="ssd")), (0, 0)),
+        (with_pool(rule=rule("osd")), (0, 1)),
         (ONE_MDS, (0, 2)),
     ],
 )
@@ -45,7 +46,7 @@ def test_a_review_counts_the_weakest_pool_and_what_is_down(maps, expected):
 
 def test_a_review_counts_what_the_operation_repairs():
     osds = tuple(replace(each, device_class="nvme") for each in running(down=("gamma",)).osds)
-    check = preflight(replace(with_pool(device_class="nvme"), osds=osds))
+    check = preflight(replace(with_pool(rule=rule(device_class="nvme")), osds=osds))
     replacement.replace_disk(check, osdid=2, disk=disk_id("gamma", DISK), encrypted=None)
     assert tolerated(check) == (1, 2)
     growth.add_node(check := preflight(ONE_MDS, FOUR), name="delta", disks=(), monitor=None, encrypted=None)
@@ -67,14 +68,14 @@ def test_missing_replicas_leave_the_capacity_usable():
 
 def test_a_paused_cluster_is_not_available():
     paused = running(flags=("pause",))
-    assert "pause flag" in capacity.tolerance(paused)
-    assert failures.verdict(capacity.impact(paused), ())[0] == "bad"
+    assert "pause flag" in failures.tolerance(paused)
+    assert failures.verdict(failures.impact(paused), ())[0] == "bad"
 
 
 def test_the_overview_names_the_node_of_the_only_metadata_server():
-    assert capacity.tolerance(ONE_MDS).endswith("fails: beta.")
+    assert failures.tolerance(ONE_MDS).endswith("fails: beta.")
 
 
 def test_the_overview_predicts_no_outage_during_one():
     osds = running(down=("beta", "gamma")).osds
-    assert capacity.tolerance(running(osds=osds, pg_states={"undersized+peered": 32})) == ""
+    assert failures.tolerance(running(osds=osds, pg_states={"undersized+peered": 32})) == ""

@@ -48,7 +48,8 @@ async def test_maps_images_and_the_crush_map_are_read(client, node, ceph):
     maps = await client.maps()
     (monitor,), (osd,), (pool,) = maps.monitors, maps.osds, maps.pools
     assert (monitor.host, monitor.address, monitor.is_up) == ("beta", ceph.address, True)
-    assert (osd.size, osd.version, pool.name, pool.failure_domain) == (8 << 30, monitor.version, POOL, "osd")
+    assert (osd.size, osd.version, pool.name, pool.rule.failure_domain) == (8 << 30, monitor.version, POOL, "osd")
+    assert pool.placed == 1
     assert maps.has_manager and not maps.flags
     await client.init_rbd_pool(POOL)
     rbd = binding("rbd").RBD()

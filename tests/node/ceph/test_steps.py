@@ -105,7 +105,9 @@ async def test_outdated_answers_approve_nothing(tmp_path):
         with pytest.raises(Conflict, match="lock"):
             await beta.approval.approve([OSDS[1]], "an owner without the lock")
         await beta.control.stop([OSDS[1]], print)
-        answering(beta, "pg dump", *[{"pg_stats": [{"acting": [0, 1, 2], "state": "active+clean"}]}] * 99)
+        answering(
+            beta, "pg dump", *[{"pg_stats": [{"pgid": "1.0", "acting": [0, 1, 2], "state": "active+clean"}]}] * 99
+        )
         with pytest.raises(Conflict, match="has not confirmed"):
             await beta.osds.destroy(1, print)
 

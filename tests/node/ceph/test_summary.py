@@ -9,7 +9,7 @@ import pytest
 
 from cluster.ceph import health
 from cluster.ceph.locating import located
-from cluster.ceph.maps import Daemon
+from cluster.ceph.placement import Entry
 from cluster.ceph.recovery import RecoveryTracker
 from cluster.ceph.summary_types import Summary
 from cluster.errors import Unavailable
@@ -103,7 +103,7 @@ def test_a_single_manager_beside_several_monitors_is_noticed():
     answers = Answers()
     answers["mgr dump"]["standbys"] = []
     assert [each["code"] for each in health.notices(answers.maps(), date(2025, 1, 1))] == ["NO_STANDBY_MANAGER"]
-    with_stopped = located(answers.maps(), {Daemon("mgr", "other"): "other"}, with_stopped=True)
+    with_stopped = located(answers.maps(), {"other": [Entry("mgr", "other")]}, with_stopped=True)
     assert len(with_stopped.managers) == 2 and health.notices(with_stopped, date(2025, 1, 1))
 
 

@@ -169,7 +169,7 @@ class Configuration:
                 raise Conflict(
                     Message(
                         "Ceph's daemons already use the network {network}. "
-                        "To move them, edit {key} in /etc/pve/ceph.conf and follow Ceph's manual.",
+                        "To change {key}, follow \"Change Ceph's network\" in Quire's manual.",
                         network=current,
                         key=key,
                     )

@@ -11,7 +11,7 @@ from dataclasses import dataclass, field
 
 from msgspec.structs import replace
 
-from cluster.ceph import config, placement, safety
+from cluster.ceph import config, locating, placement, safety
 from cluster.ceph.maps import Daemon, Kind, Maps
 from cluster.ceph.placement import Entry
 from cluster.errors import Conflict, NotFound, QuireError, wrong_field
@@ -52,10 +52,8 @@ class Context:
 
     def daemons_on(self, node: str, maps: Maps) -> list[Daemon]:
         """The records have those that are down, and the maps those that were created with Ceph's own tools."""
-        recorded = placement.all_daemons(self.store.tree)
-        return placement.in_order(
-            each for each in (*recorded, *maps.daemons_on(node)) if recorded.get(each, node) == node
-        )
+        nodes = locating.nodes_of(maps, placement.all_entries(self.store.tree))
+        return placement.in_order(each for each in (*nodes, *maps.daemons_on(node)) if nodes.get(each, node) == node)
 
     async def check_destroy(self, daemon: Daemon, node: str, owner: str) -> Maps:
         """Another node's daemon must be down."""

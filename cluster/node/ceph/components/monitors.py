@@ -44,7 +44,7 @@ class Monitors:
     async def check_create(self, name: str, *, address: str = "", owner: str = "") -> None:
         ceph = self._ceph
         entry = ceph.records.find(ceph.node, f"mon.{name}")
-        if entry and entry.state == "ready":
+        if entry and entry.state == "ready" and name in _members(await ceph.client.maps()):
             raise _exists(name)
         address = await self._address(name, address)
         ceph.lock.check_step(owner)
@@ -138,6 +138,8 @@ class Monitors:
         ceph, daemon = self._ceph, Daemon("mon", name)
         if (entry := ceph.records.find(ceph.node, str(daemon))) and entry.state in ("destroying", "removed"):
             await self.recover(entry, log)
+        elif entry and entry.state == "ready" and name not in _members(await ceph.wait.quorum()):
+            await self._forget(ceph.node, entry, log)  # it was removed with Ceph's own tools
         if entry := ceph.records.find(ceph.node, str(daemon)):
             return entry
         address, deployed = await self._address(name, address), self._deployed()

@@ -7,9 +7,10 @@ from typing import Any
 
 from msgspec.structs import replace
 
-from cluster.ceph import config, networks, placement, safety
+from cluster.ceph import changes, config, crush, networks, placement, safety
 from cluster.ceph.disks import OsdSpec
-from cluster.ceph.maps import Daemon, Maps, Osd
+from cluster.ceph.forecast import Forecast
+from cluster.ceph.maps import Daemon, Maps
 from cluster.ceph.placement import Entry
 from cluster.errors import Conflict, NotFound, QuireError
 from cluster.message import Message
@@ -17,7 +18,11 @@ from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.components.configuration import Configuration
 from cluster.node.ceph.components.context import Context, try_rollback
 from cluster.node.ceph.components.services import mark_down
+from cluster.node.ceph.forecasts import with_placement
 from cluster.node.ceph.host.interface import Log
+
+# An OSD measures its disk at its first start. The next OSD with that ID would inherit the result.
+MEASURED_SETTINGS = ("osd_mclock_max_capacity_iops_hdd", "osd_mclock_max_capacity_iops_ssd")
 
 
 class Osds:
@@ -54,9 +59,12 @@ class Osds:
                 return int(done.id)
             return await self._build(spec, log)
 
-    async def check_destroy(self, osd_id: int, *, owner: str = "", node: str = "") -> None:
-        """The OSD must be down, and all data available without it. `node` names another node, which is dead."""
-        await self._ceph.check_destroy(Daemon("osd", str(osd_id)), node or self._ceph.node, owner)
+    async def check_destroy(self, osd_id: int) -> list[str]:
+        """For an OSD that nothing replaces. It must be down, and all data available without it. Returns warnings."""
+        daemon = Daemon("osd", str(osd_id))
+        maps = await self._ceph.check_destroy(daemon, self._ceph.node, "")
+        safety.refuse(safety.last_copy_obstacle(maps, osd_id))
+        return Forecast(maps, changes.deleted(maps, [daemon])).warnings()
 
     async def destroy(
         self,
@@ -76,7 +84,7 @@ class Osds:
         async with ceph.lock.held(owner, Message("Delete {daemon}", daemon=daemon)) as owner, ceph.changing("osd"):
             config.check_deployed(ceph.store.tree)
             osd = (await ceph.client.maps()).osd(osd_id)
-            if osd and self._belongs_to(osd, node) and (osd.is_destroyed or uuid in ("", osd.uuid)):
+            if osd and osd.host == node and (osd.is_destroyed or uuid in ("", osd.uuid)):
                 if not osd.is_destroyed:
                     await ceph.check_destroy(daemon, node, owner)
                     await ceph.approval.approve_destroy(daemon, owner)
@@ -88,18 +96,36 @@ class Osds:
             await self._remove_empty_bucket(node)
 
     async def mark_in(self, osd_id: int) -> None:
-        await self._maps_with(osd_id)
+        maps = await self._maps_with(osd_id)
+        if (
+            not safety.is_up(maps, Daemon("osd", str(osd_id)))
+            and Forecast(maps, changes.marked_in(maps, [osd_id])).obstacle
+        ):
+            raise Conflict(Message("Some data would be only on OSDs that are down. Start osd.{id} first.", id=osd_id))
         await self._ceph.client.command("osd in", ids=[str(osd_id)])
         self._ceph.changed.emit()
 
-    async def check_out(self, *osd_ids: int) -> None:
-        safety.refuse(safety.out_obstacle(await self._maps_with(*osd_ids), osd_ids))
+    async def forecast_out(self, *osd_ids: int) -> Forecast:
+        maps = await self._maps_with(*osd_ids)
+        leaving = [each for each in maps.osds if each.id in osd_ids and each.is_up and each.is_in]
+        affected = [each for each in maps.data_pools if crush.candidates(each.rule, leaving)]
+        return await with_placement(self._ceph.client, maps, changes.marked_out(maps, osd_ids), affected)
 
     async def mark_out(self, *osd_ids: int) -> None:
         """For the OSDs of any node. Needs no lock, because an OSD keeps its data until that has moved."""
-        await self.check_out(*osd_ids)
-        await self._ceph.client.command("osd out", ids=[str(each) for each in osd_ids])
+        forecast = await self.forecast_out(*osd_ids)
+        safety.refuse(forecast.obstacle)
+        client, ids = self._ceph.client, [str(each) for each in osd_ids]
+        await client.command("osd out", ids=ids)
         self._ceph.changed.emit()
+        # Someone else may have marked another OSD out at the same time.
+        maps = await client.maps()
+        leaving = [each.id for each in forecast.before.osds if each.id in osd_ids and each.is_in]
+        if _members(maps) != _members(forecast.after) and (
+            reason := Forecast(changes.marked_in(maps, leaving), maps).obstacle
+        ):
+            await client.command("osd in", ids=[str(each) for each in leaving])
+            raise Conflict(reason)
 
     async def recover(self, entry: Entry, log: Log) -> None:
         ceph = self._ceph
@@ -115,6 +141,7 @@ class Osds:
         ceph = self._ceph
         await ceph.wait.retrying(lambda: self.check_create(spec))
         await self._configuration.sync()
+        await self._deactivate_former()
         up_from = next((each["up_from"] for each in await self._dump() if each["osd"] == spec.reused_id), 0)
         reused = "" if spec.reused_id is None else str(spec.reused_id)
         entry = Entry("osd", reused, "creating", uuid=spec.uuid, up_from=up_from, wipe=True)
@@ -129,6 +156,15 @@ class Osds:
         await self._finish(entry, osd_id)
         log(f"osd.{osd_id} is up")
         return osd_id
+
+    async def _deactivate_former(self) -> None:
+        """The new OSD may get the ID of one that was purged with Ceph's tools, and with it that one's directory."""
+        ceph = self._ceph
+        osds, maps = await ceph.host.osds(), await ceph.client.maps()
+        registered = {each.uuid for each in maps.osds if not each.is_destroyed}
+        for each in osds:
+            if each.fsid == maps.fsid and each.uuid not in registered:
+                await ceph.host.deactivate_osd(each.uuid)
 
     async def _finish(self, entry: Entry, osd_id: int) -> None:
         ceph = self._ceph
@@ -169,15 +205,15 @@ class Osds:
     async def _unregister(self, osd_id: int, log: Log, *, keep_id: bool) -> None:
         """Both commands also delete the OSD's keys, including those for its encryption."""
         log(f"Removing osd.{osd_id} from Ceph")
+        for name in MEASURED_SETTINGS:
+            with contextlib.suppress(CephRefusal):
+                await self._ceph.client.command("config rm", who=f"osd.{osd_id}", name=name)
         await self._ceph.client.command("osd destroy" if keep_id else "osd purge", id=osd_id, yes_i_really_mean_it=True)
 
     async def _remove_empty_bucket(self, node: str) -> None:
         if not any(each.host == node for each in (await self._ceph.client.maps()).osds):
             with contextlib.suppress(CephRefusal):  # a rule refers to it, or it has a new OSD
                 await self._ceph.client.command("osd crush remove", name=node)
-
-    def _belongs_to(self, osd: Osd, node: str) -> bool:
-        return osd.host == node or self._ceph.records.find(node, osd.uuid) is not None
 
     async def _maps_with(self, *osd_ids: int) -> Maps:
         config.check_deployed(self._ceph.store.tree)
@@ -197,3 +233,7 @@ class Osds:
 
 def _has_been_up(osd: dict[str, Any], entry: Entry) -> bool:
     return bool(osd["up"] or osd["up_from"] > entry.up_from)
+
+
+def _members(maps: Maps) -> set[int]:
+    return {each.id for each in maps.osds if each.is_in}

@@ -8,13 +8,15 @@ from typing import Any
 
 from msgspec.structs import asdict, replace
 
-from cluster.ceph import capacity, parsing, pools
-from cluster.ceph.maps import Maps, Pool
+from cluster.ceph import changes, crush, pools
+from cluster.ceph.forecast import Forecast
+from cluster.ceph.maps import Maps, Pool, Rule
 from cluster.ceph.pools import ErasureCoding, PoolSettings, PoolSpec
-from cluster.errors import Conflict, NotFound, Unavailable, wrong_field
+from cluster.errors import Conflict, InvalidInput, NotFound, Unavailable, wrong_field
 from cluster.message import Message
 from cluster.node.ceph.client import CephClient, CephRefusal
 from cluster.node.ceph.components.storages import CephStorages, has_storage
+from cluster.node.ceph.forecasts import with_placement
 from cluster.node.ceph.host.interface import Log
 
 METADATA_PGS = 32
@@ -56,7 +58,7 @@ class Pools:
         await self.ensure(spec.pool, settings, log)
         maps = await self.report_risks(warn or log, spec.pool, spec.data_pool)
         pool = find(maps, spec.pool)
-        if settings.application == "rbd" and pools.places(pool, maps) >= pool.min_size:
+        if settings.application == "rbd" and crush.placed(pool, maps.osds) >= pool.min_size:
             await self._initialize(spec.pool)
         if spec.add_storage:
             location = {"pool": spec.pool} | ({"data-pool": spec.data_pool} if spec.erasure else {})
@@ -100,17 +102,46 @@ class Pools:
         size, pgs = settings.size or now["size"], settings.pg_num or now["pg_num"]
         pools.check_settings(replace(settings, size=size, pg_num=pgs, pg_num_min=lowest))
         await self._check_rule(settings)
-        if settings.min_size and settings.min_size > now["min_size"]:
-            await self._check_minimum(name, size, settings.min_size, settings.crush_rule)
+        await self._check_placement(name, settings)
+
+    async def forecast(self, name: str, settings: PoolSettings, *, is_new: bool = False) -> Forecast:
+        """For a change of the size, the minimum or the rule. Raises NotFound and InvalidInput."""
+        await self._check_rule(settings)
+        maps = await self.client.maps()
+        if is_new:
+            number = max((each.id for each in maps.pools), default=0) + 1
+            old = Pool(id=number, name=name, pg_num=METADATA_PGS, rule=next(iter(maps.rules), Rule()))
+            maps = changes.without_pool(maps, name)
+        else:
+            old = find(maps, name)
+        new = pools.changed(old, settings, maps)
+        if not is_new and new == old:
+            return Forecast(maps)
+        pools.check_settings(PoolSettings(size=new.size, min_size=new.min_size))
+        if new.rule != old.rule and new.rule.is_erasure != old.is_erasure:
+            raise wrong_field("crush_rule", Message("is for another type of pool"))
+        moved = [new] if is_new or (new.rule, new.size) != (old.rule, old.size) else []
+        found = await with_placement(self.client, maps, changes.with_pool(maps, new), moved)
+        if not found.obstacle or not await self._is_empty(old, maps):
+            return found
+        # Without data, new copies are complete at once. An unused pool may also wait for its OSDs.
+        is_used = self.storages.on_pool(name) or old.applications not in ((), ("rbd",))
+        complete = replace(old, size=max(old.size, new.size), groups=frozenset())
+        before = changes.with_pool(maps, complete) if is_used else changes.without_pool(maps, name)
+        return await with_placement(self.client, before, found.after, moved)
 
     async def change(self, name: str, settings: PoolSettings, log: Log, warn: Log) -> None:
+        forecast = await self._check_placement(name, settings)
         await self._apply(name, settings, log)
-        await self.report_risks(warn, name)
+        for line in filter(None, (pools.risk(find(forecast.after, name)), *forecast.warnings())):
+            warn(line)
 
     async def report_risks(self, warn: Log, *names: str) -> Maps:
+        """Of new pools."""
         maps = await self.client.maps()
-        for line in (line for each in maps.pools if each.name in names for line in pools.warnings(each, maps)):
-            warn(line)
+        for pool in (each for each in maps.pools if each.name in names):
+            for line in filter(None, (pools.risk(pool), Forecast(maps).unplaced(pool))):
+                warn(line)
         return maps
 
     async def check_destroy(self, name: str, user: str, *, force: bool = False, remove_storages: bool = False) -> None:
@@ -213,18 +244,18 @@ class Pools:
         now, wanted = await self.settings(name), asdict(settings)
         if (application := wanted.pop("application")) and application not in now["application_metadata"]:
             await self.client.command("osd pool application enable", pool=name, app=application)
-        changes = {key: value for key, value in wanted.items() if value is not None and value != now.get(key, 0)}
+        values = {key: value for key, value in wanted.items() if value is not None and value != now.get(key, 0)}
         order = list(wanted)
-        if "size" in changes:  # Ceph resets min_size along with it
-            changes["min_size"] = settings.min_size or min(now["min_size"], changes["size"])
-        if changes.get("size") == 1:
+        if "size" in values:  # Ceph resets min_size along with it
+            values["min_size"] = settings.min_size or min(now["min_size"], values["size"])
+        if values.get("size") == 1:
             await self.client.command("config set", who="mon", name="mon_allow_pool_size_one", value="true")
-        if changes.get("pg_num", now["pg_num"]) < now["pg_num"]:
+        if values.get("pg_num", now["pg_num"]) < now["pg_num"]:
             order.sort(key="pg_num".__eq__)  # after its minimum
-        for key in filter(changes.__contains__, order):
+        for key in filter(values.__contains__, order):
             confirmed = {"yes_i_really_mean_it": True} if key == "size" else {}
-            await self.client.command("osd pool set", pool=name, var=key, val=str(changes[key]), **confirmed)
-            log(f"pool {name}: {key} = {changes[key]}")
+            await self.client.command("osd pool set", pool=name, var=key, val=str(values[key]), **confirmed)
+            log(f"pool {name}: {key} = {values[key]}")
 
     async def _initialize(self, name: str) -> None:
         for _ in range(WRITE_TRIES - 1):
@@ -232,17 +263,24 @@ class Pools:
                 return await self.client.init_rbd_pool(name)
         return await self.client.init_rbd_pool(name)
 
-    async def _check_minimum(self, name: str, size: int, minimum: int, rule: str | None) -> None:
-        maps = await self.client.maps()
-        pool = replace(find(maps, name), size=size)
-        for each in await self.client.command("osd crush rule dump"):
-            if each["rule_name"] == rule:
-                domain, device_class = parsing.rule_placement(each["steps"])
-                buckets = parsing.rule_buckets(each["steps"], await self.client.command("osd tree"), maps.osds)
-                pool = replace(pool, failure_domain=domain, buckets=buckets, device_class=device_class)
-        if (count := min(pools.places(pool, maps), capacity.copies_left(maps, pool))) < minimum:
-            reason = Message("would stop all I/O: only {count} replicas can be placed", count=count)
-            raise wrong_field("min_size", reason)
+    async def _check_placement(self, name: str, settings: PoolSettings) -> Forecast:
+        """A refusal is reported at the setting that is its most likely cause."""
+        forecast = await self.forecast(name, settings)
+        if reason := forecast.obstacle:
+            old, new = find(await self.client.maps(), name), find(forecast.after, name)
+            field = "crush_rule" if new.rule != old.rule else "size" if new.min_size <= old.min_size else "min_size"
+            raise InvalidInput(reason, fields={field: reason})
+        return forecast
+
+    async def _is_empty(self, pool: Pool, maps: Maps) -> bool:
+        """False if the pool cannot be listed."""
+        if not _may_have_data(pool, maps):
+            return True
+        if pools.has_data(pool) or "pause" in maps.flags or pool.name in Forecast(maps).blocked:
+            return False
+        with contextlib.suppress(Unavailable):
+            return not await self.client.has_objects(pool.name)
+        return False
 
     async def _check_rule(self, settings: PoolSettings) -> None:
         if settings.crush_rule and settings.crush_rule not in (await self.rules()).values():
@@ -261,7 +299,7 @@ def _may_have_data(pool: Pool, maps: Maps) -> bool:
 
 def _check_readable(pool: Pool, maps: Maps) -> None:
     """Saves the wait for a listing that is certain to time out."""
-    if "pause" in maps.flags or not (maps.is_active or pools.places(pool, maps) >= pool.min_size):
+    if "pause" in maps.flags or not (maps.is_active or crush.placed(pool, maps.osds) >= pool.min_size):
         raise Unavailable(
             Message(
                 "Pool {pool} cannot be read, and may contain disk images. "

@@ -136,7 +136,7 @@ class Removal:
 
     async def _guests(self, maps: Maps) -> list[int]:
         """Listing the images would hang while data is unavailable."""
-        pools = [each.name for each in safety.data_pools(maps) if "rbd" in each.applications and maps.is_active]
+        pools = [each.name for each in maps.data_pools if "rbd" in each.applications and maps.is_active]
         images = [image for pool in pools for image in await self._ceph.client.images(pool)]
         return sorted({int(found[1]) for each in images if (found := _IMAGE.search(each))})
 

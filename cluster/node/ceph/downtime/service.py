@@ -65,13 +65,13 @@ class CephDowntime(NodeService):
 
     async def obstacle(self, owner: str = "") -> str:
         """Why this host must not go down now, if so. An empty result is not an approval."""
-        if not (daemons := self.daemons()):
+        if not self.daemons():
             return ""
         try:
             self.context.lock.check(owner)
         except Locked as error:
             return error.message
-        return self.context.lock.lockout() or await self.context.approval.obstacle(daemons)
+        return self.context.lock.lockout() or await self.context.approval.obstacle(await self._current_daemons())
 
     async def power_obstacle(self, owner: str = "") -> str:
         """Like `obstacle`, for a reboot or shutdown, after which the daemons run the installed version."""
@@ -88,7 +88,7 @@ class CephDowntime(NodeService):
 
     async def approve(self, owner: str) -> None:
         """`owner` holds the lock. Raises Conflict."""
-        await self.context.approval.approve(self.daemons(), owner)
+        await self.context.approval.approve(await self._current_daemons(), owner)
 
     @contextlib.asynccontextmanager
     async def powering(self, *, force: bool) -> AsyncIterator[None]:
@@ -149,6 +149,13 @@ class CephDowntime(NodeService):
             else:
                 await self._due.wait()
             await asyncio.sleep(PAUSE_S)
+
+    async def _current_daemons(self) -> list[Daemon]:
+        """The records follow a change by Ceph's own tools only after some seconds."""
+        if recorded := self.daemons():
+            with contextlib.suppress(QuireError):  # the approval reports it
+                return self.context.daemons_on(self._node, await self.context.client.maps())
+        return recorded
 
     def _others_in_maintenance(self) -> list[str]:
         tree = self._store.tree

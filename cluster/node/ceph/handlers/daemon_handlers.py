@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
-from cluster.ceph import config, placement, safety
+from cluster.ceph import changes, config, locating, placement, safety
+from cluster.ceph.forecast import Forecast
 from cluster.ceph.maps import Daemon
 from cluster.control import ceph_requests as requests
 from cluster.errors import NotFound, wrong_field
-from cluster.message import Message
+from cluster.message import Message, joined
 from cluster.node.access import require
 from cluster.node.ceph import upgrade_order
 from cluster.node.ceph.handlers.base import CephHandlers, may_modify
@@ -74,7 +75,16 @@ class DaemonHandlers(CephHandlers):
         approval, maps, daemon = self.ceph.approval, await self.client().maps(), Daemon(request.service, request.id)
         is_osd = daemon.kind == "osd"
         is_mapped = daemon.id in (str(each.id) for each in maps.osds) if is_osd else safety.service(maps, daemon)
-        if not is_mapped and daemon not in placement.all_daemons(self.tree):
+        if not is_mapped and daemon not in locating.nodes_of(maps, placement.all_entries(self.tree)):
             raise NotFound(Message("{daemon} does not exist.", daemon=daemon))
-        reason = await (approval.obstacle([daemon]) if request.action == "stop" else approval.destroy_obstacle(daemon))
-        return {"safe": 0, "status": reason} if reason else {"safe": 1}
+        is_stop = request.action == "stop"
+        reason = await (approval.obstacle([daemon]) if is_stop else approval.destroy_obstacle(daemon))
+        if is_osd and not is_stop:
+            reason = reason or safety.last_copy_obstacle(maps, int(daemon.id))
+        if reason:
+            return {"safe": 0, "allowed": 0, "status": reason}
+        notes = Forecast(maps, (changes.stopped if is_stop else changes.deleted)(maps, [daemon])).warnings()
+        if is_osd and is_mapped and not is_stop and maps.data_pools and not await approval.is_drained(daemon):
+            unconfirmed = Message("Ceph has not confirmed that all data of {osd} has moved.", osd=daemon)
+            return {"safe": 0, "allowed": 1, "status": joined([unconfirmed, *notes])}
+        return {"safe": 1, "allowed": 1, "status": joined(notes)} if notes else {"safe": 1, "allowed": 1}

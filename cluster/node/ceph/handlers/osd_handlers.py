@@ -13,10 +13,12 @@ from msgspec.structs import replace
 from cluster.ceph import api_reports
 from cluster.ceph.disks import ExtraDevice, LocalOsd, OsdSpec
 from cluster.control import ceph_requests as requests
+from cluster.control.preview_requests import Consequence
 from cluster.errors import Conflict, NotFound, wrong_field
 from cluster.message import Message
 from cluster.node.access import require
-from cluster.node.ceph.handlers.base import CephHandlers, may_modify
+from cluster.node.ceph.forecasts import consequences
+from cluster.node.ceph.handlers.base import CephHandlers, may_audit, may_modify
 from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext
 
@@ -48,10 +50,12 @@ class OsdHandlers(CephHandlers):
     @handles(requests.DestroyCephOsd, require.root)
     async def destroy(self, request: requests.DestroyCephOsd) -> str:
         osd = (await self.client().maps()).osd(request.osdid)
-        await self.ceph.osds.check_destroy(request.osdid)
+        warnings = await self.ceph.osds.check_destroy(request.osdid)
 
         async def work(task: TaskContext) -> None:
             await self.ceph.osds.destroy(request.osdid, task.log, cleanup=request.cleanup, uuid=osd.uuid if osd else "")
+            for each in warnings:
+                task.warn(each)
 
         return self.start("cephdestroyosd", f"osd.{request.osdid}", request.user, work)
 
@@ -68,6 +72,11 @@ class OsdHandlers(CephHandlers):
             raise Conflict(Message("osd.{id} is down. Start it first.", id=osd.id))
         else:
             await client.command("osd deep-scrub" if request.deep else "osd scrub", who=str(osd.id))
+
+    @handles(requests.PreviewCephOsdOut, may_audit)
+    async def preview_out(self, request: requests.PreviewCephOsdOut) -> list[Consequence]:
+        self.client()
+        return consequences(await self.ceph.osds.forecast_out(request.osdid))
 
     @handles(requests.ShowCephOsd, require.audit)
     async def show(self, request: requests.ShowCephOsd) -> requests.CephOsdDetails:

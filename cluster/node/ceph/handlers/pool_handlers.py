@@ -9,13 +9,16 @@ from dataclasses import dataclass, field
 from msgspec.structs import replace
 
 from cluster.ceph import api_reports
-from cluster.ceph.pools import PoolSettings, PoolSpec, parse_erasure_coding
+from cluster.ceph.pools import PoolSettings, PoolSpec, parse_erasure_coding, risk
 from cluster.control import ceph_requests as requests
-from cluster.errors import QuireError, wrong_field
+from cluster.control.preview_requests import Consequence
+from cluster.errors import InvalidInput, QuireError, wrong_field
 from cluster.guests.properties import size_bytes, size_text
 from cluster.message import Message
 from cluster.node.access.rights import Rights
 from cluster.node.ceph.components.file_systems import pools_of
+from cluster.node.ceph.components.pools import find
+from cluster.node.ceph.forecasts import consequences
 from cluster.node.ceph.handlers.base import CephHandlers, may_audit, may_modify
 from cluster.node.dispatch import handles
 from cluster.node.tasks.task_runner import TaskContext
@@ -98,6 +101,16 @@ class CephPoolHandlers(CephHandlers):
         return self.start(
             "cephsetpool", name, request.user, lambda task: pools.change(name, settings, task.log, task.warn)
         )
+
+    @handles(requests.PreviewCephPool, may_audit)
+    async def preview(self, request: requests.PreviewCephPool) -> list[Consequence]:
+        self.client()
+        settings = PoolSettings(size=request.size, min_size=request.min_size, crush_rule=request.crush_rule)
+        try:
+            forecast = await self.ceph.pools.forecast(request.name, settings, is_new=request.new)
+        except InvalidInput as error:
+            return [Consequence(level="bad", text=error.message)]
+        return consequences(forecast, [risk(find(forecast.after, request.name))])
 
     @handles(requests.DestroyCephPool, _may_destroy)
     async def destroy(self, request: requests.DestroyCephPool) -> str:

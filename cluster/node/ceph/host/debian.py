@@ -95,6 +95,14 @@ class DebianCephHost:
             await creation.abort(uuid)
             await removal.remove(uuid, self._files, await self._survey.lvm(), log, wipe=wipe)
 
+    async def deactivate_osd(self, uuid: str) -> None:
+        async with disk_lock():
+            await removal.deactivate(uuid, self._files, await self._survey.lvm())
+
+    async def wipe_osds(self, disk: Disk, log: Log) -> None:
+        async with disk_lock():
+            await removal.wipe(disk.ceph_devices, self._files, self._survey.lvm, log)
+
     async def purge(self, *, logs: bool, crashes: bool) -> None:
         await units.purge()
         await self._files.purge(logs=logs, crashes=crashes)

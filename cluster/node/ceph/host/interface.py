@@ -69,5 +69,11 @@ class CephHost(Protocol):
 
         First ends a `create_osd` that has outlived the daemon. Does not change Ceph's maps."""
 
+    async def deactivate_osd(self, uuid: str) -> None:
+        """Removes its service and its directory, and keeps the data on its disks."""
+
+    async def wipe_osds(self, disk: Disk, log: Log) -> None:
+        """Erases the OSDs' volumes on the disk's `ceph_devices`. Their volumes on other disks are kept."""
+
     async def purge(self, *, logs: bool, crashes: bool) -> None:
         """Deletes the configuration and the keys."""

@@ -67,7 +67,7 @@ class LoopOsds:
             await self._record(spec, UNREGISTERED)
             step = partial(run, log=log, more={MARKER: spec.uuid})
             key = (await run("ceph-authtool", "--gen-print-key")).strip()
-            parameters = {"cephx_secret": key, "crush_device_class": spec.device_class or spec.disk.device_class}
+            parameters = {"cephx_secret": key, "crush_device_class": spec.crush_class}
             write(secret := _secret_of(spec.uuid), json.dumps(parameters), 0o600)
             reused = () if spec.reused_id is None else (str(spec.reused_id),)
             osd_id = int(await step("ceph", *_BOOTSTRAP, "-i", str(secret), "osd", "new", spec.uuid, *reused))
@@ -88,14 +88,25 @@ class LoopOsds:
                 log(f"Removing the OSD on {osd.volumes[0].devices[0]}")
                 await asyncio.to_thread(self._remove, osd, wipe)
 
+    async def wipe_osds(self, disk: Disk, log: Log) -> None:
+        for osd in (each for each in _records() if disk.path in each.devices):
+            await self.remove_osd(osd.uuid, log, wipe=False)
+        await asyncio.to_thread(_erase_label, Path(disk.path))
+
+    async def deactivate_osd(self, uuid: str) -> None:
+        for osd in (each for each in _records() if each.uuid == uuid):
+            await asyncio.to_thread(self._deactivate, osd)
+
+    def _deactivate(self, osd: LocalOsd) -> None:
+        data = self._files.data_of(osd.daemon)
+        if osd.id != UNREGISTERED and text_of(data / "fsid").strip() in ("", osd.uuid):  # the ID may be reused
+            processes.disable(osd.daemon)
+            shutil.rmtree(data, ignore_errors=True)
+
     def _remove(self, osd: LocalOsd, wipe: bool) -> None:
-        if osd.id != UNREGISTERED:
-            processes.disable(daemon := Daemon("osd", str(osd.id)))
-            shutil.rmtree(self._files.data_of(daemon), ignore_errors=True)
+        self._deactivate(osd)
         if wipe and (device := Path(osd.volumes[0].devices[0])) in self._loop_devices():
-            with device.open("r+b", buffering=0) as file:
-                file.write(bytes(LABEL_BYTES))
-                os.fsync(file)
+            _erase_label(device)
         _secret_of(osd.uuid).unlink(missing_ok=True)
         (VOLUMES / f"{osd.uuid}.json").unlink()
 
@@ -128,12 +139,19 @@ class LoopOsds:
             model="Loop device",
             obstacle=obstacle,
             osds=osds,
+            ceph_devices=(path,) if obstacle else (),
         )
 
 
 def _records() -> list[LocalOsd]:
     texts = (text_of(each) for each in sorted(VOLUMES.glob("*.json")))
     return [msgspec.json.decode(each, type=LocalOsd) for each in texts if each]
+
+
+def _erase_label(device: Path) -> None:
+    with device.open("r+b", buffering=0) as file:
+        file.write(bytes(LABEL_BYTES))
+        os.fsync(file)
 
 
 def _secret_of(uuid: str) -> Path:

@@ -9,7 +9,9 @@ import time
 from msgspec import Struct
 from msgspec.structs import replace
 
+from cluster.ceph.disks import Disk
 from cluster.ceph.operations.survey import NodeFacts
+from cluster.message import Message, joined
 from cluster.network.probes.model import FULL, Attachment
 from cluster.node.ceph.operations.environment import OperationEnvironment
 from cluster.node.ceph.operations.messages import CephCall, DescribeCephHost, ProbeCephNetwork, ReachCeph
@@ -17,6 +19,7 @@ from cluster.node.host.memory import read_memory
 from cluster.node.network_test.pings import ping
 
 LATENCY_ROUNDS = 5
+WIPE_FIRST = Message("To reuse the disk, wipe it on its node's Disks page.")
 
 
 class Probed(Struct, frozen=True):
@@ -54,11 +57,19 @@ class Responder:
             addresses=tuple(await host.addresses()),
             links=tuple(usage.links.values()),
             shared=tuple(usage.beside_only_link()),
-            disks=tuple(await host.disks()) if call.disks else (),
+            disks=await self._disks() if call.disks else (),
             osds=tuple(await host.osds()) if call.disks and installed else (),
             memory=0 if self._env.options.simulates_ceph else (await asyncio.to_thread(read_memory)).total,
         )
         return replace(facts, clock_s=(began_s, time.time()))
+
+    async def _disks(self) -> tuple[Disk, ...]:
+        disks = await self._host.disks()
+        former = await self._env.ceph.former_osds.among(disks)
+        return tuple(
+            replace(each, obstacle=joined([former[each.path], WIPE_FIRST])) if each.path in former else each
+            for each in disks
+        )
 
     async def _probe(self, addresses: dict[str, str]) -> Probed:
         peers = {node: address for node, address in addresses.items() if node != self._env.node}

@@ -2,11 +2,13 @@
 
 from __future__ import annotations
 
+from collections import Counter
 from datetime import date
-from ipaddress import ip_interface
+from ipaddress import IPv4Interface, IPv4Network, IPv6Interface, IPv6Network, ip_interface
 
 from cluster.ceph import networks, releases
 from cluster.ceph.disks import Disk
+from cluster.ceph.maps import RESTART_ORDER
 from cluster.ceph.operations.preflight import Preflight, obstacle
 from cluster.ceph.operations.record import Plan
 from cluster.ceph.operations.survey import Survey, disk_id
@@ -14,6 +16,7 @@ from cluster.control.ceph_operation_requests import CandidateDisk, CandidateNetw
 from cluster.message import joined
 
 NETWORKS_MAX = 64
+MESH_BITS = {4: 8, 6: 64}  # by IP version: a /24 or a /64
 
 
 def candidates(survey: Survey) -> Candidates:
@@ -54,12 +57,13 @@ def review(check: Preflight, plan: Plan, today: date) -> Review:
 def _node(check: Preflight, plan: Plan, name: str) -> ReviewedNode:
     steps, facts = [step for step in plan.steps if step.node == name], check.survey.nodes.get(name)
     kinds = [step.daemon.kind for step in steps if step.daemon]
+    classes = {step.spec.disk: step.spec.crush_class for step in steps if step.spec and step.action == "create-osd"}
     network = plan.setup.network if plan.setup else check.survey.network
     return {
         "node": name,
         "address": next(iter(networks.addresses_in(network, facts.addresses if facts else ())), ""),
-        "services": [each for kind in kinds for each in (("mon", "mgr") if kind == "mon" else (kind,))],
-        "disks": [_disk(name, step.spec.disk) for step in steps if step.spec and step.action == "create-osd"],
+        "services": [each for each in RESTART_ORDER if each in kinds or (each == "mgr" and "mon" in kinds)],
+        "disks": [{**_disk(name, disk), "device_class": device_class} for disk, device_class in classes.items()],
     }
 
 
@@ -69,7 +73,7 @@ def _disk(node: str, disk: Disk) -> CandidateDisk:
         "node": node,
         "path": disk.path,
         "size": disk.size,
-        "device_class": disk.device_class,
+        "device_class": disk.crush_class,
         "serial": disk.serial,
         "model": disk.model,
         "obstacle": disk.obstacle,
@@ -83,10 +87,10 @@ def _networks(survey: Survey) -> list[CandidateNetwork]:
     own = {node.name: [ip_interface(each) for each in node.addresses] for node in nodes}
     links = [ip_interface(each).ip for node in nodes for each in node.links]
     found: list[CandidateNetwork] = []
-    for subnet in {each.network for addresses in own.values() for each in addresses}:
+    for subnet in _subnets([each for addresses in own.values() for each in addresses]):
         inside = {name: [each.ip for each in addresses if each.ip in subnet] for name, addresses in own.items()}
         attached = {name: each[0] for name, each in inside.items() if len(each) == 1}
-        if subnet.is_link_local or subnet.num_addresses == 1 or len(set(attached.values())) < len(attached):
+        if subnet.is_link_local or len(set(attached.values())) < len(attached):
             continue
         missing = [name for name in own if name not in attached]
         has_link = any(each in subnet for each in links)
@@ -95,3 +99,11 @@ def _networks(survey: Survey) -> list[CandidateNetwork]:
         )
     found.sort(key=lambda each: (len(each["missing"]), ":" in each["cidr"], each["corosync"], each["cidr"]))
     return found[:NETWORKS_MAX]
+
+
+def _subnets(addresses: list[IPv4Interface | IPv6Interface]) -> set[IPv4Network | IPv6Network]:
+    """The nodes of a routed mesh have single addresses. Those that are close together form a network too."""
+    subnets = {each.network for each in addresses if each.network.num_addresses > 1}
+    singles = [each.network for each in addresses if each.network.num_addresses == 1]
+    meshes = Counter(each.supernet(MESH_BITS[each.version]) for each in singles)
+    return subnets | {mesh for mesh, count in meshes.items() if count > 1}

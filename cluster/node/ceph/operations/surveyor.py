@@ -10,7 +10,7 @@ from typing import TypeVar
 from msgspec.structs import replace
 
 from cluster import codec
-from cluster.ceph import config, placement, safety
+from cluster.ceph import config, locating, placement, safety
 from cluster.ceph.maps import Maps
 from cluster.ceph.operations.preflight import Preflight
 from cluster.ceph.operations.record import Plan
@@ -44,11 +44,12 @@ class Surveyor:
         nodes = await self.nodes([each.name for each in cluster.nodes], disks=disks)
         tree, storages = env.store.tree, [each for each in env.ceph.storages.all() if not each.disabled]
         deployed = config.deployment(tree)
+        found = await env.ceph.client.maps() if maps else Maps(fsid=deployed.fsid if deployed else "")
         return Survey(
             local=env.node,
             nodes={each.name: each for each in nodes},
-            maps=await env.ceph.client.maps() if maps else Maps(fsid=deployed.fsid if deployed else ""),
-            recorded=placement.all_daemons(tree),
+            maps=found,
+            recorded=locating.nodes_of(found, placement.all_entries(env.store.tree)),
             network=config.setting(tree, "public_network") if deployed else "",
             cluster_network=config.setting(tree, "cluster_network") if deployed else "",
             has_qdevice=bool(cluster.witness and cluster.witness.host),

@@ -11,6 +11,7 @@ from functools import partial
 
 from cluster.node.ceph.client import CephRefusal
 from cluster.node.ceph.simulated.state import Row, State
+from cluster.storage.ceph.crushtool import MAPPINGS
 
 _POOL_OPTIONS = ("pg_num_min", "target_size_bytes", "target_size_ratio")
 
@@ -34,7 +35,7 @@ def _create_pool(state: State, given: Row) -> None:
         "pg_num": given.get("pg_num", 32),
         "pg_placement_num": given.get("pg_num", 32),
         "pg_autoscale_mode": given.get("autoscale_mode", "on"),
-        "crush_rule": 0,
+        "crush_rule": _rule_id(state, given.get("rule", "replicated_rule")),
         "flags_names": "hashpspool",
         "erasure_code_profile": given.get("erasure_code_profile", ""),
         "application_metadata": {},
@@ -46,7 +47,32 @@ def _create_pool(state: State, given: Row) -> None:
 def _set_pool(state: State, given: Row) -> None:
     pool, key, text = state.pools[given["pool"]], given["var"], given["val"]
     value = float(text) if key == "target_size_ratio" else int(text) if text.isdecimal() else text
+    if key == "crush_rule":
+        value = _rule_id(state, text)
+        _switch(state.moved_pools, [given["pool"]], is_on=True)
+    if key == "size":
+        pool["min_size"] = min(int(text), 2)
+        _switch(state.moved_pools, [given["pool"]], is_on=False)
     (pool["options"] if key in _POOL_OPTIONS else pool)[key] = value
+
+
+def _rule_id(state: State, name: str) -> int:
+    return {each["name"]: number for number, each in enumerate(state.rules)}[name]
+
+
+def _create_rule(state: State, given: Row) -> None:
+    if all(each["name"] != given["name"] for each in state.rules):
+        state.rules.append({key: given[key] for key in ("name", "root", "type", "class") if key in given})
+
+
+def _move_host(state: State, given: Row) -> None:
+    """Only into a rack, or back to the root."""
+    state.racks[given["name"]] = dict(each.split("=", 1) for each in given["args"]).get("rack", "")
+
+
+def _set_class(state: State, given: Row) -> None:
+    for each in given["ids"]:
+        state.osds[int(each)].assigned_class = given["class"]
 
 
 def _enable_application(state: State, given: Row) -> None:
@@ -56,6 +82,7 @@ def _enable_application(state: State, given: Row) -> None:
 def _delete_pool(state: State, given: Row) -> None:
     state.pools.pop(given["pool"], None)
     state.contents.pop(given["pool"], None)
+    _switch(state.moved_pools, [given["pool"]], is_on=False)
 
 
 def _set_profile(state: State, given: Row) -> None:
@@ -101,10 +128,15 @@ def _flag(state: State, given: Row, *, is_on: bool) -> None:
     _switch(state.flags, ["pauserd", "pausewr"] if given["key"] == "pause" else [given["key"]], is_on=is_on)
 
 
+def _unconfigure(state: State, given: Row) -> None:
+    key = given["who"], given["name"]
+    state.settings = [each for each in state.settings if (each["section"], each["name"]) != key]
+
+
 def _configure(state: State, given: Row) -> None:
-    others = [each for each in state.settings if (each["section"], each["name"]) != (given["who"], given["name"])]
+    _unconfigure(state, given)
     row = {"section": given["who"], "name": given["name"], "value": given["value"]}
-    state.settings = [*others, row | {"level": "advanced", "can_update_at_runtime": True, "mask": ""}]
+    state.settings.append(row | {"level": "advanced", "can_update_at_runtime": True, "mask": ""})
 
 
 # These concern details that are not simulated.
@@ -113,10 +145,14 @@ ACCEPTED = (
     "fs fail",
     "mds fail",
     "mgr fail",
+    "osd crush add-bucket",
+    MAPPINGS,
     "osd crush remove",
+    "osd crush rm-device-class",
     "osd deep-scrub",
     "osd down",
     "osd require-osd-release",
+    "osd reweight",
     "osd scrub",
 )
 COMMANDS: dict[str, Callable[[State, Row], object]] = {
@@ -124,12 +160,16 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "auth caps": lambda state, given: new_key(state, given["entity"], given["caps"]),
     "auth del": lambda state, given: state.keys.pop(given["entity"], None),
     "auth rm": lambda state, given: state.keys.pop(given["entity"], None),
+    "config rm": _unconfigure,
     "config set": _configure,
     "fs new": _create_file_system,
     "fs rm": lambda state, given: state.file_systems.pop(given["fs_name"], None),
     "fs set": lambda state, given: state.fs_settings[given["fs_name"]].update({given["var"]: given["val"]}),
     "mon remove": lambda state, given: state.monitors.pop(given["name"], None),
+    "osd crush move": _move_host,
     "osd crush reweight": _reweight,
+    "osd crush rule create-replicated": _create_rule,
+    "osd crush set-device-class": _set_class,
     "osd destroy": partial(_destroy_osd, keep_id=True),
     "osd erasure-code-profile rm": lambda state, given: state.profiles.pop(given["name"], None),
     "osd erasure-code-profile set": _set_profile,

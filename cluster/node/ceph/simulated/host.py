@@ -135,10 +135,22 @@ class SimulatedCephHost:
         return number
 
     async def remove_osd(self, uuid: str, log: Log, *, wipe: bool) -> None:
-        if osd := self._files.host().osds.get(uuid):
-            await self.remove(Daemon("osd", str(osd.id)))
+        if uuid in self._files.host().osds:
+            await self.deactivate_osd(uuid)
             with self._files.changing_host() as host:
                 del host.osds[uuid]
+
+    async def deactivate_osd(self, uuid: str) -> None:
+        osd = self._files.host().osds[uuid]
+        with self._files.cluster() as state:
+            is_reused = osd.id in state.osds and state.osds[osd.id].spec.uuid != uuid
+        if not is_reused:
+            await self.remove(osd.daemon)
+
+    async def wipe_osds(self, disk: Disk, log: Log) -> None:
+        for osd in await self.osds():
+            if disk.path in osd.devices:
+                await self.remove_osd(osd.uuid, log, wipe=True)
 
     async def purge(self, *, logs: bool, crashes: bool) -> None:
         with self._files.changing_host() as host:
@@ -157,4 +169,5 @@ class SimulatedCephHost:
             model="Simulated SSD",
             obstacle=Message("{device} is in use by {holder}.", device=path, holder=f"osd.{users[0]}") if users else "",
             osds=users,
+            ceph_devices=(path,) if users else (),
         )

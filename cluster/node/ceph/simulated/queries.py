@@ -7,10 +7,10 @@ from collections.abc import Callable
 from functools import partial
 
 from cluster.node.ceph.client import CephRefusal
+from cluster.node.ceph.simulated import placement
 from cluster.node.ceph.simulated.state import RELEASE, VERSION, Row, State
 from cluster.node.ceph.simulated.status import OBJECT_BYTES, health, status
 
-_STEPS = [{"op": "take", "item_name": "default"}, {"op": "chooseleaf_firstn", "num": 0, "type": "host"}, {"op": "emit"}]
 _VERSIONS = {"ceph_version": f"ceph version {VERSION} (simulated) {RELEASE} (stable)", "ceph_version_short": VERSION}
 
 
@@ -67,8 +67,33 @@ def _tree(state: State, _given: Row) -> Row:
     for number, osd in sorted(state.osds.items()):
         bucket = {"id": -2 - len(hosts), "name": osd.host, "type": "host", "children": []}
         hosts.setdefault(osd.host, bucket)["children"].append(number)
-    root = {"id": -1, "name": "default", "type": "root", "children": [each["id"] for each in hosts.values()]}
-    return {"nodes": [root, *hosts.values(), *(_leaf(state, each) for each in state.osds)], "stray": []}
+    root: Row = {"id": -1, "name": "default", "type": "root", "children": []}
+    racks: dict[str, Row] = {}
+    for name, host in hosts.items():
+        if (rack := state.racks.get(name)) and rack not in racks:
+            racks[rack] = {"id": -2 - len(hosts) - len(racks), "name": rack, "type": "rack", "children": []}
+            root["children"].append(racks[rack]["id"])
+        (racks[rack] if rack else root)["children"].append(host["id"])
+    buckets = [root, *racks.values(), *hosts.values()]
+    return {"nodes": [*buckets, *(_leaf(state, each) for each in state.osds)], "stray": []}
+
+
+def _rules(state: State, _given: Row) -> list[Row]:
+    def steps(rule: Row) -> list[Row]:
+        root = "~".join(filter(None, (rule.get("root", "default"), rule.get("class"))))
+        choice = {"op": "chooseleaf_firstn", "num": 0, "type": rule["type"]}
+        return [{"op": "take", "item_name": root}, choice, {"op": "emit"}]
+
+    return [{"rule_id": at, "rule_name": each["name"], "steps": steps(each)} for at, each in enumerate(state.rules)]
+
+
+def _placement_groups(state: State, _given: Row) -> Row:
+    rows = [
+        {"pgid": f"{pool['pool']}.{number:x}", "state": group.state, "acting": list(group.acting)}
+        for pool in state.pools.values()
+        for number, group in enumerate(placement.groups(state, pool))
+    ]
+    return {"pg_ready": True, "pg_stats": rows}
 
 
 def _leaf(state: State, number: int) -> Row:
@@ -127,14 +152,15 @@ def _osd_metadata(state: State, given: Row) -> object:
 
 
 def _ok_to_stop(state: State, given: Row) -> Row:
-    if any(state.copies(each, *map(int, given["ids"])) < each["min_size"] for each in state.pools.values()):
+    if any(placement.copies(state, each, *map(int, given["ids"])) < each["min_size"] for each in state.pools.values()):
         raise CephRefusal("unsafe to stop osd(s) at this time (PGs are or would become offline)", errno.EBUSY)
     return {"ok_to_stop": True}
 
 
 def _safe_to_destroy(state: State, given: Row) -> Row:
-    is_clean = not state.recovery_left() and all(state.copies(each) == each["size"] for each in state.pools.values())
-    unused = [each for each in map(int, given["ids"]) if each not in state.holders() or not state.pools]
+    groups = [group for each in state.pools.values() for group in placement.groups(state, each)]
+    is_clean = not state.recovery_left() and all("clean" in each.state for each in groups)
+    unused = [each for each in map(int, given["ids"]) if all(each not in group.acting for group in groups)]
     return {"safe_to_destroy": unused if is_clean else []}
 
 
@@ -156,7 +182,7 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "mgr metadata": partial(_metadata, "mgr"),
     "mon dump": _monitors,
     "mon metadata": partial(_metadata, "mon"),
-    "osd crush rule dump": lambda _state, _: [{"rule_id": 0, "rule_name": "replicated_rule", "steps": _STEPS}],
+    "osd crush rule dump": _rules,
     "osd df": lambda state, _: {"nodes": [_leaf(state, each) for each in state.osds]},
     "osd dump": _osd_map,
     "osd erasure-code-profile get": lambda state, given: state.profiles[given["name"]],
@@ -164,6 +190,6 @@ COMMANDS: dict[str, Callable[[State, Row], object]] = {
     "osd ok-to-stop": _ok_to_stop,
     "osd safe-to-destroy": _safe_to_destroy,
     "osd tree": _tree,
-    "pg dump": lambda _state, _: {"pg_ready": True},
+    "pg dump": _placement_groups,
     "status": lambda state, _: status(state),
 }

@@ -5,7 +5,7 @@ from __future__ import annotations
 import time
 from typing import Any
 
-from msgspec import Struct
+from msgspec import Struct, field
 
 from cluster.ceph.disks import OsdSpec
 from cluster.storage.volumes import Volume
@@ -24,6 +24,7 @@ class OsdRecord(Struct):
     is_in: bool = True
     is_destroyed: bool = False
     up_from: int = 0
+    assigned_class: str = ""
 
     @property
     def size(self) -> int:
@@ -31,7 +32,7 @@ class OsdRecord(Struct):
 
     @property
     def device_class(self) -> str:
-        return self.spec.device_class or self.spec.disk.device_class
+        return self.assigned_class or self.spec.crush_class
 
 
 class Contents(Struct):
@@ -51,6 +52,9 @@ class State(Struct):
     monitors: dict[str, str] = {}
     osds: dict[int, OsdRecord] = {}
     pools: dict[str, Row] = {}
+    moved_pools: list[str] = []  # their rule was changed
+    rules: list[Row] = field(default_factory=lambda: [{"name": "replicated_rule", "type": "host"}])
+    racks: dict[str, str] = {}  # by host
     contents: dict[str, Contents] = {}
     profiles: dict[str, dict[str, str]] = {}
     file_systems: dict[str, tuple[str, str]] = {}  # the metadata pool and the data pool
@@ -75,12 +79,6 @@ class State(Struct):
     def holders(self) -> dict[int, OsdRecord]:
         """The OSDs that data is placed on."""
         return {number: each for number, each in self.osds.items() if each.is_in and each.weight}
-
-    def copies(self, pool: Row, *stopped: int) -> int:
-        """Of the pool's worst placement group."""
-        holders = self.holders()
-        failed = {each.host for number, each in holders.items() if number in stopped or not self.is_up(f"osd.{number}")}
-        return min(int(pool["size"]), len({each.host for each in holders.values()})) - len(failed)
 
     def stored(self, pool: str) -> int:
         return int(FILLED * sum(each.size for each in self.contents.get(pool, Contents()).kept.values()))

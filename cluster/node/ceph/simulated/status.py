@@ -6,6 +6,7 @@ import math
 import time
 from collections import Counter
 
+from cluster.node.ceph.simulated import placement
 from cluster.node.ceph.simulated.state import RECOVERY_S, Row, State
 
 OBJECT_BYTES = 4 << 20
@@ -25,6 +26,7 @@ def status(state: State) -> Row:
             "epoch": state.epoch,
             "num_osds": len(state.osds),
             "num_up_osds": len(state.running("osd")),
+            "osd_up_since": max((each.up_from for each in state.osds.values()), default=0),
             "num_in_osds": sum(each.is_in for each in state.osds.values()),
         },
         "pgmap": {
@@ -68,13 +70,9 @@ def health(state: State) -> Row:
 def _pg_states(state: State) -> Counter[str]:
     counts = Counter[str]()
     for pool in state.pools.values():
-        if state.copies(pool) < pool["min_size"]:
-            counts["undersized+peered"] += pool["pg_num"]
-        elif state.copies(pool) < pool["size"]:
-            counts["active+undersized+degraded"] += pool["pg_num"]
-        else:
-            moving = math.ceil(pool["pg_num"] * state.recovery_left() / 3)
-            counts.update({"active+remapped+backfilling": moving, "active+clean": pool["pg_num"] - moving})
+        for group in placement.groups(state, pool):
+            moving = math.ceil(group.weight * state.recovery_left() / 3) if group.state == "active+clean" else 0
+            counts.update({"active+remapped+backfilling": moving, group.state: group.weight - moving})
     return +counts
 
 
@@ -83,7 +81,9 @@ def _activity(state: State) -> dict[str, int]:
         return {}
     reads, writes = (int(mean * (1 + math.sin(time.time() / period_s) / 2)) for mean, period_s in ((900, 23), (400, 9)))
     moved = math.ceil(copies * MOVED / RECOVERY_S) if state.recovery_left() else 0
-    missing = sum(state.stored(name) * (each["size"] - state.copies(each)) for name, each in state.pools.items())
+    missing = sum(
+        state.stored(name) * (each["size"] - placement.copies(state, each)) for name, each in state.pools.items()
+    )
     return {
         "read_op_per_sec": reads,
         "write_op_per_sec": writes,

@@ -7,6 +7,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 
 from cluster.errors import Unavailable
+from cluster.node.ceph.simulated import placement
 from cluster.node.ceph.simulated.files import NOT_RESPONDING, Files
 from cluster.node.ceph.simulated.host import NETWORK
 from cluster.node.ceph.simulated.state import Contents, State
@@ -40,7 +41,11 @@ class SimulatedCephStorage:
         if self.storage.kind == "cephfs":
             wanted = self.storage.properties.get("fs-name")
             name = next((data for each, (_, data) in state.file_systems.items() if wanted in (each, None)), "")
-        if not state.quorum() or not (pool := state.pools.get(name)) or state.copies(pool) < pool["min_size"]:
+        if (
+            not state.quorum()
+            or not (pool := state.pools.get(name))
+            or placement.copies(state, pool) < pool["min_size"]
+        ):
             raise Unavailable(NOT_RESPONDING)
         return name
 

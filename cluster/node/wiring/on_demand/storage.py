@@ -27,7 +27,7 @@ def build_handlers(node: Services) -> list[object]:
     return [
         StorageHandlers(storages, node.publisher, directory, rights, node.ceph_loader),
         ScanHandlers(node.options, storages, volumes, directory.read),
-        HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes),
+        HostDiskHandlers(node.options, guest_files, directory, tasks, rights, node.local_store.nodes, node.ceph_loader),
         DiskUsageHandlers(node.options, storages, rights),
         PoolHandlers(directory, node.local_store, storages, rights),
         VolumeHandlers(storages, volumes, guest_files, disks, backups.archives, backups.records, tasks, rights),

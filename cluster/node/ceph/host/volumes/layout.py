@@ -41,6 +41,7 @@ def describe(device: Device, facts: Facts, lvm: Lvm, boot_id: str) -> Disk:
         model=device.udev.get("ID_MODEL") or device.files.get("device/model", ""),
         obstacle=_obstacle(device, facts, sorted(ids)) or (_too_small(device.path, OSD_MIN) if size < OSD_MIN else ""),
         osds=tuple(sorted(ids)),
+        ceph_devices=_ceph_devices(device, facts, lvm),
     )
 
 
@@ -95,6 +96,18 @@ def _shared(disk: Disk, role: str, spec: OsdSpec, lvm: Lvm, fsid: str) -> Physic
     if role == "block":
         return found if all(each.osd in spec.siblings for each in volumes) else None
     return found if all(each.details.role in ("db", "wal") and each.fsid in ("", fsid) for each in volumes) else None
+
+
+def _ceph_devices(device: Device, facts: Facts, lvm: Lvm) -> tuple[str, ...]:
+    paths = {each.path for each in (device, *device.partitions)}
+    found = tuple(each.path for each in lvm.physical if each.path in paths and lvm.holds_only_osds(each))
+
+    def released(part: Device) -> Device:
+        return replace(part, holders=()) if part.path in found else part
+
+    empty = replace(released(device), partitions=[released(each) for each in device.partitions])
+    groups = {path: group for path, group in facts.groups.items() if path not in found}
+    return () if device.is_remote or inventory.obstacle(empty, replace(facts, groups=groups)) else found
 
 
 def _hardware_id(device: Device) -> str:

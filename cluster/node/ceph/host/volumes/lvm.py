@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import hashlib
 import re
-from collections.abc import Mapping, Sequence
+from collections.abc import Collection, Mapping, Sequence
 from dataclasses import dataclass
 
 from cluster.ceph.disks import LocalOsd, OsdVolume
@@ -59,6 +59,11 @@ class Lvm:
     def in_group(self, group: str) -> list[Volume]:
         return [each for each in self.volumes if each.group == group]
 
+    def on(self, paths: Collection[str]) -> Lvm:
+        """Only these physical volumes and their groups."""
+        physical = [each for each in self.physical if each.path in paths]
+        return Lvm(physical, [volume for each in physical for volume in self.in_group(each.group)])
+
     def exclusive_disks(self, uuid: str) -> list[PhysicalVolume]:
         """Those that were set up for Ceph, and hold nothing but this OSD."""
         labels = {label_id(role, uuid) for role in ROLES}
@@ -72,6 +77,12 @@ class Lvm:
 
     def is_ceph_disk(self, disk: PhysicalVolume) -> bool:
         return disk.group.startswith("ceph-") and sum(each.group == disk.group for each in self.physical) == 1
+
+    def holds_only_osds(self, disk: PhysicalVolume) -> bool:
+        """An empty group counts only if Ceph has named it."""
+        volumes = self.in_group(disk.group)
+        is_ours = all(each.osd for each in volumes) if volumes else re.search(r"-[0-9a-f-]{36}$", disk.group)
+        return self.is_ceph_disk(disk) and bool(is_ours)
 
     def osds(self, activated: Mapping[str, int], fsid: str) -> list[LocalOsd]:
         """An `activated` OSD whose disks are gone has no volumes."""

@@ -9,7 +9,7 @@ import asyncio
 import contextlib
 import os
 import shutil
-from collections.abc import Iterator
+from collections.abc import Awaitable, Callable, Collection, Iterator
 
 from cluster.ceph.maps import Daemon
 from cluster.errors import TaskFailed, Unavailable
@@ -27,13 +27,8 @@ async def remove(uuid: str, files: CephFiles, lvm: Lvm, log: Log, *, wipe: bool)
     """Without `wipe`, nothing is overwritten, and the disk keeps LVM's label."""
     if not uuid:
         return
-    volumes, activated = lvm.of_osd(uuid), units.activated_osds()
-    if uuid in activated:
-        await units.stop_activation(activated[uuid], uuid)
-    for daemon in _daemons_of(uuid, files, lvm):
-        await _remove_daemon(daemon, files)
-    if uuid in activated:
-        await units.disable_activation(activated[uuid], uuid)
+    volumes = lvm.of_osd(uuid)
+    await deactivate(uuid, files, lvm)
     for mapping in (mappings := devices.mappings(uuid, lvm)):
         await devices.close_encryption(mapping)
     for mapping in mappings:  # this also proves that nothing uses them
@@ -50,6 +45,24 @@ async def remove(uuid: str, files: CephFiles, lvm: Lvm, log: Log, *, wipe: bool)
             await _release(disk, log, wipe=wipe)
     with contextlib.suppress(TaskFailed, Unavailable):  # udev may be stuck on a dead disk
         await run("udevadm", "settle", "--timeout=30")
+
+
+async def deactivate(uuid: str, files: CephFiles, lvm: Lvm) -> None:
+    activated = units.activated_osds()
+    if uuid in activated:
+        await units.stop_activation(activated[uuid], uuid)
+    for daemon in _daemons_of(uuid, files, lvm):
+        await _remove_daemon(daemon, files)
+    if uuid in activated:
+        await units.disable_activation(activated[uuid], uuid)
+
+
+async def wipe(paths: Collection[str], files: CephFiles, read: Callable[[], Awaitable[Lvm]], log: Log) -> None:
+    """Erases these physical volumes, which hold only OSDs that do not run."""
+    for uuid in sorted({each.osd for each in (await read()).on(paths).volumes}):
+        await remove(uuid, files, (await read()).on(paths), log, wipe=True)
+    for disk in (await read()).on(paths).physical:  # its group was empty, or the disk has failed
+        await _release(disk, log, wipe=True)
 
 
 def _daemons_of(uuid: str, files: CephFiles, lvm: Lvm) -> list[Daemon]:

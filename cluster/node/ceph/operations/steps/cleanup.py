@@ -30,7 +30,7 @@ async def purge(run: Run) -> None:
     entries = [(node, each) for node in placement.nodes(store.tree) for each in placement.entries_of(store.tree, node)]
     osds = [(node, each) for node, each in entries if each.kind == "osd"]
     # An administrator may have finished the deployment by hand.
-    if osds and (pools := safety.names(each.name for each in safety.data_pools(await run.ceph.wait.quorum()))):
+    if osds and (pools := safety.names(each.name for each in (await run.ceph.wait.quorum()).data_pools)):
         safety.refuse(Message("Ceph has pools by now: {pools}. Cancel again to keep it.", pools=pools))
     for node, entry in osds:
         await records.put(node, replace(entry, state="ready", wipe=True))

@@ -6,21 +6,21 @@ import time
 
 from msgspec.structs import replace
 
-from cluster.ceph import capacity, safety
+from cluster.ceph import changes, safety
+from cluster.ceph.forecast import Forecast
 from cluster.ceph.maps import Daemon, Maps, Osd
 from cluster.ceph.operations.record import LOCK_OWNER
 from cluster.message import Message
 from cluster.node.ceph.operations.steps.run import Run
 
 REPORTED_S = 15.0  # until then, the placement groups' states may be from before the change
-_MOVING = ("backfill", "recover", "peering", "activating")
 
 
 async def drain(run: Run) -> None:
     """With `out` alone, the host would keep its CRUSH weight, and the data would move a second time."""
     maps = await run.ceph.wait.quorum()
     osds = _current(run, maps)
-    safety.refuse(capacity.shortage(maps, osds=[each.id for each in osds]))
+    safety.refuse(Forecast(maps, changes.marked_out(maps, [each.id for each in osds])).shortage)
     for osd in osds:
         await _reweight(run, osd, 0.0)
     await run.await_data(lambda now: now.is_clean and not any(one.is_up and one.pgs for one in _current(run, now)))
@@ -73,9 +73,8 @@ async def recover(run: Run) -> None:
         is_reported = time.monotonic() - began_s > REPORTED_S
         if maps.is_clean:
             return is_reported or not maps.pools or all(each.pgs for each in own)
-        is_moving = any(word in state for state in maps.pg_states for word in _MOVING)
-        lacks_disks = any(not each.is_up for each in maps.osds) or bool(capacity.shortage(maps))
-        return is_reported and maps.is_active and lacks_disks and not is_moving
+        lacks_disks = any(not each.is_up for each in maps.osds) or bool(Forecast(maps).shortage)
+        return is_reported and maps.is_active and lacks_disks and not maps.is_moving
 
     await run.await_data(is_done)
     await run.ceph.approval.pause()  # the monitors learn of a backfill later than the manager, which counts `pgs`
@@ -89,7 +88,7 @@ async def restore(run: Run) -> None:
     for osd in osds:
         await _reweight(run, osd, osd.crush_weight)
         if osd.is_in:
-            await run.ceph.osds.mark_in(osd.id)
+            await run.ceph.client.command("osd in", ids=[str(osd.id)])
     await run.ceph.control.start([_daemon(each) for each in osds if each.is_up and _daemon(each) in local], run.log)
 
 

@@ -27,7 +27,7 @@ async def restart(run: Run) -> None:
     def serves(maps: Maps) -> bool:
         if daemon.kind == "mds":
             return active <= {each.name for each in maps.file_systems if each.is_active}
-        return daemon.kind != "osd" or maps.is_active or not safety.data_pools(maps)
+        return daemon.kind != "osd" or maps.is_active or not maps.data_pools
 
     if daemon not in await ceph.host.daemons():
         run.log(f"{daemon} no longer exists on this node")
