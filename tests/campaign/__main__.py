@@ -17,6 +17,7 @@ from demo.nodes import CHEAP_HASH, end_on_signals
 from demo.places import OWN_STATE
 from tests import preloaded
 from tests.campaign import runs
+from tests.campaign.ceph import lives as ceph_lives
 from tests.campaign.conditions import CONDITIONS
 from tests.campaign.operations import OPERATIONS
 from tests.campaign.steps import OK, REFUSED, SKIPPED, life_of
@@ -32,6 +33,7 @@ LEGEND = ". succeeded   r refused   X violation   ? not applicable   - excluded 
 def arguments():
     parser = argparse.ArgumentParser(prog="python -m tests.campaign", description=__doc__)
     parser.add_argument("--release", help="test this recorded release instead of the checkout")
+    parser.add_argument("--ceph", action="store_true", help="run the steps of ceph/ on real Ceph; it has no grid")
     parser.add_argument("--results", type=Path, default=Path("test-results/campaign"))
     parser.add_argument("--shard", default="1/1", metavar="K/N", help="run every Nth cell or life")
     commands = parser.add_subparsers(dest="command", required=True)
@@ -44,7 +46,10 @@ def arguments():
     for name, text in (("run", "run these steps"), ("reduce", "find the shortest part of these steps that fails")):
         commands.add_parser(name, help=text).add_argument("steps", help="separated by spaces")
     commands.add_parser("report", help="print the grid and the lives")
-    return parser.parse_args()
+    options = parser.parse_args()
+    if options.ceph and options.command == "grid":
+        parser.error("--ceph has no grid")
+    return options
 
 
 class Campaign:
@@ -75,10 +80,16 @@ class Campaign:
         """Any error fails the current cell or life, including an error in the test."""
         self.life = None
         try:
-            with life_of(self.print_step, self.checkout, self.keep_logs) as self.life:
+            with self.new_life() as self.life:
                 yield self.life
         except Exception as error:
             self.record(FAILED, str(error) if isinstance(error, Violation) else traceback.format_exc())
+
+    def new_life(self):
+        return life_of(self.print_step, self.checkout, self.keep_logs)
+
+    def life_steps(self, seed):
+        return runs.life_steps(seed)
 
     def print_step(self, line):
         print(time.strftime("%T"), line, flush=True)
@@ -109,7 +120,7 @@ class Campaign:
     def lives(self):
         seeds = range(self.options.first, self.options.first + self.options.count)
         for name in self.remaining([f"life {seed}" for seed in seeds]):
-            self.fails(runs.life_steps(int(name.split()[1])), name)
+            self.fails(self.life_steps(int(name.split()[1])), name)
 
     def fails(self, steps, name):
         self.current = name
@@ -145,6 +156,24 @@ class Campaign:
         return bool(failures)
 
 
+class CephCampaign(Campaign):
+    def __init__(self, options, checkout):
+        options.results /= "ceph"
+        super().__init__(options, checkout)
+
+    def new_life(self):
+        return ceph_lives.life_of(self.print_step, self.checkout, self.options.results / self.current.replace(" ", "-"))
+
+    def life_steps(self, seed):
+        return ceph_lives.life_steps(seed)
+
+    def report(self):
+        results = self.results()
+        for name, row in results.items():
+            print(f"{name}: {row['outcome']}", *row["error"].strip().splitlines()[-1:])
+        return any(row["outcome"] == FAILED for row in results.values())
+
+
 def main():
     options = arguments()
     os.environ[CHEAP_HASH], visitor.lateness = "1", 0.1
@@ -153,7 +182,7 @@ def main():
     release = before.release_before(options.release) if options.release else contextlib.nullcontext(visitor.ROOT)
     with release as checkout, contextlib.ExitStack() as stack:
         stack.callback(preloaded.end)
-        campaign = Campaign(options, checkout)
+        campaign = (CephCampaign if options.ceph else Campaign)(options, checkout)
         has_failed = getattr(campaign, options.command)()
         return campaign.report() if options.command in ("grid", "lives") else has_failed
 

@@ -9,12 +9,11 @@ from cluster.node.ceph.host.loop_osds import VOLUMES
 from demo import ceph
 from demo.availability import runs_on
 from demo.ceph import SOON_S
-from demo.machines import Machine, lab_of
+from demo.machines import lab_of
 from demo.visitor import Refused, eventually
 from lab import processes
 from lab.ceph_nodes import DEVICES, daemon_pids
 from lab.ceph_tools import CephTools
-from lab.guest import SECTOR
 from lab.power import powered
 from tests.browser import ceph_pages
 from tests.browser.actions import at
@@ -23,11 +22,12 @@ from tests.scenarios.ceph import playbooks
 from tests.scenarios.ceph.cluster import ceph_hosts
 from tests.scenarios.ceph.kills import daemons_killed
 from tests.scenarios.ceph.summary import check_summary
+from tests.scenarios.ceph.writer import VMID, Writer
 
 __all__ = ["browser", "patience", "visitor"]
 pytestmark = [pytest.mark.browser, pytest.mark.corosync, pytest.mark.slow, pytest.mark.timeout(1200)]
 
-VMID, FIRST_DISK, SPARE_DISK = 100, f"{DEVICES}/sdb", f"{DEVICES}/sdc"
+FIRST_DISK, SPARE_DISK = f"{DEVICES}/sdb", f"{DEVICES}/sdc"
 
 
 @pytest.fixture(scope="module")
@@ -50,27 +50,6 @@ def tools(hosts):
 def writer(hosts, tools):
     ceph.counter_on_ceph(hosts, VMID, "iops_wr=2")  # after a failover, it first reads all that it has written
     return Writer(hosts, tools)
-
-
-class Writer:
-    """A VM that writes the number N to its sector N, and then prints it. It does not retry a failed write."""
-
-    def __init__(self, hosts, tools):
-        self._hosts, self._tools = hosts, tools
-        self.count = 0
-
-    def writes_on(self, node):
-        with Machine(self._hosts[node], VMID).serial() as serial, serial.makefile("rb") as lines:
-            serial.settimeout(SOON_S)
-            numbers = (int(line[6:10], 16) for line in lines if line.startswith(b"count="))
-            first, second = next(numbers), next(numbers)
-        assert self.count < first < second
-        self.count = second
-
-    def verify(self):
-        data = self._tools.run("rbd", "export", "--no-progress", f"{ceph.POOL}/vm-{VMID}-disk-0", "-")
-        found = [int.from_bytes(data[n * SECTOR : n * SECTOR + 2], "little") for n in range(1, self.count + 1)]
-        assert found == list(range(1, self.count + 1))
 
 
 def wait(what, condition):
